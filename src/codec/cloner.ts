@@ -6,7 +6,7 @@ import type { Composite } from "./extension.ts";
 import type { BlobSource } from "./types/blob.ts";
 import * as c from "./wire/constants.ts";
 
-/** Smaller buffers go through the message, which copies them twice but needs no bookkeeping. */
+/** Minimum size of a buffer that bypasses the message. Smaller ones are copied twice, but need no bookkeeping. */
 const MIN_BUFFER_BYTES = 4096;
 
 /** The options of the encoder that will encode the clones. */
@@ -32,7 +32,7 @@ export class Cloner {
   }
 
   /**
-   * `copy` maps each large buffer to the one the clone should use. Blobs are accepted only if `blobs` is set.
+   * Clones a value. `copy` maps each large buffer to the one the clone should use. Blobs are rejected without `blobs`.
    *
    * @throws EncodeError
    */
@@ -57,7 +57,7 @@ export class CloneDecoder extends Decoder {
   }
 
   override resolve(name: Name, at: number): unknown {
-    // Source text needs the real classes and functions that it refers to.
+    // With `code`, resolve names normally, because rebuilt functions need the real classes that they refer to.
     return this.code ? super.resolve(name, at) : new OpaqueName(name.name, name.module);
   }
 

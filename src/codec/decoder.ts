@@ -234,7 +234,7 @@ export class Decoder extends BackReferenceReader {
     const array: unknown[] = count === 0 ? [] : new Array(count);
     if (this.objects !== null) this.objects.push(array);
     for (let i = 0; i < count; i++) {
-      // Holes have no value, so their slots stay unassigned.
+      // Skip a hole without assigning its index, so that it stays a hole.
       if (this.bytes[this.p] === c.FIXEXT1 && this.skipHole()) continue;
       array[i] = this.read(depth + 1);
     }
@@ -255,7 +255,7 @@ export class Decoder extends BackReferenceReader {
     this.claim(count * 2);
     const object: Record<string, unknown> = {};
     if (this.objects !== null) {
-      // Properties may refer back to the object, but a generated reader would create it only after reading them.
+      // Register the object first, since its properties may refer back to it. A generated reader creates it too late.
       this.objects.push(object);
     } else if (objectReaders.shouldLookUp(count)) {
       const code = this.readerOf(count);
@@ -442,10 +442,7 @@ export class Decoder extends BackReferenceReader {
     return parts;
   }
 
-  /**
-   * @internal Reserves a back-reference number for a composite. Returns -1 for wrappers, which share their first part's
-   * number.
-   */
+  /** @internal Reserves and returns a composite's back-reference number. A wrapper has none of its own, so gets -1. */
   reserveFor(type: Composite): number {
     return type.code < c.FIRST_NUMBERED ? -1 : this.reserve();
   }

@@ -5,9 +5,7 @@ import { Encoder, type EncoderOptions } from "./encoder.ts";
 import { isReference } from "./graph/unsupported-value.ts";
 import { emptyErrorLike, isOrigin } from "./types/error.ts";
 
-/**
- * Maximum objects copied per thrown value, breadth first. Further objects are kept only if they are encodable as is.
- */
+/** Maximum number of objects copied per thrown value. Any further ones are kept only if they are encodable as is. */
 const MAX_COPIES = 100_000;
 
 /** These properties hold thrown values. One that cannot be encoded is described rather than omitted. */
@@ -64,7 +62,7 @@ class Copier {
     return this.#isEncodable(value) ? value : OMITTED;
   }
 
-  /** Returns undefined for an object that can only be kept or omitted as a whole. */
+  /** Returns an empty object to copy `value` into, or undefined if `value` can only be kept or omitted whole. */
   #createEmpty(value: object): object | undefined {
     if (this.#copies.size >= MAX_COPIES || isReference(value)) return undefined;
     const isCustom = customOf(value) !== null;
@@ -116,7 +114,7 @@ function emptyContainerLike(value: object): object | undefined {
   return nativeAncestor(value) === null ? {} : undefined;
 }
 
-/** The error's own keys, and those of the prototypes that its copy lacks, such as a `status` getter. */
+/** Returns the keys to copy: the error's own, plus inherited ones that the copy lacks, such as a `status` getter. */
 function errorKeys(original: object, copy: object): Set<string | symbol> {
   const keys = new Set(Reflect.ownKeys(original).filter(key => !isOrigin(original, key)));
   let prototype = Object.getPrototypeOf(original) as object | null;
@@ -128,7 +126,7 @@ function errorKeys(original: object, copy: object): Set<string | symbol> {
   return keys;
 }
 
-/** Getters, proxy traps and serializers of a thrown value can throw, too. */
+/** Runs `action`, and returns undefined if it throws, as a getter, proxy trap or serializer may. */
 function attempt<T>(action: () => T): T | undefined {
   try {
     return action();

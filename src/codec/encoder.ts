@@ -158,10 +158,10 @@ export class Encoder extends ValueWriter {
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
       if (isHiddenValueError(error)) this.hidden = findHidden(this, value);
-      // Retry if the value changed: the first read of `os.cpus()` replaces a function with data.
+      // Retry only if properties can be omitted, or if reading the value changed it, as happens with `os.cpus()`.
       if (this.hidden === null && !isRemovedValueError(error)) throw error;
     }
-    // The unsupported values have disappeared, or are reachable only through non-enumerable properties to be omitted.
+    // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.
     this.ownChunks.clear();
     try {
       return this.attempt(value);

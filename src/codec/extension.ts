@@ -17,7 +17,7 @@ interface ObjectType {
   isBare?(value: object): boolean;
   /** Returns an equivalent object without the subclass or own properties that could shadow what the type reads. */
   unwrap?(value: object): object;
-  /** Whether the type writes this own property itself. The others go into `EXT_WITH_EXTRAS`; by default all do. */
+  /** Whether the type writes this own property itself. Other properties go into `EXT_WITH_EXTRAS`. Default: false. */
   owns?(value: object, key: string | symbol): boolean;
   /**
    * Called when the encoder has chosen this type for an object, possibly more than once. May record the object in
@@ -31,10 +31,7 @@ export interface Leaf<T extends object = object> extends ObjectType {
   readonly kind: "leaf";
   /** Payload readers by extension code. */
   readonly readers: ReadonlyMap<number, PayloadReader>;
-  /**
-   * Explains why `value` can't be encoded, or returns null. Like `write`, throws TypeError if it lacks the internal
-   * slots.
-   */
+  /** Explains why `value` can't be encoded, or returns null. Throws TypeError if `value` lacks the internal slots. */
   unsupportedReason(value: T, encoder: EncodeContext): string | null;
   /** Writes the extension header and payload. */
   write(encoder: EncodeContext, value: T, p: number): number;
@@ -65,9 +62,6 @@ export interface Composite<T extends object = object> extends ObjectType {
   guard?(decoder: DecodeContext): void;
   /** Creates the empty object, or returns null for invalid parts. An exception becomes the cause of a DecodeError. */
   create(parts: readonly unknown[], decoder: DecodeContext): T | null;
-  /**
-   * Populates the object from all parts, including those passed to `create`. Returns false or throws if they are
-   * invalid.
-   */
+  /** Populates the object from all parts, including those passed to `create`. Returns false or throws if invalid. */
   fill(object: T, parts: readonly unknown[], decoder: DecodeContext): boolean;
 }

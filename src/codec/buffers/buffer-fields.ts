@@ -22,7 +22,7 @@ export function isAnyBuffer(value: unknown): value is ArrayBuffer {
   return value instanceof ArrayBuffer || types.isAnyArrayBuffer(value);
 }
 
-/** In bytes. @throws TypeError for a SharedArrayBuffer */
+/** Returns the byte length of an ArrayBuffer. @throws TypeError for a SharedArrayBuffer */
 export function lengthOfBuffer(buffer: ArrayBuffer): number {
   return ownLength.call(buffer);
 }
@@ -32,7 +32,7 @@ export function lengthOfAnyBuffer(buffer: ArrayBufferLike): number {
   return isArrayBuffer(buffer) ? ownLength.call(buffer) : sharedLength.call(buffer);
 }
 
-/** In bytes. @throws TypeError for a SharedArrayBuffer */
+/** Returns the `maxByteLength` of an ArrayBuffer. @throws TypeError for a SharedArrayBuffer */
 export function maxLengthOfBuffer(buffer: ArrayBuffer): number {
   return ownMaxLength.call(buffer);
 }

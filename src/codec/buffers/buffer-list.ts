@@ -31,7 +31,7 @@ export class BufferList {
   indexOf(bytes: Uint8Array): number {
     const index = this.indexes.get(bytes.buffer)?.get(rangeKey(bytes)) ?? -1;
     const entry = this.buffers[index];
-    // The caller may have changed the list since.
+    // Verify the entry, because the caller may have changed the list since it was indexed.
     return entry !== undefined && entry.buffer === bytes.buffer && rangeKey(entry) === rangeKey(bytes) ? index : -1;
   }
 }

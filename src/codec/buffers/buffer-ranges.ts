@@ -47,7 +47,6 @@ export class BufferRanges {
     return this.ends.at(-1)!;
   }
 
-  /** Whether there is a gap between the ranges. */
   get hasGaps(): boolean {
     return this.starts.length > 1;
   }

@@ -1,6 +1,6 @@
 import { ELEMENT_BYTES, KIND_FLOAT64, KIND_INT32, KIND_UINT8, TYPED_ARRAYS } from "./typed-array.ts";
 
-/** Above this size, copying the buffer is at least as fast. */
+/** Maximum size for `shortView`. For larger views, copying into a new ArrayBuffer is at least as fast. */
 const MAX_BYTES = 64;
 
 type Elements = Record<number, number | bigint> & ArrayBufferView;
@@ -12,8 +12,8 @@ const float64 = new Float64Array(scratch.buffer);
 const int32 = new Int32Array(scratch.buffer);
 
 /**
- * Copies a few bytes of `source` into a new typed array, element by element. This is 10 times faster than creating an
- * ArrayBuffer, which JavaScriptCore defers until `.buffer` is read. Returns null if the caller must copy the bytes.
+ * Copies a few bytes of `source` into a new typed array. Returns null if the caller must copy them itself. Setting the
+ * elements one by one avoids creating an ArrayBuffer, which is 10 times slower.
  */
 export function shortView(kind: number, source: Uint8Array, start: number, length: number): ArrayBufferView | null {
   if (kind >= TYPED_ARRAYS.length) return null;
@@ -32,7 +32,7 @@ function copyInto(view: Uint8Array, source: Uint8Array, start: number): Uint8Arr
   return view;
 }
 
-// Gives up on NaN, because reading it as a number would lose its payload bits.
+// Copies the scratch doubles into `view`. Returns null on NaN, whose payload bits could be lost in the copy.
 function fillFloats(view: Float64Array): Float64Array | null {
   for (let i = 0; i < view.length; i++) {
     const element = float64[i]!;

@@ -18,8 +18,8 @@ export function isOutOfBounds(view: ArrayBufferView): boolean {
 }
 
 /**
- * Whether a view tracks its buffer's length. A view that ends before its buffer has a fixed length; others are tested
- * by resizing a copy. Growable shared buffers can't be copied, so a view that reaches their end is assumed to track.
+ * Whether a view tracks its buffer's length. Only a view that reaches the end of its buffer can, and it is tested by
+ * resizing a copy. A growable shared buffer can't be copied, so such a view on one is assumed to track.
  */
 export function tracksLength(view: ArrayBufferView): boolean {
   const { buffer, byteOffset, byteLength } = viewRange(view);

@@ -5,7 +5,7 @@ import { ALIGNMENT, BufferRanges } from "./buffer-ranges.ts";
 export interface Extent {
   start: number;
   end: number;
-  /** The ranges of the other views; the first view has `start` and `end`. */
+  /** The byte ranges that later views of the buffer cover. `start` and `end` are initially the first view's. */
   readonly others: [start: number, end: number][];
   /** If set, only these ranges are written and the gaps between them are omitted. */
   ranges: BufferRanges | null;
@@ -16,7 +16,7 @@ export interface Extent {
  * does not pull its whole buffer into the message.
  *
  * The first view of a buffer is written before the others are known. If a later view covers more, `unsettled` is set
- * and the views must be rewritten after `settle`. A buffer without an extent is written whole.
+ * and the views must be rewritten after `settle`. A buffer that has no `Extent` is written whole.
  */
 export class UsedRanges {
   /** Whether a view reached outside the range written for the first view of its buffer. */
@@ -51,8 +51,8 @@ export class UsedRanges {
   }
 
   /**
-   * Widens each extent to cover all its views. An extent of `threshold` bytes or more goes out of band without a copy,
-   * so its gaps are kept unless they make up more than half of it.
+   * Widens each extent to cover all views of its buffer. Gaps between views are normally omitted. An extent of at least
+   * `threshold` bytes needs no copy if it stays whole, so it keeps its gaps unless they exceed half of it.
    */
   settle(threshold: number): void {
     for (const [buffer, extent] of this.extents ?? []) {

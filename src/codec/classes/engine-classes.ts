@@ -64,7 +64,8 @@ export function engineClassNamed({ name, module }: Name): Callable | undefined {
 }
 
 /**
- * Whether a message may call `value` to build an object. The error constructors in `MODULES` can be slow, so may not.
+ * Whether a message may call `value` to build an object. False for the built-in classes in `MODULES` other than Dirent,
+ * because the error constructors among them can be slow.
  */
 export function isSafeBuilder(value: Callable): boolean {
   return value === searchParamsOf || engineClassName(value) === undefined || isDirentClass(value);

@@ -14,7 +14,7 @@ export function isOwnName(name: string, module: string): boolean {
 }
 
 /**
- * Resolves a specifier from a message against the working directory. This package's names always mean this copy.
+ * Resolves a specifier from a message against the working directory. Plasmid's specifiers resolve to the running copy.
  *
  * @throws if there is no such module
  */

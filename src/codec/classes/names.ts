@@ -4,12 +4,12 @@ import { type CallSite, callSite } from "../../engine/call-site.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
 
-/** The names from `register` have the module `null`. */
+/** Registered classes and functions by module specifier, then by name. `register` uses the module key `null`. */
 const valuesByModule = new Map<string | null, Map<string, Callable>>([[null, new Map()]]);
 const namesByValue = new Map<Callable, Name>();
 /** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
 const classes = new WeakMap<object, Callable>();
-/** Negative cache for `registeredClass`. */
+/** Prototypes for which `registeredClass` found no class. */
 let unregistered = new WeakSet<object>();
 
 /**
@@ -81,7 +81,7 @@ function isReload(name: string, known: Callable, value: Callable, site: CallSite
   const before = sites.get(name);
   if (!before || !site || before.module !== site.module || known.name !== value.name) return false;
   if (before.turn !== site.turn) return true;
-  // Two copies of a module that are imported together are evaluated in the same tick, so compare their source.
+  // In the same tick, it is a reload only if the module was imported twice: position and source must then match.
   return before.position === site.position && String(known) === String(value);
 }
 

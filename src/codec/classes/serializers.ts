@@ -50,7 +50,8 @@ export const RESTORE: unique symbol = Symbol.for("plasmid.restore");
  * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can
  * have its own serializer or reduce method.
  *
- * The class must have the same name on the other side: that of `register`, or `name`, or the class's own.
+ * The class must have the same name in the decoding process. That is its name from `register` if it has one, otherwise
+ * `serializer.name`, otherwise the class's own name.
  *
  * @throws InvalidArgumentError if an argument is invalid, or the name belongs to another class.
  * @example

@@ -9,7 +9,6 @@ export class UnsupportedValue extends Error {}
 
 export const REVOKED = "it can no longer be read; leave it out";
 
-/** Whether a value is a revoked Proxy. */
 export function isRevoked(value: unknown): boolean {
   try {
     Array.isArray(value);
@@ -103,7 +102,7 @@ function findNativeAncestor(first: object): string | null {
     const tag = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value as unknown;
     const ctor = ownConstructor(prototype);
     if (ctor !== undefined && isNative(ctor) && !isPlainClass(ctor)) return ctor.name === "" ? String(tag) : ctor.name;
-    // Iterators have a tag but no constructor. So may an object literal, but it has no native methods.
+    // Iterators have a `Symbol.toStringTag` but no constructor. Require a native method to exclude object literals.
     if (ctor === undefined && typeof tag === "string" && hasNativeMethod(prototype)) return tag;
   }
   return null;

@@ -27,10 +27,10 @@ export function builtinName(value: unknown): BuiltinName | null {
   return names.get(value) ?? names.get(defaultOf(value)) ?? null;
 }
 
-/** Every built-in module has a function among its first 32 exports. */
+/** Number of properties that `mayBeModule` scans. Every built-in module has a function among its first 32 exports. */
 const FIRST_MEMBERS = 32;
 
-/** Cheap filter for functions and module objects. It avoids indexing the built-in modules, which takes 100 ms. */
+/** Whether a value may be a function or module. Ruling that out avoids 100 ms of indexing the built-in modules. */
 function mayBeModule(value: unknown): boolean {
   if (typeof value !== "object" || value === null || Array.isArray(value) || ArrayBuffer.isView(value))
     return typeof value === "function";
@@ -44,9 +44,7 @@ function mayBeModule(value: unknown): boolean {
   return false;
 }
 
-/**
- * Returns the default export of a module's namespace: `import * as path` refers to the same module as `import path`.
- */
+/** Returns the default export if `value` is a module namespace, so that `import * as path` matches `import path`. */
 function defaultOf(value: unknown): unknown {
   const isNamespace = Object.prototype.toString.call(value) === "[object Module]";
   return isNamespace ? (value as { default?: unknown }).default : undefined;
@@ -119,7 +117,7 @@ function listModules(found: Map<unknown, BuiltinName>): void {
     try {
       exports = importNow(module) as object | undefined;
     } catch {
-      // `bun compile` includes only the modules that the application imports, so no value comes from this one.
+      // Skip modules that `bun compile` left out. The application does not import them, so it has none of their values.
     }
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });

@@ -22,7 +22,7 @@ interface ComputedKey {
   readonly name: string;
 }
 
-/** The results of parsing a class. Most of them also apply to functions. */
+/** The results of parsing a class. Functions reuse this interface. */
 export interface ClassFindings {
   /** Whether the class has a parent other than null. */
   readonly extendsParent: boolean;

@@ -30,9 +30,7 @@ export const environmentType: Composite<Environment> = {
   fill: (_, parts) => parts.length === 2,
 };
 
-/**
- * A scope's variable values, as a map: null to the environment, true to the outer bindings or null, then name to value.
- */
+/** A scope's variable values. Encoded as the map `{ null: environment, true: outer bindings or null, name: value }`. */
 export const bindingsType: Composite<Bindings> = {
   kind: "composite",
   code: c.EXT_BINDINGS,

@@ -5,7 +5,6 @@ import { compile, nestedScope, type ScopeHandle } from "./factory.ts";
  * created in the scope, then the values (`bindings`), which may contain those functions.
  */
 export class Environment {
-  /** The values of the variables. */
   readonly bindings: Bindings = new Bindings(this);
 
   constructor(
@@ -18,7 +17,7 @@ export class Environment {
     return this.captures() as Record<string, unknown>;
   }
 
-  /** Omits `this` unless it is an object, since decoded functions get a default `this` anyway. */
+  /** Returns the variable names. Omits `this` unless it is an object; decoded functions get a default `this`. */
   names(): string[] {
     const values = this.read();
     return Object.keys(values).filter(name => name !== "this" || isObject(values.this));
@@ -51,7 +50,7 @@ export class BuiltEnvironment extends Environment {
   }
 
   /**
-   * Evaluates a function's source in this scope. The first is compiled with the scope; later ones use direct eval.
+   * Evaluates a function's source in this scope. The first function is compiled with the scope; later ones use eval.
    *
    * @throws SyntaxError, or any error thrown by a class body
    */

@@ -9,7 +9,7 @@ export interface ScopeHandle {
   assign(values: readonly unknown[]): void;
 }
 
-/** The result of the generated code. */
+/** The object that the generated code for a scope returns. */
 interface RawScope {
   strict(this: undefined, text: string, parent: unknown): unknown;
   sloppy(this: undefined, text: string, parent: unknown): unknown;
@@ -40,8 +40,8 @@ export function isVariableName(name: string): boolean {
 }
 
 /**
- * Creates a scope with these variables, initially undefined, and its first function, which avoids eval and so is
- * optimized like ordinary code. Compiled code is cached by source text.
+ * Creates a scope with these variables, initially undefined, and the scope's first function. That function is compiled
+ * without eval, so the JIT optimizes it like ordinary code. Compiled code is cached by source text.
  *
  * @throws SyntaxError
  */
@@ -132,8 +132,8 @@ return {
 }
 
 /**
- * Like `plainScopeSource`, but with a captured `this` for arrow functions. That object may contain the function, so it
- * must be bound after the function is created. A derived constructor allows this: `super()` binds `this` late.
+ * Like `plainScopeSource`, but for arrow functions that capture `this`. The `this` object may contain the function, so
+ * it can only be bound after the function exists. The scope is thus a derived constructor, where `super()` binds it.
  */
 function boundScopeSource(names: readonly string[], first: string): string {
   const variables = names.map(name => (name === "this" ? "$plasmidThis" : name));

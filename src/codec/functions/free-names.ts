@@ -2,7 +2,6 @@ import type { Function as FunctionNode, Node } from "acorn";
 import type { Scope } from "eslint-scope";
 import { childrenOf } from "./parser.ts";
 
-/** A range of source text. */
 export interface Range {
   readonly start: number;
   readonly end: number;

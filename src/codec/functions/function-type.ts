@@ -59,7 +59,7 @@ export const functionType: Composite<Function> = {
   },
 
   fill(fn, parts) {
-    // A class that this process already had is left unchanged.
+    // If `create` returned a class that this process already had, leave the class unchanged.
     if (!unfilled.delete(fn)) return true;
     const traits = parts[1] as number;
     const id = parts[2];
@@ -71,7 +71,7 @@ export const functionType: Composite<Function> = {
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
       if (!setMember(fn, parts[i] as number, key as string, parts[i + 2])) return false;
     }
-    // Sealed and frozen objects need nothing more, because each member was defined with its own flags.
+    // `preventExtensions` also restores sealed and frozen objects, because each member already has its own flags.
     if (traits & TRAIT.closed) Object.preventExtensions(fn);
     if (traits & TRAIT.closedPrototype) Object.preventExtensions(fn.prototype);
     if (typeof id === "string") rememberClass(id, fn);

@@ -9,7 +9,7 @@ const MEMBER = {
   setter: 16,
   /** The member belongs to the function's `prototype`, not to the function. */
   ofPrototype: 32,
-  /** Not a property: the value is the function whose `prototype` this one's prototype inherits from, or null. */
+  /** Not a property. The value is the function whose `prototype` is the parent of this `prototype`, or null. */
   inherits: 64,
 } as const;
 
@@ -74,7 +74,7 @@ function pushMember(members: unknown[], holder: object, key: PropertyKey, source
   const { value, get, set, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!;
   if ([value, get, set].every(fn => fn === undefined || isInSource(fn, source)) && (get ?? set ?? value)) return;
   const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
-  // The first half of an accessor must be configurable, so that the other can be added.
+  // A setter is defined before its getter, so it must be configurable for the getter to be added.
   const first = get === undefined ? flags : flags | MEMBER.configurable;
   if (set !== undefined) members.push(first + MEMBER.setter, key, set);
   if (get !== undefined) members.push(flags + MEMBER.getter, key, get);

@@ -29,7 +29,7 @@ function packageReason({ name }: Function): string {
 
 /** Whether a function is encoded by name, because it is a built-in that can't be rebuilt from source. */
 export function isEncodedByName(fn: Function): boolean {
-  // The functions of node:os have source text, but a native `Symbol.toPrimitive` method.
+  // Functions of node:os have source text, but a native `Symbol.toPrimitive` method that can't be rebuilt.
   const mayBeOwn = !isNative(fn as Callable) && !Object.hasOwn(fn, Symbol.toPrimitive);
   return !(mayBeOwn && sourceReason(fn) === null) && builtinName(fn) !== null;
 }
@@ -64,12 +64,12 @@ function captureReason(fn: Function, source: Source): string | null {
   return missing.length === 0 ? null : missingReason(fn, missing);
 }
 
-/** Appended for classes, because `isFromPackage` can't always detect where one is defined. */
+/** Extra advice in error messages about classes, because `isFromPackage` can't detect every class from a package. */
 const PACKAGE_CLASS = "; if it is from a package, register() it on both sides";
 
 const REQUIRE = "require belongs to its module; write await import(…), or import the module at the top of the file";
 
-/** Describes the first thunk result in the scope chain that is not an object, or returns null. */
+/** Checks that each captures thunk in the scope chain returns an object. Describes the first that does not. */
 function nonObject(environment: Environment | null): string | null {
   for (let scope = environment; scope !== null; scope = scope.outer) {
     const values: unknown = scope.read();

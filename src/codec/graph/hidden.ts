@@ -72,7 +72,7 @@ class Search {
   }
 }
 
-/** Primitives other than symbols are always encodable. */
+/** Whether a value could be unencodable. Primitives other than symbols never are. */
 function mayFail(value: unknown): value is object | symbol {
   return (typeof value === "object" && value !== null) || typeof value === "function" || typeof value === "symbol";
 }

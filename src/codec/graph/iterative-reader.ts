@@ -15,7 +15,6 @@ interface IterativeDecoder extends ValueDecoder {
   fill(type: Composite, object: object, parts: readonly unknown[], at: number): void;
 }
 
-/** A container that is being read. */
 interface Frame {
   /** Consumes any keys and holes, and returns whether another child value follows. */
   advance(decoder: IterativeDecoder): boolean;

@@ -181,7 +181,7 @@ interface Found {
 
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
 
-/** Returns null if a getter throws or returns something else on this second read. */
+/** Searches `root` for the first unsupported value. Returns null if a getter throws or the value is gone. */
 function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   try {
     return walk(encoder, root);

@@ -33,7 +33,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   copiesShared = false;
   hidden: HiddenProperties | null = null;
   attachment: object | null = null;
-  /** Null until a type asks for state, and again after each message. */
+  /** The current message's state objects, by class. Null until `stateOf` is called, and reset after each message. */
   protected states: Map<new () => MessageState, MessageState> | null = null;
 
   stateOf<T extends MessageState>(type: new () => T): T {
@@ -241,7 +241,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return writeList(this, values, count, p, depth);
   }
 
-  /** The only place that decides whether a list is long enough to pack. */
+  /** Whether a list is long enough to pack. */
   private mayPack(count: number): boolean {
     return count >= c.PACKED_MIN;
   }
@@ -291,9 +291,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   }
 
   protected override needWholeBuffer(value: ArrayBuffer): void {
-    // Throws if the SharedArrayBuffer has properties.
+    // Called only as a check: `typeIn` throws for a SharedArrayBuffer that has properties.
     if (!isArrayBuffer(value)) this.typeIn(value);
-    // A view already wrote this buffer, without its extras.
+    // Reject a buffer with a subclass or properties if an earlier view has already written it without them.
     else if (!this.usedRanges.withExtras.has(value) && !isBareBuffer(value)) this.refuse(value);
     super.needWholeBuffer(value);
   }

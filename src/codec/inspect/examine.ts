@@ -28,7 +28,7 @@ interface Level {
 }
 
 const MAX_SHOWN_PASSING = 10;
-/** More failures add nothing: a million unsupported elements in a list are usually one mistake. */
+/** Maximum failures reported. A million unsupported elements in a list are usually one mistake. */
 const MAX_FAILURES = 1000;
 
 /** Stands in for the value of a getter that threw. */
@@ -43,7 +43,7 @@ class Thrown {
     return this.#error;
   }
 
-  /** Avoids `instanceof`, which throws on a revoked Proxy. */
+  /** Tests for a Thrown without `instanceof`, which throws on a revoked Proxy. */
   static is(value: unknown): value is Thrown {
     return isObject(value) && #error in value;
   }

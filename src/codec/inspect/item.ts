@@ -6,10 +6,9 @@ import { elementStep, memberStep, type Step } from "../wire/path.ts";
 import type { Bytes } from "./bytes.ts";
 import { EXTENSIONS, type How } from "./kinds.ts";
 
-/** An item of a message. */
 export interface Item {
   readonly type: string;
-  /** A short rendering of the value, or null if the type says it all. */
+  /** A short rendering of the value, or null if `type` is enough to describe it. */
   readonly preview: string | null;
   readonly how: How;
   /** The value of a string or number, in case it is a key. */

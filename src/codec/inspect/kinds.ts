@@ -1,6 +1,6 @@
 import * as c from "../wire/constants.ts";
 
-/** The encoding of a part of a value. */
+/** How a part of a value was encoded; see `ExplainedPart.how`. */
 export type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";
 
 /** Labels and encodings of extension types. A registered type that is not listed is labelled with its class name. */

@@ -41,8 +41,8 @@ const SHOWN_FAILURES = 20;
 
 /**
  * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks
- * containers, members of instances, captured captured scope and static members of classes. It prints a tree
- * like `ray.util.inspect_serializability`.
+ * containers, members of instances, captured variables and static members of classes. It prints a tree like
+ * `ray.util.inspect_serializability`.
  *
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
  */

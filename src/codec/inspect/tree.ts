@@ -21,7 +21,6 @@ export interface Part {
   hidden: number;
 }
 
-/** The parts of a message. */
 export interface MessageTree {
   /** Whether the message contains back references. */
   readonly isGraph: boolean;

@@ -16,7 +16,7 @@ export function quoteKeys(keys: readonly string[]): string[] | null {
   return keys.map(key => JSON.stringify(key));
 }
 
-/** Runs a function body with the entries of `variables` as variables. Returns null if code generation is forbidden. */
+/** Runs `body` as a function with `variables` in scope. Returns its result, or null if eval is forbidden. */
 export function makeCode<T>(variables: Readonly<Record<string, unknown>>, body: string): T | null {
   try {
     return new Function(...Object.keys(variables), body)(...Object.values(variables)) as T;

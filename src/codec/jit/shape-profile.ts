@@ -1,6 +1,6 @@
 import { MAX_KEYS } from "./code.ts";
 
-/** Maximum objects skipped between two samples, while no code exists for their key count. */
+/** Until code is generated for a key count, objects are only sampled. At most this many are skipped in a row. */
 const MAX_SKIPPED = 7;
 /** Matching samples required before code is generated. Compiling costs as much as handling a few hundred objects. */
 const MIN_SAMPLES = 64;
@@ -9,7 +9,7 @@ const MAX_SAMPLE_SPREAD = 6;
 /** Shape misses tolerated before the generated code is dropped: this many, plus one per `HITS_PER_MISS` hits. */
 const TOLERATED_MISSES = 64;
 const HITS_PER_MISS = 8;
-/** If dropped code had fewer net hits than this, the required sample count doubles, up to `MAX_SAMPLES`. */
+/** Code dropped with fewer hits minus misses than this did not pay off. The next compile needs twice the samples. */
 const BREAK_EVEN_HITS = 1024;
 const MAX_SAMPLES = 1 << 20;
 const PROFILE_BITS = 8;
@@ -22,7 +22,7 @@ export interface ShapeCompiler<Code> {
   learner(profile: ShapeProfile<Code>): Code;
 }
 
-/** Tracks the dominant shape among objects with one signature hash, and generates code for it once it is hot. */
+/** Tracks the most common shape in one slot of `ShapeProfiles`, and generates code for it once it is hot. */
 export class ShapeProfile<Code> {
   /** The signature of the objects; see `signatureOf`. */
   private signature = -1;
@@ -42,7 +42,6 @@ export class ShapeProfile<Code> {
     this.learner = compiler.learner(this);
   }
 
-  /** The shape's key count. */
   get count(): number {
     return this.signature >> 16;
   }
@@ -65,7 +64,7 @@ export class ShapeProfile<Code> {
     return null;
   }
 
-  /** Records a shape mismatch. A nested object may already have caused the code to be dropped. */
+  /** Records a shape mismatch, and drops the generated code after too many. No-op if it was already dropped. */
   miss(): void {
     if (this.code === null) return;
     if (++this.misses * HITS_PER_MISS <= this.hits + TOLERATED_MISSES * HITS_PER_MISS) return;
@@ -75,7 +74,7 @@ export class ShapeProfile<Code> {
     this.signature = -1;
   }
 
-  /** Compiles code for a sampled object's keys. Their count is off if it had a duplicate key or decoded as a Map. */
+  /** Compiles code for an object's keys. Ignores objects with the wrong key count, as caused by a duplicate key. */
   learn(keys: readonly string[]): void {
     if (this.code !== null || keys.length !== this.count) return;
     this.hits = this.misses = 0;
@@ -112,7 +111,7 @@ export class ShapeProfiles<Code> {
     if (count > MAX_KEYS) return false;
     if (this.codes[count] !== 0) return true;
     if (this.skip-- > 0) return false;
-    // A fixed interval would always sample the same objects in messages with that many objects.
+    // Skip a random number of objects. A fixed interval could hit the same object in every message.
     this.skip = Math.floor(Math.random() * (MAX_SKIPPED + 1));
     return true;
   }

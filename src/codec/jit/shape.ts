@@ -7,15 +7,14 @@ import { Memoized } from "./memoized.ts";
 /** The values of one property across a list of records. */
 export type Column = unknown[];
 
-/** Splits objects into columns, reading each once. Returns them, or null if one is not plain or has different keys. */
+/** Copies objects' values into columns. Returns the objects, or null if one is not plain or has other keys. */
 type Gather = (objects: readonly unknown[], count: number, columns: readonly Column[]) => object[] | null;
-/** Builds objects from columns. */
 type Build = (columns: readonly Column[], count: number) => object[];
 /** Creates the objects without their values, so that columns can refer to them. */
 type Shells = (count: number) => object[];
 type Fill = (objects: readonly object[], columns: readonly Column[]) => void;
 
-/** Objects seen before a shape is compiled. Compiling costs as much as handling a few hundred. */
+/** Number of objects of a shape to see before generating code, which costs as much as handling a few hundred. */
 const COMPILED_OBJECTS = 500;
 
 /** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
@@ -80,7 +79,7 @@ function gather(keys: readonly string[], objects: readonly unknown[], count: num
   return found;
 }
 
-/** Store refs need no separate check: their marker is either a symbol property or on their class's prototype. */
+/** Whether a value has `Object.prototype`. Store refs fail this check or the later one for symbol keys. */
 function isPlain(value: unknown): boolean {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
@@ -97,7 +96,7 @@ function fill(keys: readonly string[], objects: readonly object[], columns: read
   }
 }
 
-/** Generates the four functions for fixed keys. An object the same size as its predecessor skips the built-in check. */
+/** Generates `gather`, `build`, `shells` and `fill` for these keys. Returns null if that is not possible. */
 function compile(keys: readonly string[]): Shape["code"] {
   const quoted = quoteKeys(keys);
   if (quoted === null || areSparse(keys)) return null;

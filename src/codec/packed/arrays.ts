@@ -24,7 +24,7 @@ export function writeArrays(
   const arrays: object[] = [];
   const lengths: number[] = new Array(count);
   const elements = gather(values, count, arrays, lengths);
-  // Checking for duplicates with a Set costs half as much as hashing them into the memo, which rarely needs them.
+  // Find repeated arrays with a Set, at half the cost of the memo's hash table, which can then be filled lazily.
   if (elements === null || new Set(arrays).size !== arrays.length) return -1;
   if (!encoder.memo.addAll(arrays, Array.prototype, true)) return -1;
   const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);

@@ -5,7 +5,7 @@ import { BufferPart } from "../tables/back-reference-reader.ts";
 import { failPart } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 
-/** The maximum value of each integer width represents null. */
+/** The value that represents null, by typed array kind: the maximum of that integer width. */
 const NULLS: Readonly<Record<number, number>> = {
   [KIND_UINT8]: 0xff,
   [KIND_UINT16]: 0xffff,

@@ -4,8 +4,8 @@ import * as c from "../wire/constants.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
 
 /**
- * Containers that hold packed lists. The writers expect an already numbered object, and return -1 if it can't be
- * packed.
+ * Writes an array as a packed list. Like the Map and Set writers below, it expects an object that already has a
+ * back-reference number, and returns -1 if the object can't be packed.
  */
 
 export function writePackedArray(encoder: ValueEncoder, array: readonly unknown[], p: number, depth: number): number {
@@ -38,11 +38,11 @@ export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[
   return q;
 }
 
-// Captured because a subclass may override them.
+// Saved built-in methods, because a subclass may override them.
 const mapKeys = Map.prototype.keys;
 const mapValues = Map.prototype.values;
 
-/** A packed list that starts with a string or number can't refer back to the Map or Set being decoded. */
+/** Whether a value is a string or number. A packed list of those can't refer back to its Map or Set. */
 function isScalar(value: unknown): boolean {
   return typeof value === "string" || typeof value === "number";
 }

@@ -1,4 +1,4 @@
-/** Maximum number of columns hashed. Long lists stop as soon as a sample of their hashes has no duplicates. */
+/** Maximum number of columns hashed in short and in long lists. Long lists stop early once the hashes vary enough. */
 const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
 /** Average collisions allowed per object before content hashing is abandoned. */
@@ -16,8 +16,8 @@ let slots = new Int32Array(1024);
 let hashes = new Int32Array(512);
 
 /**
- * Whether a list has no repeated object; null if the contents are too similar to tell cheaply. Identity hashing is the
- * most expensive part of encoding a list, so this hashes the contents and compares identities only on collisions.
+ * Whether a list has no repeated object. Returns null if the contents are too similar to decide cheaply. Hashing by
+ * identity is the slowest part of encoding a list, so this hashes the contents and compares objects only on collisions.
  *
  * `columns` holds the property values already read. An object whose getters return varying values counts as two.
  */
@@ -53,7 +53,7 @@ function isIncreasing(column: Column): boolean {
   return true;
 }
 
-/** Open addressing: a slot holds the index of an object, plus one. */
+/** Implements `areDistinct` for the current `hashes`. Each slot of `table` holds an object index plus one. */
 function probe(objects: readonly object[], table: Int32Array, mask: number): boolean | null {
   let left = objects.length * PROBES;
   for (let i = 0; i < objects.length; i++) {

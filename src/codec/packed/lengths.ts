@@ -7,7 +7,7 @@ export interface Lengths {
   readonly none: number;
 }
 
-/** The maximum value of each width represents null. */
+/** The one-byte and two-byte lengths that represent null. */
 export const NO_BYTE = 0xff;
 export const NO_WORD = 0xffff;
 

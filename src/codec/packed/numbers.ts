@@ -24,7 +24,7 @@ const MAX_RETAINED_LENGTH = 1 << 16;
 export function writeNumbers(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   let scratch = integers;
   if (scratch === null || scratch.length < count) scratch = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
-  // Null while it is in use, because an accessor among the elements may encode other numbers.
+  // Take the scratch array while using it, because a getter among the elements may call this function again.
   integers = null;
   let min = 0;
   let max = 0;
@@ -92,7 +92,7 @@ function writeDoubles(
     if ((value | 0) !== value) wide++;
     view.setFloat64(q, value, true);
   }
-  // If most elements are integers, plain MessagePack is usually shorter, even at nine bytes per double.
+  // Give up if most elements are integers, because plain MessagePack is then usually shorter.
   return wide * 2 >= count ? q : -1;
 }
 
@@ -122,7 +122,7 @@ export function readNumbers(decoder: ValueDecoder, size: number): number[] {
 
 // One function per kind keeps each loop monomorphic for the JIT.
 
-/** Unrolling by four saves 25%. */
+/** Reads `count` doubles. The loop is unrolled four times, which saves 25% of the time. */
 function readDoubles(view: DataView, p: number, count: number): number[] {
   const numbers: number[] = new Array(count);
   let i = 0;

@@ -3,7 +3,7 @@ import { type Column, Shape } from "../jit/shape.ts";
 import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
-/** Records with one key save little; see also `readRecords`. */
+/** Packing records with one key saves little, and `readRecords` needs two keys to bound its memory use. */
 const MIN_KEYS = 2;
 const MAX_KEYS = 1000;
 
@@ -42,7 +42,8 @@ function hasKeys(value: unknown, count: number): boolean {
 /**
  * Reads a list of records that ends at `end`. `slot` is the back-reference number reserved for the list.
  *
- * Only a record's values occupy bytes. Requiring two keys ensures that records can't outnumber bytes, even if nested.
+ * A packed record takes no bytes except for its values. Requiring two keys stops a short message from creating more
+ * records than it has bytes by nesting them.
  */
 export function readRecords(decoder: ValueDecoder, end: number, depth: number, slot: number): object[] {
   const start = decoder.p;

@@ -11,8 +11,8 @@ const MAX_MEAN_UNITS = 512;
 const SHORT_UNITS = 16;
 const SAMPLES = 16;
 /**
- * A substring keeps its parent string alive, so strings are sliced from bounded windows: at most `WINDOW` strings, or
- * `WINDOW_BYTES` unless a single string is longer.
+ * The decoder slices strings from a larger decoded string, the window. Each slice keeps its window alive, so a window
+ * holds at most `WINDOW` strings, or `WINDOW_BYTES` bytes unless a single string is longer.
  */
 const WINDOW = 128;
 const WINDOW_BYTES = 4096;
@@ -27,7 +27,7 @@ export function writeStrings(encoder: ValueEncoder, values: readonly unknown[], 
   return short < 0 ? writeJoined(encoder, values, count, p) : short;
 }
 
-/** Estimated from a sample. */
+/** Whether the mean string length is at most `SHORT_UNITS`, estimated from a sample. */
 function areShort(values: readonly unknown[], count: number): boolean {
   let units = 0;
   for (let i = 0; i < SAMPLES; i++) {
@@ -101,7 +101,7 @@ function writeHead(encoder: ValueEncoder, count: number, p: number): number {
   return q;
 }
 
-/** Joins the strings, because one native UTF-8 conversion is cheaper than one per string. */
+/** Writes the strings joined into one, because a single UTF-8 conversion is cheaper than one per string. */
 function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const strings: (string | null)[] = new Array(count);
   const lengths = writeHead(encoder, count, p);
@@ -117,7 +117,7 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
       bytes[lengths + i] = length;
       units += length;
       if (length > maxLength) maxLength = length;
-      // Reading a character flattens a rope once; `join` alone would resolve it again on every encode.
+      // Reading a character makes JavaScriptCore flatten a rope for good. `join` would redo that work on every encode.
       if (length > 0) union |= value.charCodeAt(0);
     } else {
       if (value !== null) return -1;
@@ -163,7 +163,7 @@ function splitAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string
     const stop = Math.min(i + WINDOW, count);
     const units = sumLengths(lengths, i, stop);
     const window = utf8Slice.call(decoder.bytes, p, p + units);
-    // Invalid UTF-8 bytes also decode to one code unit each: U+FFFD.
+    // Check for U+FFFD as well as the length, because an invalid byte also decodes to one code unit.
     if (window.length !== units || window.includes("\uFFFD")) return null;
     cut(window, lengths, i, stop, strings);
     p += units;

@@ -7,7 +7,7 @@ import { writeWholeView } from "../types/views.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
-/** Shorter lists save nothing. */
+/** Minimum list length for `writeViews`, which is no faster for shorter lists. */
 export const MIN_VIEWS = 8;
 
 /**

@@ -28,7 +28,6 @@ export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
   ...types.flatMap(type => (type.kind === "leaf" ? [...type.readers] : [])),
 ]);
 
-/** Composites by extension code. */
 export const compositeByCode: readonly (Composite | undefined)[] = byCode(
   types.filter(type => type.kind === "composite").map(type => [type.code, type]),
 );

@@ -60,7 +60,7 @@ const equivalents = new WeakMap<object, Leaf | Composite | null>();
 export function equivalentType(prototype: object): Leaf | Composite | undefined {
   let known = equivalents.get(prototype);
   if (known === undefined) {
-    // Cache the result: the replacement's instances may outlive its time as the global.
+    // Cache the result, because instances of a replacement class may still exist after the global is restored.
     known = findEquivalent(prototype) ?? null;
     equivalents.set(prototype, known);
   }

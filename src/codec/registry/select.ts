@@ -68,7 +68,7 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   throw new UnsupportedValue(SHARED);
 }
 
-/** Registered functions are encoded by name, and others by value if `code` is set. */
+/** Selects a function's extension type: by name if it is registered, otherwise as source text if `code` is set. */
 function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   if (registeredName(value) !== undefined) return named as unknown as Leaf;
   const name = nameOf(value);
@@ -77,9 +77,7 @@ function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   return named as unknown as Leaf;
 }
 
-/**
- * Whether an object's prototype implies no internal state, so that it could be a built-in with a replaced prototype.
- */
+/** Whether the prototype makes an object look ordinary, so that it could be a built-in with a replaced prototype. */
 function mayHaveLostPrototype(value: object, base: Leaf | Composite | null, native: string | null): boolean {
   if (base === null) return !Array.isArray(value);
   if (base === (error as unknown)) return isLegacyError(value);

@@ -131,7 +131,7 @@ export function hiddenAt(parts: readonly unknown[], index: number): unknown {
 export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
   if (!Object.isExtensible(value)) return true;
-  // Types without prototypes write the class themselves.
+  // A type with no `prototypes`, such as a class instance, writes the class itself, so the class is not an extra.
   if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && extraClass(value, base, allowed) !== null;
   return extraClass(value, base, allowed) !== null || extraKeys(value, base, allowed.code).length > 0;
 }
@@ -172,7 +172,7 @@ function extraKeys(value: object, base: Leaf | Composite | null, code: boolean):
 function isOmitted(value: object, key: string | symbol, code: boolean): boolean {
   const descriptor = Object.getOwnPropertyDescriptor(value, key);
   if (descriptor === undefined) return false;
-  // The buffers of a ShellError have a native, enumerable `toJSON`.
+  // Omit the native, enumerable `toJSON` that Bun adds to the output buffers of a ShellError.
   if (key === "toJSON" && ArrayBuffer.isView(value) && typeof descriptor.value === "function") {
     if (isNative(descriptor.value as Callable)) return true;
   }
@@ -189,14 +189,14 @@ function allExtraKeys(value: object, base: Leaf | Composite | null): (string | s
   if (types.isTypedArray(value)) return keys.slice(indexCount(keys));
   if (base?.owns !== undefined) return keys.filter(key => base.owns?.(value, key) !== true);
   if (base !== null && base.prototypes.length > 0) return keys;
-  // A function's arguments are a plain object with indexes.
+  // An `arguments` object is written as a plain object with index keys, without its non-enumerable properties.
   if (keys.length === Object.keys(value).length || types.isArgumentsObject(value)) return [];
   return keys.filter(key => typeof key === "symbol" || !Object.prototype.propertyIsEnumerable.call(value, key));
 }
 
 /**
- * Returns the read-only or non-configurable keys among those the base type writes; they are repeated with their flags.
- * Checking every descriptor is too slow, so this runs only for objects that already have extras.
+ * Returns the read-only or non-configurable keys that the base type writes. They are written again as extras to
+ * preserve their flags. Checking every descriptor is slow, so this runs only for objects that have other extras.
  */
 function fixedKeys(value: object, base: Leaf | Composite | null, level: number): string[] {
   const holdsMembers = base === null || base.prototypes.length === 0;
@@ -223,8 +223,7 @@ function flagsOf({ writable, get, enumerable, configurable }: PropertyDescriptor
 
 function define(object: object, key: unknown, value: unknown, flags: number): boolean {
   if ((typeof key !== "string" && typeof key !== "symbol") || !(flags >= 0 && flags < 8)) return false;
-  // A message may not add elements to an array here, or change its length: a few bytes could ask for any number of
-  // slots.
+  // Don't let extras add array elements or change the length: a tiny message could allocate a huge array.
   if (Array.isArray(object) && typeof key === "string" && !mayDefine(object, key, value)) return false;
   if (typeof key === "string" && isFarIndex(key) && !Object.hasOwn(object, key)) {
     setProperty(object as Record<string, unknown>, key, value);
@@ -278,10 +277,7 @@ function isContainer(lead: number): boolean {
 
 const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_SHARED, c.EXT_REDUCED, c.EXT_SERIALIZED];
 
-/**
- * Whether a type may have extras. Values that the message does not create itself may be shared, so must not be
- * modified.
- */
+/** Whether extras may be applied to this extension type. Not if it decodes to an existing, possibly shared value. */
 function allowsExtras(code: number): boolean {
   if (code === -1 || code === c.EXT_TIMESTAMP) return true;
   return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);

@@ -29,7 +29,7 @@ export abstract class BackReferenceReader extends Input {
     for (const object of objects) this.objects.push(object);
   }
 
-  /** An inline view takes two numbers: one for itself and one for its buffer. */
+  /** Numbers a view whose bytes are inline. It takes two back-reference numbers, the second for its buffer. */
   trackView(view: ArrayBufferView): void {
     if (this.objects !== null) this.objects.push(view, LAZY_BUFFER);
   }
@@ -97,9 +97,7 @@ export abstract class BackReferenceReader extends Input {
   }
 }
 
-/**
- * An out-of-band buffer that is a slice of a larger ArrayBuffer. It can back a view, but not be an ArrayBuffer itself.
- */
+/** An out-of-band buffer that is part of a larger ArrayBuffer. It can back a view, but not decode as a buffer. */
 export class BufferPart {
   constructor(readonly bytes: Uint8Array) {}
 

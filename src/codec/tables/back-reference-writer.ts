@@ -44,7 +44,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** Whether the message so far holds a back reference. */
   protected hasBackReferences = false;
   protected referenceEncoder: ReferenceEncoder | null = null;
-  /** Numbers of the objects that the decoder can't have created yet, because creating them needs the current part. */
+  /** Back-reference numbers of objects whose creation arguments are being written. Referring to one is an error. */
   protected readonly uncreated: number[] = [];
   private readonly referenceMemo = new Memo();
   // The current call's tables. A reentrant call overwrites `buffers` and `references` with its own.
@@ -77,7 +77,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** Rewrites the message's views once all of them are known. Returns the new end offset. */
   protected rewriteViews(end: number): number {
     this.usedRanges.settle(this.bufferThreshold);
-    // Later buffers are added again during the rewrite, so that the list stays in message order.
+    // Drop the out-of-band buffers of the views to be rewritten. The rewrite adds them again in message order.
     this.ownBuffers.length = this.finalBuffers;
     return this.rewrites.apply(this, this.ownChunks, end);
   }
@@ -87,7 +87,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     const buffers = this.ownBuffers.length;
     if (this.rewrites.lastStart < 0) this.finalBuffers = buffers;
     const end = write(p);
-    // Always rewrite a view with an out-of-band buffer, because its index depends on the other extents.
+    // Without an extent, a view is always rewritten. An out-of-band view needs that, since its index may change.
     this.rewrites.add({ start: p, end, write, extent: this.ownBuffers.length === buffers ? extent : undefined });
     return end;
   }

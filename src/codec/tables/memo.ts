@@ -5,14 +5,12 @@
 const MAX_LINEAR_SCAN = 16;
 
 /**
- * Objects added one by one, as in a tree, go into a WeakMap, which is a third faster to fill and release. Objects from
- * lists are looked up more often than added, and a Map does that twice as fast.
+ * Maps objects to their numbers. A WeakMap is used if objects are added one by one, since it is a third faster to fill
+ * and release. A Map is used for objects from lists, which are mostly looked up, since it does that twice as fast.
  */
 type Numbers = Map<object, number> | WeakMap<object, number>;
 
-/**
- * A batch of objects that are numbered but not yet hashed. They are distinct from each other and from earlier objects.
- */
+/** A batch of distinct, new objects that have numbers but are not in the hash table yet. */
 interface Pending {
   readonly objects: readonly object[];
   /** Their common prototype. */
@@ -87,7 +85,7 @@ export class Memo {
     return this.storeAll(objects, start, 1);
   }
 
-  /** Like `addAll`, for views, each numbered just before its buffer. Distinct new buffers imply distinct new views. */
+  /** Like `addAll`, but numbers each view and then its buffer. Only the buffers are checked for repeats. */
   addViews(views: readonly object[], kind: object, buffers: readonly object[], distinct: boolean): boolean {
     if (this.pending !== null) this.storePending(null);
     const start = this.count;

@@ -60,7 +60,7 @@ function candidateOf(name: BuiltinName): Candidate {
 
 /**
  * Whether an object has no own keys besides `keys`, is extensible, and is not a built-in. Only the length of
- * `Reflect.ownKeys` is used, so JavaScriptCore does not allocate that array.
+ * `Reflect.ownKeys` is used, which lets JavaScriptCore skip allocating the array.
  */
 export function isOrdinaryObject(object: object, keys: readonly string[]): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
@@ -81,9 +81,9 @@ export function isOrdinaryMember(object: object, keys: readonly string[]): boole
 export const BUILTIN = -1;
 
 /**
- * Returns the estimated size of a plain object with these own keys (at least one), or `BUILTIN`. Other objects in a
- * list with the same keys and size need no check: a built-in can match only by rare coincidence, with more than six
- * keys. Returns NaN, which equals no size, if that shortcut does not apply.
+ * Checks that an object with these own keys (at least one) is plain. Returns `BUILTIN` if not, otherwise its estimated
+ * size. The caller can skip the check for objects with the same keys and size; a built-in matches those only by rare
+ * coincidence, with more than six keys. Returns NaN instead of the size if skipping would be unsafe.
  */
 export function ordinarySize(object: object, keys: readonly string[]): number {
   const bytes = shallowSizeOf(object);
@@ -92,15 +92,15 @@ export function ordinarySize(object: object, keys: readonly string[]): number {
 }
 
 /**
- * Whether an object is plain although a built-in could have its size; most such objects have more than six properties.
- * The full check takes longer than writing the object, so it is skipped if a similar object has passed it.
+ * Whether an object is plain, given that its size matches a built-in's, which mostly happens above six properties. The
+ * full check takes longer than writing the object, so it is skipped if a similar object has passed it.
  */
 function isOrdinaryWide(object: object, keys: readonly string[], bytes: number): boolean {
   const isSeen = areSizesKnown && !hasIndexes(keys) && hasPlainSignature(bytes, keys.length, keys[keys.length - 1]!);
   return isSeen || isOrdinaryOfSize(object, keys, bytes);
 }
 
-/** The full, uncached check. */
+/** Like `isOrdinaryWide`, but always runs the full check. */
 function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number): boolean {
   const names = keys.length - indexCount(keys);
   return typeOfSize(object, bytes - names) === undefined && hasNoNativeState(object, keys, bytes, names);
@@ -108,7 +108,7 @@ function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number
 
 /** Identifies a supported built-in by its internal slots, ignoring its prototype. `keys` are its own keys. */
 export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type | undefined {
-  // RegExps and boxed strings have a non-enumerable property that does not count towards the size.
+  // Test for RegExps and boxed strings directly, because their non-enumerable property skews the size estimate.
   if (keys.length !== Object.keys(object).length) {
     if (types.isRegExp(object)) return regexp as unknown as Type;
     if (types.isStringObject(object)) return boxed;
@@ -122,7 +122,7 @@ export function unknownNativeClassOf(object: object, keys: readonly (string | sy
   return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);
 }
 
-/** `size` is the estimate minus 1 per named property. Index properties don't count towards the estimate. */
+/** Returns an object's built-in type, if any. `size` is its size estimate minus 1 per non-index property. */
 function typeOfSize(object: object, size: number): Type | undefined {
   if (ArrayBuffer.isView(object)) return view as unknown as Type;
   // Clamp the size: it is negative for a Proxy that reports many keys.

@@ -8,7 +8,7 @@ import { hasNoExtraKeys, isEmptyAndExtensible, setProperty } from "./property.ts
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;
 
-// Captured because a subclass may override them.
+// Saved built-in methods, because a subclass may override them.
 const forEachEntry = mapPrototype.forEach;
 const forEachMember = setPrototype.forEach;
 const mapSize = getterOf<ReadonlyMap<unknown, unknown>, number>(mapPrototype, "size");
@@ -74,7 +74,7 @@ export const set: Composite<Set<unknown>> = {
   },
 };
 
-/** An object with no prototype. One with `Object.prototype` is a plain MessagePack map. */
+/** An object whose prototype is null. Ordinary objects are written as plain MessagePack maps instead. */
 export const nullObject: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_NULL_OBJECT,

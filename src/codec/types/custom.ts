@@ -16,7 +16,7 @@ const serializeStep: Step = index => (index === 0 ? ".constructor" : ".serialize
 
 let built = 0;
 
-/** Counts the objects built by reduce functions and serializers. Only those functions can copy such objects. */
+/** Returns how many objects reduce functions and serializers have built. Callers compare it around a decode. */
 export function builtObjects(): number {
   return built;
 }
@@ -158,7 +158,7 @@ function isClass(callable: Callable): boolean {
 
 function isConstructor(callable: Callable): boolean {
   try {
-    // Constructs a plain Object, with the callable only as `new.target`.
+    // Test whether the callable is a constructor without running it, by passing it only as `new.target`.
     Reflect.construct(Object, [], callable);
     return true;
   } catch {

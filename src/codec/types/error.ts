@@ -43,7 +43,7 @@ const decoded = new WeakSet<object>();
 
 const step: Step = (index, key) => (index < 2 ? "" : memberStep(index, key));
 
-/** An Error, as a map: null to the built-in class name, then its standard non-enumerable properties. */
+/** An Error, encoded as a map. The key null holds the built-in class name; the rest are standard error properties. */
 export const error: Composite<Error> = {
   kind: "composite",
   code: c.EXT_ERROR,
@@ -100,8 +100,8 @@ function createError(name: string): Error | null {
 }
 
 /**
- * Whether a property is JavaScriptCore's record of where the error was created. Parsers often assign their own `line`
- * and `column`, which stay non-enumerable but then disagree with the stack.
+ * Whether a property is JavaScriptCore's record of where the error was created. Parsers often overwrite `line` and
+ * `column` with their own values. Those are recognized because they differ from the position in the stack trace.
  */
 export function isOrigin(value: object, key: string | symbol): boolean {
   if (!ORIGIN.has(key) || decoded.has(value) || !isHidden(value, key as string)) return false;
@@ -113,7 +113,7 @@ export function isOrigin(value: object, key: string | symbol): boolean {
   return named === undefined || +named === position;
 }
 
-/** Whether an ES5-style constructor created the object, which only inherits from Error. It decodes as a real error. */
+/** Whether an object inherits from Error but was built by an ES5-style constructor. It decodes as a real error. */
 export function isLegacyError(value: object): boolean {
   const ctor = isError(value) ? undefined : constructorOf(value);
   return ctor !== undefined && !isNative(ctor) && KINDS.has(nativeAncestor(value) ?? "");

@@ -8,9 +8,7 @@ import { hasNoExtraKeys, setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 
-/**
- * An instance of a registered class, as a map: null to the class, then its properties. Decoding runs no constructor.
- */
+/** A registered class's instance, encoded as the map `{ null: class, ...properties }`. Decoding runs no constructor. */
 export const instance: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_INSTANCE,

@@ -18,7 +18,7 @@ export function lostPrototypeReason(value: object): string | null {
   const keys = Reflect.ownKeys(value);
   const type = builtinTypeOf(value, keys);
   if (type !== undefined) {
-    // All typed arrays share one type.
+    // All views share one extension type, so take the class name from the view itself.
     const name = ArrayBuffer.isView(value)
       ? (arrayName.call(value) ?? "DataView")
       : ownConstructor(type.prototypes[0]!)?.name;

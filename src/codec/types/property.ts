@@ -11,7 +11,7 @@ let slots = 0;
 let specialBelow = 0x3a;
 const ALL = 0x10000;
 
-/** Resets the slot budget for a message of this size. A nested decode resets it too, which is harmless. */
+/** Resets the budget of empty element slots for a message of this size. A nested decode may safely reset it. */
 export function allowSlots(bytes: number): void {
   slots = SPARE_SLOTS + bytes;
 }
@@ -61,7 +61,7 @@ export function isFarIndex(key: string): boolean {
   return index >= DENSE_INDEXES && index < SPARSE_INDEX && String(index) === key;
 }
 
-/** Whether these keys would allocate empty slots. Generated code bypasses the slot budget, so must not handle them. */
+/** Whether these keys would allocate empty element slots. Generated code has no slot budget, so must avoid them. */
 export function areSparse(keys: readonly string[]): boolean {
   return keys.some(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
 }

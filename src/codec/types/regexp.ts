@@ -18,7 +18,7 @@ const FLAGS = [
 ].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(prototype, name!)] as const);
 
 const MAX_FREE_NAMES = 50;
-/** Cost per pair of named groups: JavaScriptCore compares each name with all earlier ones. */
+/** Estimated compile time per pair of named groups, since JavaScriptCore compares every name with every other. */
 const MS_PER_PAIR = 80e-6;
 
 function countOf(text: string, part: string): number {

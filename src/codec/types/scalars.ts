@@ -4,7 +4,7 @@ import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 
-/** Always uses an extension, because small MessagePack integers would decode as numbers. */
+/** Writes a BigInt, always as an extension, because a MessagePack integer would decode as a number. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {
   if (fitsInt64(value)) {
     const q = output.writeExtHeader(c.EXT_BIGINT, 8, p);

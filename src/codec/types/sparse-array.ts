@@ -22,18 +22,15 @@ export function isSparse(array: readonly unknown[]): boolean {
 }
 
 /**
- * Returns the constant for an element that reads as undefined: undefined or a hole. `hasOwn` converts the index to a
- * string, which takes up to 1 µs, so it is called only if the index may be inherited.
+ * Returns `CONSTANT_UNDEFINED` or `CONSTANT_HOLE` for an element that reads as undefined. `hasOwn` takes up to 1 µs for
+ * an index, so it is called only if `Array.prototype` has that index too.
  */
 export function undefinedOrHole(array: readonly unknown[], index: number): number {
   if (!(index in array)) return c.CONSTANT_HOLE;
   return !(index in Array.prototype) || Object.hasOwn(array, index) ? c.CONSTANT_UNDEFINED : c.CONSTANT_HOLE;
 }
 
-/**
- * An array that is mostly holes: a map from `null` to the length, then from each index to its element, in ascending
- * order.
- */
+/** An array that is mostly holes, encoded as the map `{ null: length, index: element, … }` with ascending indexes. */
 export const sparseArray: Composite<unknown[]> = {
   kind: "composite",
   code: c.EXT_SPARSE_ARRAY,
@@ -46,7 +43,7 @@ export const sparseArray: Composite<unknown[]> = {
     const parts: unknown[] = [null, value.length];
     for (const key of Object.keys(value)) {
       const index = Number(key);
-      // Indexes come first and in order; named properties, which an array's encoding leaves out, follow.
+      // Stop at the first named property. Indexes are listed first, and named properties are not written here.
       if (!isIndex(index) || String(index) !== key) break;
       parts.push(index, value[index]);
     }

@@ -101,8 +101,8 @@ function kindOf(value: object): Kind {
 }
 
 /**
- * `toString` round-trips most classes. The exceptions are Duration, which merges seconds with smaller units, and
- * ZonedDateTime, whose parsing depends on the reader's time zone data.
+ * Returns the functions that convert a Temporal class to a string and back. Most classes use `toString`. Duration
+ * can't, as that merges seconds with smaller units. Nor can ZonedDateTime, whose parsing depends on time zone data.
  */
 function formOf(name: string, type: TemporalClass): Pick<Kind, "write" | "read"> {
   const field = (value: object, key: string) => Reflect.get(type.prototype, key, value) as unknown;

@@ -38,7 +38,7 @@ export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand
   return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(bytes), at), p);
 }
 
-/** Writes an item that contains an out-of-band index. After a view that may be rewritten, the index may change too. */
+/** Writes an item with an out-of-band index. If an earlier view may be rewritten, marks this item for rewriting. */
 function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: number): number {
   return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeRewritable(write, p);
 }

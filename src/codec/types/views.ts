@@ -63,7 +63,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
     if (!isBare) usedRanges.withExtras.add(value);
     if (isResizable(value)) return writeResizable(encoder, value, p);
     const bytes = lengthOfBuffer(value);
-    // A buffer with extras is written inline, because the decoder must not modify a buffer that its caller supplied.
+    // A buffer with a subclass or properties stays inline. Restoring them would modify the decoding caller's buffer.
     return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.isOutOfBand(value, 0, bytes), p);
   },
 };
@@ -177,7 +177,7 @@ function isBareView(value: object): boolean {
   try {
     return ArrayBuffer.isView(value) && isOrdinaryTypedArray(value);
   } catch {
-    // A typed array with the prototype of a DataView.
+    // The check throws for a typed array that was given the prototype of a DataView.
     return false;
   }
 }
@@ -405,7 +405,7 @@ function readKind(decoder: DecodeContext): number {
 /** Copies bytes out of the message, whose memory the caller may reuse. */
 function copyBytes(decoder: DecodeContext, start: number, size: number): Uint8Array<ArrayBuffer> {
   const { bytes } = decoder;
-  // A Buffer's `slice` does not copy.
+  // Use `slice` only on a plain Uint8Array, because a Buffer's does not copy.
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return uint8Slice.call(bytes, start, start + size);
   const short = shortView(KIND_UINT8, bytes, start, size);
   if (short !== null) return short as Uint8Array<ArrayBuffer>;

@@ -25,7 +25,7 @@ const AUTHORITY = /^[^a-z]*(?:(?:https?|wss?|ftp):[/\\]*|file:[/\\]{2})([^/?#\\]
 /** Matches a non-ASCII character, or a percent escape that may decode to one. */
 const WIDE = /[%\u0080-\uffff]/;
 const LONG_HOST = 1000;
-/** Cost per pair of characters in a host: sorting combining marks is quadratic. */
+/** Estimated parse time per pair of characters in a host. Sorting Unicode combining marks takes quadratic time. */
 const MS_PER_MARK_PAIR = 0.5e-6;
 
 /** Whether an object is a native URL, not a polyfill. */
@@ -84,7 +84,7 @@ const linkedParams: Composite = {
   parts: (value, encoder) => [searchParamsOf, [encoder.stateOf(UrlLinks).ownerOf(value)]],
 };
 
-/** Cost per pair of headers: Bun compares each name with all earlier ones. */
+/** Estimated time per pair of headers, since Bun compares each new name with all earlier ones. */
 const MS_PER_NAME_PAIR = 10e-6;
 
 function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composite<T> {

@@ -1,4 +1,4 @@
-// BigInts are big-endian two's complement. Readers accept any length; writers use 8 bytes, or the minimum if larger.
+// BigInts are big-endian two's complement. Readers accept any length. Writers use 8 bytes, or more if necessary.
 
 const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
@@ -20,7 +20,7 @@ export function bigIntToBytes(value: bigint): Uint8Array {
 }
 
 /**
- * An empty array decodes as 0.
+ * Decodes a two's complement BigInt. An empty array decodes as 0.
  *
  * @throws RangeError if the value exceeds the maximum BigInt size.
  */

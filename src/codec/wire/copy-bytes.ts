@@ -1,10 +1,7 @@
 import { ptr } from "bun:ffi";
 
 const PAGE_BYTES = 4096;
-/**
- * Only copies in this size range are affected. Shorter ones, and those larger than the CPU cache, use other
- * instructions.
- */
+/** The size range in which libc copies with `rep movsb`, which can be slow; see `copyBytes`. */
 const SLOW_FROM_BYTES = 2048;
 const SLOW_TO_BYTES = 1 << 23;
 /** A copy is slow if the target is less than this many bytes after the source, modulo the page size. */

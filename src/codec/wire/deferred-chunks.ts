@@ -12,8 +12,8 @@ export interface Chunk {
 }
 
 /**
- * Large parts of a message that are copied only when the message is complete. Each is therefore copied once. Otherwise,
- * growing the output and slicing the message from it would copy it again.
+ * Large parts of a message whose copying is deferred until the message is complete, so that each is copied only once.
+ * Written immediately, they would be copied again whenever the output grows, and once more into the result.
  */
 export class DeferredChunks {
   private readonly deferredChunks: Chunk[] = [];
@@ -73,8 +73,8 @@ export class DeferredChunks {
   }
 
   /**
-   * Merges `written[0, end)` with the chunks. `head` is the size of a header inserted after their offsets were
-   * recorded.
+   * Returns the complete message: `written[0, end)` with the chunks inserted. `head` is the size of a header that was
+   * prepended after the chunks' offsets were recorded.
    */
   fill(written: Uint8Array, end: number, head: number): Uint8Array<ArrayBuffer> {
     if (end + this.total > MAX_MESSAGE_BYTES) failSize();

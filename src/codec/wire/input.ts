@@ -3,12 +3,12 @@ import { DecodeError } from "./errors.ts";
 import { locate, type StepTable } from "./locate.ts";
 import { latin1Slice, readText } from "./text.ts";
 
-/** Strings are sliced from a decoded window of this size, which stays small because each slice keeps it alive. */
+/** Short strings are sliced from a larger decoded string, the window. It is small because slices keep it alive. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
 /** Up to this size, the string cache is as fast as slicing a window. */
 const SHORT_BYTES = 8;
-/** A window that yields fewer strings than this is a net loss, and disables windows for the rest of the message. */
+/** If fewer strings than this are sliced from a window, windows are disabled for the rest of the message. */
 const MIN_WINDOW_USES = 3;
 
 /** Up to this message size, assembling doubles byte by byte is cheaper than creating a DataView. */
@@ -97,7 +97,7 @@ export abstract class Input {
     throw this.failure;
   }
 
-  /** Lets `fail` follow a path into extension types. */
+  /** Returns the path formatters of the extension types, which `fail` needs to report a path inside one. */
   protected abstract stepTable(): StepTable;
 
   truncated(): never {
@@ -165,7 +165,7 @@ export abstract class Input {
     return ((bytes[p]! << 24) | (bytes[p + 1]! << 16) | (bytes[p + 2]! << 8) | bytes[p + 3]!) >>> 0;
   }
 
-  /** Returns a BigInt if the value is not a safe integer. */
+  /** Reads an unsigned 64-bit integer. Returns a BigInt if it is not a safe integer. */
   protected readU64(): number | bigint {
     const p = this.p;
     const value = this.readU32() * 0x100000000 + this.readU32();

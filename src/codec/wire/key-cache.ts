@@ -8,7 +8,7 @@ const SLOTS = 4096;
  * A recently decoded key, and the slot of the key that followed it. Similar objects repeat their key order, so the next
  * key can usually be predicted and compared without hashing.
  *
- * Keys link by slot, because a chain of references could keep any number of them alive.
+ * `next` is a slot index rather than a reference, because a chain of references could keep evicted keys alive.
  */
 export class Key {
   next = 0;
@@ -26,7 +26,7 @@ export class Key {
   }
 }
 
-/** ASCII keys by hash; collisions overwrite. The empty key hashes to slot 0, and marks the other slots as unused. */
+/** Cached ASCII keys by hash. A collision overwrites the slot. Unused slots hold the empty key. */
 export const recentKeys: Key[] = new Array(SLOTS).fill(new Key("", 0));
 
 /** Predicts an object's first key from its key count modulo 16. */

@@ -8,16 +8,10 @@ import { utf8Length, utf8Write } from "./text.ts";
 /** Byte arrays of at least this size are deferred, so that they are copied once instead of twice. */
 const MIN_DEFERRED_BYTES = 1 << 14;
 
-/**
- * Thrown when a caller's memory is full; `Encoder.encodeInto` catches it. It is a constant without a stack, because it
- * is not an error.
- */
+/** Thrown when the caller's memory is full, and caught by `Encoder.encodeInto`. A symbol needs no stack trace. */
 export const FULL = Symbol("the target is full");
 
-/**
- * Up to this size, `new Uint8Array` and a native copy take a third of the time of `slice`, which needs 40 ns for a
- * single byte.
- */
+/** Up to this size, allocating and copying is three times faster than `slice`, which takes at least 40 ns. */
 const SMALL_BYTES = 1000;
 /** Up to this size, a loop takes less time than a native copy. */
 const LOOP_BYTES = 24;
@@ -42,7 +36,6 @@ export class Output {
   bytes: Uint8Array;
   view: DataView;
   capacity: number;
-  /** The value that is being written. */
   root: unknown = undefined;
   /** @internal */
   readonly rewrites = new Rewrites();
@@ -189,7 +182,7 @@ export class Output {
     return p + 5;
   }
 
-  /** The fast path for short ASCII strings is kept small so that the JIT inlines it. */
+  /** Writes a string. This method handles only short ASCII strings itself, to stay small enough for inlining. */
   writeString(text: string, p: number): number {
     const length = text.length;
     if (length > 10) return this.writeLongString(text, p);
@@ -242,7 +235,7 @@ export class Output {
     return q;
   }
 
-  /** Returns -1 if the string has a lone surrogate, which UTF-8 can't represent. */
+  /** Writes a string as UTF-8. Returns -1 if it has a lone surrogate, which UTF-8 can't represent. */
   writeUtf8(text: string, p: number): number {
     const length = text.length;
     // Three bytes per code unit always suffice. Compute the exact length only if that much does not fit.

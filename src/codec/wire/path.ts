@@ -1,8 +1,6 @@
 // Path syntax: `$` is the root, then `.name`, `["odd name"]`, `[3]`, `.get("key")` for a Map, `.values()[3]` for a Set.
 
-/**
- * Formats the path segment for child `index`. In maps, even children are keys, and `key` is the key of an odd child.
- */
+/** Formats the path segment for child `index`. A map's children alternate key and value; `key` is the value's key. */
 export type Step = (index: number, key: unknown) => string;
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
@@ -11,7 +9,7 @@ const SHOWN_STEPS = 40;
 
 export const elementStep: Step = index => `[${index}]`;
 
-/** An error in a key is reported at the object itself. */
+/** The segment for an object's property. A key has no segment, so its errors are reported at the object. */
 export const memberStep: Step = (index, key) => {
   if (index % 2 === 0) return "";
   return typeof key === "string" && IDENTIFIER.test(key) ? `.${key}` : `[${show(key)}]`;

@@ -82,7 +82,7 @@ export class ReusableOutput extends Output {
     if (!this.mayOverflow) super.leaveFixed(p, size);
     const written = this.bytes.subarray(0, p);
     this.useOwn();
-    // Deferred chunks would need newly allocated memory for the result, which costs more than a second copy.
+    // Don't defer chunks: merging them needs a new allocation, which costs more than copying them twice.
     this.deferredChunks = null;
     this.ensure(0, p + size);
     this.bytes.set(written);

@@ -68,11 +68,11 @@ export class Rewrites {
   /** Writes the pieces again, in the message that ends at `end`. Returns its new end. */
   apply(output: Output, deferred: DeferredChunks, end: number): number {
     const { pieces, enclosures } = this;
-    // The new pieces are final.
+    // Stop tracking, because the pieces written below are never rewritten again.
     this.clear();
     let p = pieces[0]!.start;
     const old = new OldOutput(output, deferred, p, end);
-    // Cumulative growth before each piece: `moved` in the output buffer, `grown` including deferred chunks.
+    // Bytes gained before each piece. `moved` counts only the output buffer; `grown` also counts deferred chunks.
     const moved = [0];
     const grown = [0];
     for (const piece of pieces) {
@@ -132,7 +132,7 @@ class OldOutput {
     return size;
   }
 
-  /** A chunk follows its header, so a chunk at exactly `until` belongs to the preceding bytes. */
+  /** Takes the next deferred chunk at or before `until`. One exactly at `until` belongs to the header before it. */
   private nextChunk(until: number): Chunk | undefined {
     const chunk = this.chunks[this.chunk];
     if (chunk === undefined || chunk.at > until) return undefined;

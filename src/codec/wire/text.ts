@@ -63,7 +63,7 @@ function readShort(bytes: Uint8Array, start: number, end: number): string | null
 function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
   if (end - start > MAX_SLICED_BYTES) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
-  // U+FFFD either replaces invalid UTF-8 or was in the original string; strict decoding tells which.
+  // U+FFFD may replace invalid UTF-8 or be part of the original string. Strict decoding distinguishes the two.
   return text.includes("\uFFFD") ? readStrictly(bytes, start, end) : text;
 }
 
