@@ -53,7 +53,7 @@ interface Table {
 /** apache-arrow's constructors, looked up by name. */
 type Constructors = Record<string, Constructor | undefined>;
 
-/** Stores and loads tables of apache-arrow. */
+/** Converts apache-arrow tables to and from their encoded form. */
 export class Apache implements Library {
   readonly prototype: object;
   readonly #arrow: ApacheArrow;
@@ -69,7 +69,7 @@ export class Apache implements Library {
     // A batch without rows may lack the data of its columns.
     const nonEmpty = batches.filter(batch => batch.numRows > 0);
     const columns = nonEmpty[0]?.data.children;
-    // When columns share a name, the library's schema gives them all the last one's type, so use the data's type.
+    // The library's schema gives same-named columns the type of the last one, so take each type from the column data.
     const fields = schema.fields.map(({ name, nullable, metadata, type }, i) =>
       describe({ name, nullable, metadata, type: columns?.[i]?.type ?? type }),
     );
@@ -92,7 +92,7 @@ export class Apache implements Library {
       const children = columns.map((column, i) => this.#data(schema.fields[i]!.type, fields[i]!, column, dictionaries));
       return new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as Table["batches"][number];
     });
-    // RecordBatch unifies the types of same-named columns in its schema, and the Table's schema must match.
+    // Use the first batch's schema: RecordBatch changes the types of same-named columns, and the Table must match it.
     return new Table(loaded[0]?.schema ?? schema, loaded) as object;
   }
 
@@ -120,7 +120,7 @@ export class Apache implements Library {
     }
     const children = (field.children ?? []).map(child => this.#field(child));
     const [child] = children;
-    // The other constructors take only the child, if there is one.
+    // Constructor arguments by type. Types that are not listed take only their child field, if they have one.
     const args: Record<number, unknown[]> = {
       [Type.Int]: [signed, bitWidth],
       [Type.Float]: [precision],

@@ -1,6 +1,6 @@
 import { hasBit } from "./bits.ts";
 
-/** A view is a length followed by either a short inline value, or a 4-byte prefix, a buffer index and an offset. */
+/** Size of a view: a length, then either a short inline value or a 4-byte prefix, a buffer index and an offset. */
 export const VIEW_BYTES = 16;
 export const MAX_INLINE_BYTES = 12;
 
@@ -31,7 +31,7 @@ export function sliceBinaryViews(
     data.subarray(ranges[i]!.first, Math.max(ranges[i]!.first, ranges[i]!.end)),
   );
   if (ranges.every(({ first, end }) => first === 0 || end === 0)) return [sliced, ...trimmed];
-  // `slice` of a Buffer would not copy.
+  // Copy with the constructor, because `slice` does not copy if the array is a Buffer.
   const rebased = new Uint8Array(sliced);
   const to = new DataView(rebased.buffer);
   each((at, range, offset) => to.setInt32(at + 12, offset - range.first, true));

@@ -11,7 +11,7 @@ export interface Chunk {
   readonly length: number;
   /** Bit offset of the first row in the bitmaps. All other buffers start at the first row. */
   readonly firstBit: number;
-  /** Negative if it is unknown. */
+  /** Number of nulls; negative if unknown. */
   readonly nullCount: number;
   readonly validity?: Uint8Array | null;
   readonly values?: Elements | null;
@@ -26,7 +26,6 @@ export interface Chunk {
   readonly dictionary?: Dictionary;
 }
 
-/** The values of a dictionary. */
 export interface Dictionary {
   /** Identity of the dictionary, shared by all chunks that use it. */
   readonly key: object;

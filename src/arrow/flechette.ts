@@ -80,18 +80,16 @@ interface Table {
   readonly children: readonly Column[];
 }
 
-/**
- * The Columns created for each dictionary. They share batches, but flechette's writer needs one Column per type object.
- */
+/** Caches a Column per dictionary and type object, because flechette's writer can't share one between types. */
 type Dictionaries = Map<readonly StoredArray[], Map<LibraryType, Column>>;
 
-/** Batch lengths of loaded tables that have no columns, which flechette cannot represent. */
+/** The batch lengths of loaded tables without columns. Kept here because flechette has nowhere to store them. */
 const lengthsWithoutColumns = new WeakMap<object, number[]>();
 
-/** Version 5 of Arrow's metadata, and little-endian numbers. */
+/** Arrow metadata version V5 (encoded as 4), and little-endian byte order. */
 const SCHEMA = { version: 4, endianness: 0 };
 
-/** Stores and loads tables of flechette. */
+/** Converts flechette tables to and from their encoded form. */
 export class FlechetteLibrary implements Library {
   readonly prototype: object;
   readonly #flechette: Flechette;
@@ -163,13 +161,13 @@ export class FlechetteLibrary implements Library {
     // flechette's `map()` would wrap the key and value in a new entries field, so build the type directly.
     if (typeId === Type.Map)
       return { typeId, keysSorted: field.keysSorted, children, offsets: Int32Array } as LibraryType;
-    // The other factories take only the children.
+    // Factory arguments by type. Types that are not listed take only their child fields.
     const args: Record<number, unknown[]> = {
       [Type.Int]: [bitWidth, signed],
       [Type.Float]: [precision],
       [Type.Decimal]: [precision, scale, bitWidth],
       [Type.Date]: [unit],
-      // Older versions do not derive the width from the unit.
+      // Older versions of flechette do not derive the bit width from the unit.
       [Type.Time]: [unit, bitWidth],
       [Type.Timestamp]: [unit, timezone],
       [Type.Interval]: [unit],
@@ -203,7 +201,7 @@ export class FlechetteLibrary implements Library {
       ...{ length, nullCount, typeIds, offsets, sizes },
       type: factor === undefined ? type : { ...type, scale: 0 },
       validity: validity ?? new Uint8Array(0),
-      // flechette searches the whole run-ends array, so it must not include padding.
+      // Trim the padding of integer arrays: they may hold run ends, and flechette searches the whole array.
       values: typeId === Type.Int && values && values.length > length ? values.subarray(0, length) : values,
       children: field.children?.map((child, i) =>
         this.#batch(type.children![i]!.type, child, children![i]!, dictionaries),
@@ -222,7 +220,7 @@ export class FlechetteLibrary implements Library {
     return batch;
   }
 
-  /** Replaces flechette's `setDictionary`, which decodes all values at once, and throws if one has no JavaScript form. */
+  /** Attaches a dictionary. flechette's own method decodes every value, and throws if JavaScript can't hold one. */
   #setDictionary(batch: Batch, field: StoredField, parts: readonly StoredArray[], dictionaries: Dictionaries): void {
     const type = batch.type.dictionary!;
     const columns = dictionaries.getOrInsertComputed(parts, () => new Map());

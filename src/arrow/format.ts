@@ -170,12 +170,12 @@ export function hasOffsets({ typeId, mode }: TypeInfo): boolean {
 
 const withLargeOffsets = new Set<number>([Type.LargeBinary, Type.LargeUtf8, Type.LargeList, Type.LargeListView]);
 
-/** The bytes of one offset, for a type that has offsets. */
+/** Returns the size in bytes of one offset, for a type that has offsets. */
 export function offsetBytes({ typeId }: TypeInfo): 4 | 8 {
   return withLargeOffsets.has(typeId) ? 8 : 4;
 }
 
-/** Whether a type has sizes in addition to its offsets. */
+/** Whether a type is ListView or LargeListView, whose arrays have a buffer of sizes besides the offsets. */
 export function isListView({ typeId }: TypeInfo): boolean {
   return typeId === Type.ListView || typeId === Type.LargeListView;
 }

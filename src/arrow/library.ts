@@ -11,7 +11,7 @@ export interface Library {
   load(schema: StoredSchema, batches: readonly StoredBatch[]): object;
 }
 
-/** A column's name and type, as both libraries have them. */
+/** A column's name and type. The fields of apache-arrow and of flechette both have this shape. */
 export interface LibraryField {
   readonly name: string;
   readonly type: LibraryType;

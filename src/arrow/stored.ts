@@ -14,7 +14,6 @@ export type Elements =
   | Float32Array
   | Float64Array;
 
-/** A constructor of one of those typed arrays. */
 export interface ElementsConstructor {
   readonly BYTES_PER_ELEMENT: number;
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): Elements;
@@ -59,7 +58,7 @@ export interface StoredBatch {
 /** Returns an empty array of a field's type. */
 export function emptyArray({ format, children, dictionary }: StoredField): StoredArray {
   const type = parseFormat(format);
-  // An empty array has one offset, and 8 bytes fit either offset width.
+  // Even an empty array has one offset. 8 zero bytes serve for both 32-bit and 64-bit offsets.
   const buffer = (i: number) => (i === 0 && hasValidity(type) ? null : new Uint8Array(8));
   return {
     length: 0,

@@ -1,9 +1,7 @@
 import { LoneView } from "../codec/types/views.ts";
 import type { Elements, StoredArray, StoredBatch } from "./stored.ts";
 
-/**
- * Gaps between the arrays of a buffer count as padding up to this many bytes, or 1/PADDING_DIVISOR of the used bytes.
- */
+/** A buffer is encoded whole if its gaps total at most this many bytes, or 1/PADDING_DIVISOR of its used bytes. */
 const PADDING_BYTES = 4096;
 const PADDING_DIVISOR = 32;
 
@@ -38,7 +36,7 @@ export function trimBuffers(batches: readonly StoredBatch[]): void {
   }
 }
 
-/** `slice` of a Buffer would not copy. */
+/** Copies an array's elements. Uses the built-in `slice`, because a Buffer's own does not copy. */
 const copyOf = (elements: Elements) => Uint8Array.prototype.slice.call(elements);
 
 /** All arrays of the batches, with each dictionary once. */

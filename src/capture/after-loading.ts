@@ -31,7 +31,7 @@ export class AfterLoading {
     try {
       this.#work();
     } catch {
-      // The next run retries.
+      // Ignore the error; the next run of the application redoes the work.
     }
   };
 }

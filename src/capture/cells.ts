@@ -11,15 +11,15 @@ export interface Cell {
   readonly name: string;
   readonly scope: Scope;
   readonly variables: readonly Variable[];
-  /** The cell of the nearest outer scope that a function uses together with this one. */
+  /** The nearest cell of an outer scope whose variables are used by the same closures; null if there is none. */
   readonly outer: Cell | null;
-  /** The offset of the declaration. */
+  /** The source offset at which the cell's declaration is inserted. */
   readonly at: number;
   /** True for the module scope, where hoisted functions may use the cell before its declaration. */
   readonly isTop: boolean;
 }
 
-/** The cells of a module, by variable. */
+/** Groups the reassigned variables that closures capture into cells, and returns the cell of each variable. */
 export function cellsOf(module: Module, closures: readonly Closure[]): ReadonlyMap<Variable, Cell> {
   const groups = new Groups();
   for (const { node, variables } of closures) {

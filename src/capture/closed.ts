@@ -14,9 +14,9 @@ import {
 } from "./start.ts";
 
 /**
- * Determines whether the log is closed: every relative import of a logged file resolves to a logged file or to one that
- * is never rewritten. Caches the result and compacts the log. If a new file may shadow an imported one, the decision is
- * left to the next run, because Bun resolves imports against cached directory listings.
+ * Returns whether the log is closed: every relative import of a logged file resolves to a logged file, or to a file
+ * that is never rewritten. Caches the result and compacts the log. If a file created during this run may shadow an
+ * imported one, returns false without caching, because Bun's cached directory listings may be stale.
  */
 export function noteClosed(directory: string, name: string, filter: RegExp): boolean {
   const cache = new Cache([directory]);
@@ -34,7 +34,7 @@ export function noteClosed(directory: string, name: string, filter: RegExp): boo
 
 function describeDirectory(path: string): [path: string, changed: number, modules: string] {
   const changed = changedAt(path) ?? 0;
-  // Another change within the same clock tick would keep this timestamp, so rely on the file names alone.
+  // A very recent timestamp could hide a further change. Record 0 instead, so that the next run compares file names.
   return [path, changed > Date.now() - CLOCK_STEP_MS ? 0 : changed, hashModuleNames(path)];
 }
 
@@ -59,7 +59,7 @@ function shadowableDirectories(files: readonly LoggedFile[], filter: RegExp): Se
     for (const specifier of attributed) if (filter.test(resolve(specifier, from) ?? path)) return null;
     for (const specifier of [...relative, ...unhooked]) {
       if (!specifier.startsWith(".")) {
-        // A package's symlink can change without any application file changing.
+        // A non-relative import of an application file goes through a symlink, which can change unnoticed.
         if (filter.test(resolve(specifier, from) ?? "")) return null;
         continue;
       }

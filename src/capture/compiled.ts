@@ -4,10 +4,7 @@ import { applyEdits, blank } from "../codec/functions/edits.ts";
 import { TRANSPILED_PRAGMA } from "../engine/module-loader.ts";
 import { sourceMap } from "./source-map.ts";
 
-/**
- * Globals that Bun's transpiler never touches. Flags and bunfig.toml can define or drop others, and `require` is
- * rewritten.
- */
+/** Globals that Bun's transpiler never replaces. Flags and bunfig.toml can define or drop other globals. */
 const STANDARD_GLOBALS = new Set(
   `undefined NaN Infinity globalThis Object Function Array String Number Boolean Symbol BigInt Math JSON Date RegExp Promise Proxy Reflect
    Map Set WeakMap WeakSet WeakRef FinalizationRegistry Iterator Intl Atomics Error AggregateError EvalError RangeError ReferenceError
@@ -19,7 +16,7 @@ const STANDARD_GLOBALS = new Set(
 /** Syntax that Bun's transpiler rewrites: `import.meta` and `import()`. */
 const COMPILED = /\bimport\s*(?:\.|\()/;
 
-/** Any other specifier could be a macro import. */
+/** Matches path and `node:` specifiers. Any other specifier could import a macro, which needs the transpiler. */
 const PLAIN_SPECIFIER = /^(?:[./]|node:)/;
 
 /**

@@ -6,7 +6,7 @@ import { loaderOf } from "./start.ts";
  */
 const COMPUTED = /\bimport\s*\((?!\s*"[^"\\]*"\s*[,)])|(?<!\btypeof )\b\w*[rR]equire\b(?!\s*&&|\s*\(\s*"[^"\\]*"\s*\))/;
 
-/** Also matches `require` calls that the transpiler's import scan misses, such as `module.require("./a")`. */
+/** Matches `require` calls, including those that Bun's import scan misses, such as `module.require("./a")`. */
 const REQUIRED = /[rR]equire\s*\(\s*"([^"\\]*)"/g;
 
 export interface Imports {
@@ -20,13 +20,13 @@ export interface Imports {
 export function importsOf(text: string, path: string): Imports {
   try {
     const loader = loaderOf(path) as "ts";
-    // Transpiling removes comments. In TypeScript, an unused import is a type import.
+    // Transpile to remove comments, and TypeScript's unused imports, which only import types.
     const code = new Bun.Transpiler({ loader, trimUnusedImports: loader.startsWith("ts") }).transformSync(text);
     const imported = new Bun.Transpiler({ loader: "js" }).scanImports(code).map(found => found.path);
     const required = [...code.matchAll(REQUIRED)].map(([, specifier]) => specifier!);
     const all = [...new Set([...imported, ...required])].filter(specifier => !/^(?:node|bun):/.test(specifier));
     const hooked = all.filter(specifier => specifier.startsWith(".") && HOOKED_SPECIFIER.test(specifier));
-    // Macros run when a module is transpiled.
+    // A macro can generate any code, so the imports of a module that may use one are unknown.
     const isOpen = COMPUTED.test(code) || /\bmacro\b/.test(text);
     return { relative: isOpen ? null : hooked, unhooked: all.filter(specifier => !HOOKED_SPECIFIER.test(specifier)) };
   } catch {

@@ -73,7 +73,7 @@ export function isModule(module: Module, path: string): boolean {
   const outside = scopes.globalScope!.through.map(({ identifier }) => identifier as Node & { name: string });
   const uses = (...names: string[]) => outside.some(node => names.includes(node.name) && !isMainCheck(module, node));
   if (program.body.some(({ type }) => type.startsWith("Export"))) return true;
-  // In a file that uses these, Bun either treats imports as type imports or rejects the file.
+  // Bun rejects a file that mixes imports with `module` or `exports`, unless the imports are only types.
   if (uses("module", "exports")) return false;
   if (program.body.some(({ type }) => type.startsWith("Import"))) return true;
   const isCommon = lexicalUses(program).this || uses("require", "__filename", "__dirname");

@@ -31,7 +31,7 @@ function quoted(target: Loose): string {
   return target.type === "Identifier" ? JSON.stringify(target.name) : "";
 }
 
-/** JSX is compiled to an object with a property for each attribute. */
+/** Returns the quoted name of a JSX attribute, or "" for other nodes. Attributes compile to object properties. */
 function attributeOf(holder: Loose): string {
   if (holder.type !== "JSXAttribute") return "";
   const id = holder.name as Loose;

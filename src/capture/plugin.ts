@@ -13,7 +13,7 @@ import { escapeRegExp, type Hooks, type LoadedFile, pathFilter, runtime, sourceO
  * importer.
  *
  * @param files files that are already known, and that the caller has a filter for
- * @param note records in the cache whether the log is closed
+ * @param note caches whether the log is closed, meaning that it covers every relative import
  * @param isNoted whether the cache already has that record for the known files
  */
 export function addHooks(
@@ -36,7 +36,7 @@ export function addHooks(
       isResolving = false;
     }
   });
-  // Threads share Bun's directory cache, so a Worker can't tell whether it is up to date.
+  // Only the main thread calls `note`. A Worker shares Bun's directory cache, and can't know whether it is stale.
   const scheduleNote = () => Bun.isMainThread && afterLoading.schedule();
   if (!isNoted) scheduleNote();
   const inspect = (specifier: string, importer: string) => {
@@ -64,7 +64,7 @@ export function addHooks(
     return undefined;
   };
   inspectUnhooked();
-  // Every rewritten module imports the runtime. Excluding it in the filter is several times cheaper than a hook call.
+  // Skip the capture runtime, which every rewritten module imports. The filter is several times cheaper than a hook.
   const imports = new RegExp(`^(?!node:|bun:|${escapeRegExp(runtime)}$)`);
   build.onResolve({ filter: imports }, ({ path, importer }) => resolve(path, importer));
   return { resolve, load };

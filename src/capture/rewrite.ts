@@ -165,7 +165,7 @@ class Rewriter {
     const after = name === "" ? "" : ` }, ${name}`;
     const isNew = parent.type === "NewExpression" && (parent as Node & { callee: Node }).callee === node;
     const [open, close] = isNew ? ["(", ")"] : ["", ""];
-    // A class declaration needs no semicolon, but the call that replaces it could continue on the next line.
+    // Add a semicolon where the source needed none. Otherwise the next line could continue the inserted call.
     const end = node.type === "ClassDeclaration" || this.endsStatement(node) ? ";" : "";
     this.wrap(node, `${open}${before}`, `${after}, ${this.arguments(closure)})${close}${end}`);
   }
@@ -207,7 +207,7 @@ class Rewriter {
     return `${CAPTURE}(${name}, ${this.arguments(closure)})`;
   }
 
-  /** Returns the arguments after the function: its captures, and the cell that it shares. */
+  /** Returns the source of the `capture` arguments that follow the function: its captures and its shared cell. */
   private arguments({ node, variables, usesThis, usesJsx }: Closure): string {
     const own = variables.filter(variable => !this.cells.has(variable)).map(variable => this.member(variable));
     if (usesThis) own.push("this: this");

@@ -1,6 +1,6 @@
 import { blank } from "../codec/functions/edits.ts";
 
-/** A doc comment at the start of a line. Unclosed ones match too, or each would rescan the rest of the source. */
+/** Matches a doc comment at the start of a line. An unclosed one matches to the end, to avoid quadratic time. */
 const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
 
 /** Comments that affect tools, which must be kept. */
@@ -8,11 +8,11 @@ const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;
 
 /** Strips doc comments so that Bun parses less at each startup. Line numbers are preserved. */
 export function stripDocComments(text: string, transpiler: Bun.Transpiler): string {
-  // Macros run when a module is transpiled.
+  // Skip modules that may use macros, because the check below transpiles the module, which would run them.
   if (/\bmacro\b/.test(text)) return text;
   const shorter = text.replace(DOCUMENTATION, comment => (HAS_EFFECT.test(comment) ? comment : blank(comment)));
   try {
-    // A string can contain text that looks like a comment.
+    // The pattern can also match inside a string, so check that the transpiled code is unchanged.
     return transpiler.transformSync(shorter) === transpiler.transformSync(text) ? shorter : text;
   } catch {
     return text;

@@ -70,9 +70,9 @@ export class Sources {
     return next;
   }
 
-  /** The special treatment that the file needs; undefined if it is loaded as usual. */
+  /** Returns how the loader must handle an import, or undefined if Bun can load it as usual. */
   find(specifier: string, importer: string): Found | undefined {
-    // Packages can import application files only by absolute path.
+    // Skip a package's relative imports. It can reach application files only by absolute path.
     if (specifier.startsWith(".") && importer.includes("/node_modules/")) return undefined;
     const isAttributed = this.#attributed.has(`${importer}\0${specifier}`);
     const directory = dirname(importer);
@@ -114,7 +114,7 @@ export class Sources {
     for (const specifier of unhooked) this.#unhooked.push([specifier, path]);
   }
 
-  /** Cached by content and base name, so a moved or restored file is not rewritten again. */
+  /** Rewrites a file. Results are cached by content and base name, so a moved file is not rewritten again. */
   #rewritten(source: Buffer, path: string): Rewritten {
     const key = new Bun.CryptoHasher("sha256")
       .update(`${this.#version}\n${basename(path)}\n`)

@@ -45,7 +45,7 @@ export interface Hooks {
 
 /** The remainder of the preload, which is loaded on first use. */
 export interface LazyPreload {
-  /** `note` records for the next run whether the log is closed. `isNoted` is true if that record is up to date. */
+  /** Installs the hooks. `note` caches the result of `isClosed`. `isNoted` means that the cache is up to date. */
   addHooks(
     build: PluginBuilder,
     filter: RegExp,
@@ -96,7 +96,7 @@ function setup(build: PluginBuilder, rest: LazyPreload): void {
   if (rewritten.length > 0) {
     build.onLoad({ filter: pathFilter(rewritten) }, ({ path }) => {
       const file = files.get(path)!;
-      // A module that is loaded again may have changed.
+      // If a module is loaded a second time, its file may have changed, so bypass the logged source.
       if (hooks !== undefined || file.text === CONSUMED) return allHooks().load(path);
       files.set(path, { ...file, text: CONSUMED });
       return sourceOf(file.text!, path);
@@ -108,7 +108,7 @@ function setup(build: PluginBuilder, rest: LazyPreload): void {
     return;
   }
 
-  // A closed log covers only relative imports. Packages can still reach application files through other specifiers.
+  // The log covers every relative import, but other specifiers can still resolve to application files. Check those.
   const seen = new Set<string>();
   let isResolving = false;
   build.onResolve(
@@ -233,7 +233,7 @@ export function checksumOf(bytes: Uint8Array): string {
   return String(Bun.hash(bytes));
 }
 
-/** Returns undefined if the path is not a regular file, or changed after `latest`. */
+/** Returns a file's stamp, or undefined if it is not a regular file or changed after the time `latest`. */
 export function stampOf(path: string, latest = Number.POSITIVE_INFINITY): Stamp | undefined {
   const info = tryLstat(path);
   if (info === undefined || !info.isFile() || info.ctimeMs > latest) return undefined;
@@ -256,8 +256,8 @@ function isSame(a: Stamp, b: Stamp | undefined): boolean {
 }
 
 /**
- * Uses mmap because the caller may need only part of the file. Cache files are replaced or appended to, never
- * truncated.
+ * Maps a cache file into memory, because the caller may need only part of it. This is safe because cache files are
+ * replaced or appended to, never truncated.
  */
 export function mapFile(directory: string, name: string): Buffer | undefined {
   try {
@@ -282,7 +282,7 @@ export function cacheDirectories(): string[] {
   );
 }
 
-/** Creates the directory if it is missing. Returns true if no other user except root can modify or replace it. */
+/** Creates the directory if needed. Returns true if only the current user and root can modify or replace it. */
 export function isPrivate(directory: string): boolean {
   try {
     if (lstatSync(directory, MAYBE_MISSING) === undefined) mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -359,8 +359,8 @@ export function bytesOf(text: string): Buffer {
 }
 
 /**
- * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string, but 1.4 reads them as
- * Latin-1.
+ * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string. However, Bun 1.4 reads
+ * bytes as Latin-1, so non-ASCII source is passed as a string.
  */
 export function sourceOf(bytes: Uint8Array, path: string): OnLoadResultSourceCode {
   return { contents: bytes[0] === 0xef ? new TextDecoder().decode(bytes) : bytes, loader: loaderOf(path) };

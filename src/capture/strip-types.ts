@@ -10,7 +10,7 @@ const TYPE_WRAPPERS = new Set([
   "TSInstantiationExpression",
 ]);
 
-/** Properties that hold types. */
+/** The keys of syntax nodes that hold type annotations. */
 const TYPES = new Set([
   "typeAnnotation",
   "returnType",
@@ -50,7 +50,7 @@ function stripValue(value: unknown): unknown {
 
 const DROPPED = Symbol("dropped");
 
-/** Preserves holes in arrays and patterns. */
+/** Strips the types from one element of a node list. Holes in arrays and patterns are preserved. */
 function stripElement(value: unknown): unknown {
   return isNode(value) ? (stripTypes(value) ?? DROPPED) : value;
 }

@@ -21,11 +21,11 @@ function startOfArrow(text: string, from: number, node: FunctionNode): number {
   const isAsync = node.async && text.startsWith("async", at) && at !== first;
   const isBare = at === first && text.startsWith("=>", skipTrivia(text, node.params[0]!.end));
   const start = isAsync || isBare ? at : opening.at(-1);
-  // With a single opening parenthesis, these really are type parameters.
+  // If the only parenthesis is the function's own, `<T>` is a type parameter list and the parser was right.
   return start === undefined || start === opening[0] ? node.start : start;
 }
 
-/** Matches one item at a time, because JavaScriptCore reports no match when a group repeats too many times. */
+/** One run of whitespace or one comment. Used in a loop: JavaScriptCore fails if a group repeats too often. */
 const TRIVIA = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 
 /** Returns the offset after the whitespace and comments that start at `from`. */

@@ -85,7 +85,7 @@ export class FlowPromise<T> extends Promise<T> {
     flow.outer = innermostLive(active);
     // Unlink ended flows. Hand-over-hand locking in a loop would otherwise grow the chain without bound.
     for (let each = flow.outer; each !== undefined; each = each.outer) each.outer = innermostLive(each.outer);
-    // Never restore the flow of a call that wasn't awaited.
+    // Remember the flow to restore for the callers, skipping the flow of an earlier call that wasn't awaited.
     flow.previous = active === undefined || active.isAwaited ? active : active.previous;
     current.enterWith(flow);
     return this;
@@ -101,13 +101,10 @@ export class FlowPromise<T> extends Promise<T> {
   }
 }
 
-/**
- * Handles an `await` of the call. If it comes from the code that made the call, restores the flow of that code's
- * callers.
- */
+/** Handles an `await` of an `acquire` call. If the awaiting code made that call, restores the flow for its callers. */
 function onAwait(flow: Flow): void {
   if (flow.tick !== tick) return;
-  // The code may have made other calls since.
+  // Find this flow among the enclosing ones. The code may have made other `acquire` calls without awaiting them.
   let found = current.getStore();
   while (found !== undefined && found !== flow && !found.isAwaited) found = found.outer;
   if (found !== flow) return;

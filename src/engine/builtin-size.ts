@@ -1,16 +1,17 @@
 // A Map whose prototype was set to Object.prototype looks like a plain object, and the codec would drop its entries.
 // Testing every object for Map, URL and so on would take longer than encoding it, so JavaScriptCore's size estimate
 // serves as a filter. An object created by JavaScript has inline slots for its first properties, usually six; a
-// built-in has none. Each named property adds 1 to the estimate. After subtracting those, the "base size" is:      32,
-// 48, 64, 112                 for built-ins of a fixed size     64 and more                     for built-ins that grow
-// with their contents     30, 31, 44 to 47, 58 to 63      for JavaScript objects with up to six inline slots     72 and
-// more                     for JavaScript objects with more slots
+// built-in has none. The "base size" is the estimate minus 1 per named property:
+//   32, 48, 64, 112               built-ins of a fixed size
+//   64 and more                   built-ins that grow with their contents
+//   30, 31, 44 to 47, 58 to 63    JavaScript objects with up to six inline slots
+//   72 and more                   JavaScript objects with more slots
 
 import * as types from "node:util/types";
 import { nativeClassOf } from "./native-class.ts";
 import { shallowSizeOf } from "./object-size.ts";
 
-/** Deleted properties still count towards the size. A built-in with more of them may be mistaken for a plain object. */
+/** Deleted properties still add to the size. A built-in with more than this many may be mistaken for plain. */
 const MAX_DELETED = 7;
 
 const fixed = <Name extends string>(name: Name, size: number) => ({ name, from: size, to: size + MAX_DELETED });
@@ -24,10 +25,10 @@ const SIZES = [
   fixed("DOMException", 48), // since Bun 1.5
   fixed("ZonedDateTime", 64),
   growing("URLSearchParams", 64), // 72 before Bun 1.5
-  // These take at least 128.
+  // In practice, these have a size of at least 128.
   ...(["ArrayBuffer", "SharedArrayBuffer", "Error", "URL", "Headers"] as const).map(name => growing(name, 104)),
   fixed("Temporal", 112),
-  // Last, because it is the only one whose test throws.
+  // Blob is tested last, because its test is slow: it throws for every other object.
   growing("Blob", 150),
 ];
 
@@ -49,8 +50,8 @@ const isPlainSize = Uint8Array.from(candidatesBySize, names => (names.length ===
 const EMPTY_BYTES = shallowSizeOf({});
 
 /**
- * Whether an object of size `bytes` with these own keys (at least one) is certainly not a built-in. Views are excluded
- * too: they have index keys, or the size of a Date.
+ * Whether an object of size `bytes` with these own keys (at least one) is certainly not a built-in. It is also false
+ * for typed arrays and DataViews, which either have index keys or the same size as a Date.
  */
 export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
   return isPlainSize[bytes - keys.length] === 1 && !hasIndexes(keys);
@@ -104,8 +105,8 @@ export function hasPlainSignature(bytes: number, names: number, last: string | s
 }
 
 /**
- * Whether an object that is none of the built-ins in `SIZES` has no other native state either. `names` is the number of
- * keys that are not indexes. Without such keys an object usually has the size of `{}`, which few built-ins have.
+ * Whether an object has no native state, given that it is none of the built-ins in `SIZES`. `bytes` is its size
+ * estimate, and `names` is the number of its keys that are not indexes.
  */
 export function hasNoNativeState(
   object: object,

@@ -1,5 +1,5 @@
-// No API reports which module is being evaluated, so this parses Bun's stack traces. `register` needs it to tell a
-// reloaded module from a name conflict.
+// No API reports which module is being evaluated, so this parses Bun's stack traces. `register` needs that to
+// distinguish a reloaded module from a name conflict.
 
 /** A position in the top-level code of a module. */
 export interface CallSite {
@@ -7,17 +7,17 @@ export interface CallSite {
   readonly module: string;
   /** Line and column. */
   readonly position: string;
-  /** Equal for calls that no microtask checkpoint separates. */
+  /** Identifies the synchronous run of code. Two calls have the same value if no microtask ran between them. */
   readonly turn: number;
 }
 
-// The top-level frame of an imported module has no function name. That of a required module is followed by a native
-// frame.
+// Patterns for a module's top-level stack frame. After `import`, the frame has no function name. After `require`, it is
+// anonymous and followed by a `WRAPPER` frame.
 const IMPORTED = /^\s*at (\/[^()]*?):(\d+:\d+)$/;
 const REQUIRED = /^\s*at <anonymous> \((\/[^()]*?):(\d+:\d+)\)$/;
 const WRAPPER = /^\s*at anonymous \(unknown\)$/;
 
-// Bun's transpiler drops `new` before `Error`, which fails if the global was replaced by a class.
+// An alias, because Bun's transpiler turns `new Error` into `Error()`, which throws if a class replaced the global.
 const GlobalError = Error;
 const { then } = Promise.prototype;
 const settled = Promise.resolve();

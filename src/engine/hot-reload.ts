@@ -5,9 +5,7 @@
  */
 interface Mark {
   readonly name: string;
-  /**
-   * The same across reloads. A second installed copy of the package has a different path, and may have different code.
-   */
+  /** Identifies the installed copy of the package, since copies may differ. It stays the same across reloads. */
   readonly path: string;
 }
 
@@ -17,10 +15,7 @@ function markOf(value: unknown): Mark | undefined {
   return (value as { [MARK]?: Mark } | null | undefined)?.[MARK];
 }
 
-/**
- * Marks a class so that its instances are recognized after a reload. `name` is explicit because minifiers rename
- * classes.
- */
+/** Marks a class so that its instances are recognized after a reload. `name` is passed since minifiers change it. */
 export function markClass(prototype: object, name: string): void {
   const mark: Mark = { name, path: import.meta.path };
   Object.defineProperty(prototype, MARK, { value: mark });

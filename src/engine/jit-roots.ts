@@ -1,7 +1,7 @@
-// JavaScriptCore compiles hot functions on a background thread, and treats the arguments of the call that triggered a
-// compilation as GC roots until the code is installed. Installation only happens when some code becomes hot, so in a
-// thread that just waits for store space, dead refs and views could retain their objects forever. The canary
-// reproduces this on Bun 1.4 but not on 1.5.
+// JavaScriptCore compiles hot functions on a background thread. Until the compiled code is installed, the arguments of
+// the call that triggered the compilation are GC roots. Code is installed only when some other code becomes hot. So in
+// a thread that just waits for store space, dead refs and views could retain their objects forever. This reproduces on
+// Bun 1.4 but not on 1.5.
 
 import { numberOfDFGCompiles } from "bun:jsc";
 import { now } from "../base/clock.ts";
@@ -24,7 +24,7 @@ export function installCompiledCode(): (() => number) | null {
   }
 }
 
-/** Also installs compilations still in progress, by waiting for a new loop that is queued after them. */
+/** Waits for pending JIT compilations and installs them, by queueing a new loop after them and waiting for that. */
 export function awaitCompiler(): void {
   const hot = installCompiledCode();
   if (hot === null) return;

@@ -24,9 +24,7 @@ export function isOrdinaryArray(array: readonly unknown[]): boolean {
   return shallowSizeOf(array) === ARRAY_BYTES && Object.isExtensible(array);
 }
 
-/**
- * Like `isOrdinaryArray`, for a typed array. Once its `buffer` has been read, its size is independent of its length.
- */
+/** Like `isOrdinaryArray`, for a typed array. Reads `buffer` first, so that the size excludes the elements. */
 export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
   void array.buffer;
   return isOrdinaryAfterBufferRead(array);

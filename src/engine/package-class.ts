@@ -16,12 +16,12 @@ export function isFromPackage(type: object): boolean {
   try {
     Reflect.construct(baseClassOf(type) as new () => unknown, [], target);
   } catch {
-    // The trap always throws.
+    // Expected: the proxy trap throws to abort the constructor.
   }
   return /^.*\n.*\n.*[\\/]node_modules[\\/]/.test(stack);
 }
 
-/** Returns the topmost base class. A derived constructor would run its own code before the lookup. */
+/** Returns the topmost base class. A derived constructor would run user code before it could be aborted. */
 function baseClassOf(type: object): object {
   let base = type;
   for (let at: unknown = type; typeof at === "function" && at !== Function.prototype; at = Object.getPrototypeOf(at)) {

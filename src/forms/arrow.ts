@@ -75,7 +75,7 @@ function reportingDamage<T>(read: () => T): T {
   }
 }
 
-/** A value that is stored as the bytes of a stream or file, and read as their table. */
+/** Wraps Arrow IPC bytes, so that they are stored as they are but decode as a table. */
 export class StoredStream {
   constructor(readonly bytes: Uint8Array) {}
 

@@ -135,7 +135,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
     case Type.FixedSizeList:
       return i => list(i * stride, stride);
     case Type.Map:
-      // A list of pairs, because keys can have any type and can repeat.
+      // Return a map as a list of pairs, because its keys can have any type and can repeat.
       return i => {
         const entries = list(Number(offsets[i]), Number(offsets[i + 1]) - Number(offsets[i]));
         return new Group(entries.length, entry => {
@@ -171,7 +171,7 @@ function structReader(names: readonly string[], fields: readonly Reader[]): Read
   return row => new Group(fields.length, field => fields[field]!(row), names);
 }
 
-/** The position of the first of `count` ascending numbers that is greater than `value`, or `count`. */
+/** Returns the index of the first element of `sorted` that is greater than `value`, or `count` if there is none. */
 function firstAbove(sorted: Integers, count: number, value: number): number {
   let [low, high] = [0, count];
   while (low < high) {
@@ -190,7 +190,7 @@ function signedAt(bytes: Buffer, start: number, width: number): bigint {
   return value;
 }
 
-/** A view has 16 bytes: the length, then up to 12 bytes inline, or else a prefix, a buffer number and an offset. */
+/** Locates the bytes of a BinaryView or Utf8View value: inline up to 12 bytes, otherwise in a data buffer. */
 function viewAt(views: Buffer, buffers: readonly Buffer[], index: number): [bytes: Buffer, start: number, end: number] {
   const at = 16 * index;
   const length = views.readInt32LE(at);

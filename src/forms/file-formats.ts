@@ -21,14 +21,14 @@ export const SNIFF_BYTES = 16_384;
 
 const python = (code: string, args: string) => `python -c 'import sys, ${code}' ${args}`;
 
-/** Builds the command that converts a table to Arrow. `read` is a Python expression in which `m` is `module`. */
+/** Builds a command that converts a table to Arrow. `read` is a Python expression; it can use `module` as `m`. */
 function viaArrow(module: string, read: string, args = "FILE"): Omit<FileFormat, "name"> {
   const write = "w = a.ipc.new_file(sys.argv[-1], t.schema); w.write(t); w.close()";
   const code = `pyarrow as a, ${module} as m; t = a.table(${read}); ${write}`;
   return { readAs: "arrow", command: python(code, `${args} OUT.arrow`) };
 }
 
-/** Builds the command that extracts one named array as .npy. `open` is a Python function in which `m` is `module`. */
+/** Builds a command that extracts one array as .npy. `open` names a Python function; it can use `module` as `m`. */
 function viaNpy(module: string, open: string): Omit<FileFormat, "name"> {
   const code = `numpy, ${module} as m; numpy.save(sys.argv[3], ${open}(sys.argv[1])[sys.argv[2]])`;
   return { readAs: "npy", command: python(code, "FILE KEY OUT.npy") };
@@ -119,7 +119,7 @@ export function explainFormat(
   return readAs === given ? undefined : `it is ${name}: ${howToRead(readAs)}`;
 }
 
-/** Describes why a file was rejected. `explanation` replaces the parser's error, unless that error has a position. */
+/** Returns why a file was rejected. `explanation` follows a syntax or decode error, and replaces any other error. */
 export function reasonOf(error: unknown, explanation: string | undefined): string {
   const { message } = error as Error;
   if (explanation === undefined) return message;
@@ -130,7 +130,7 @@ function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat |
   const head = bytes.subarray(0, SNIFF_BYTES);
   // Streaming mode, so that a truncated last character is not treated as invalid.
   const text = new TextDecoder(encodingOf(head)).decode(head, { stream: true });
-  // Text comes first, because a CSV file may start with "ORCID".
+  // Test for text before binary signatures, because a CSV file that starts with "ORCID" would match ORC.
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
   const isText = /\S/.test(text) && !/[\0-\x08\x0e-\x19]/.test(text);
   return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(head);
@@ -144,7 +144,7 @@ function binaryFormatOf(head: Uint8Array): FileFormat | undefined {
 }
 
 function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefined): FileFormat | undefined {
-  // Reading as text can only have failed because of the encoding.
+  // If the file was already read as text, only its encoding can be at fault, so suggest no other format.
   if (given === "text") return undefined;
   const isJsonGiven = given === "json" || given === "jsonLines";
   const text = isJsonGiven ? textOrEmpty(bytes) : head;

@@ -1,6 +1,6 @@
 /** Maximum nesting of arrays and objects. Each level takes several hundred bytes until the value is stored. */
 export const MAX_JSON_DEPTH = 100_000;
-/** Maximum length of an integer. The time to convert one grows faster than its length. */
+/** Maximum number of digits in an integer, because converting one to a BigInt takes superlinear time. */
 export const MAX_JSON_DIGITS = 10_000;
 
 export const QUOTE = 0x22;
@@ -24,7 +24,7 @@ export class JsonParser {
     this.#positionOf = positionOf;
   }
 
-  /** Iterative, because `MAX_JSON_DEPTH` levels would overflow the call stack. @throws SyntaxError */
+  /** Parses the whole text, without recursion so that deep nesting can't overflow the stack. @throws SyntaxError */
   parse(): unknown {
     const open: Container[] = [];
     /** For each open object, the key whose value is being read. */
@@ -140,7 +140,7 @@ function setOwn(object: Record<string, unknown>, key: string, value: unknown): v
   else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
-/** Invisible characters, such as a no-break space or a second byte-order mark, are shown by their code. */
+/** Formats a token for an error message. Invisible characters, such as a no-break space, are shown as codes. */
 function shownToken(token: string): string {
   if (token === "\n" || token === "\r") return "a line break";
   if (!/[\p{C}\p{Z}]/u.test(token)) return token === "'" ? "a single quote" : `'${token}'`;

@@ -63,7 +63,7 @@ function isTooDeep(json: string): boolean {
   return false;
 }
 
-/** A cheap upper bound on the depth, ten times as fast as a full scan. Sibling brackets, as in `},{`, don't count. */
+/** Whether the nesting may exceed `MAX_JSON_DEPTH`. Counts opening brackets, except for siblings as in `},{`. */
 function hasManyOpenings(json: string): boolean {
   let count = 0;
   for (const bracket of ["[", "{"]) {
@@ -100,7 +100,7 @@ function visit(value: unknown, containers: object[]): boolean {
   return false;
 }
 
-/** Columns count code points, as editors do. */
+/** Formats an offset as a line and column. Columns count code points, as editors do. */
 function positionOf(text: string, offset: number): string {
   let line = 1;
   let column = 1;

@@ -34,13 +34,13 @@ function decimalText(unscaled: bigint, scale: number): string {
   return `${unscaled < 0n ? "-" : ""}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
 }
 
-/** With a time zone, the count is from the epoch in UTC. Without one, it is a wall-clock time, which must not get a `Z`. */
+/** Formats a timestamp. With a time zone it is UTC and ends in `Z`. Without one it is a wall-clock time. */
 export function timestampOf(count: bigint, unit: number, hasZone: boolean): Scalar {
   const text = `${isoText(count, unit)}${hasZone ? "Z" : ""}`;
   return new Scalar(text, `"${text}"`);
 }
 
-/** In JSON, a date is its midnight in UTC, as a `Date` would be. */
+/** Formats a date. Its JSON is midnight UTC of that day, as for a `Date`. */
 export function dateOf(milliseconds: bigint): Scalar {
   const text = isoText(milliseconds, 1);
   return new Scalar(text.replace("T00:00:00.000", ""), `"${text}Z"`);
@@ -55,7 +55,7 @@ export function durationOf(count: bigint, unit: number): Scalar {
   return new Scalar(`${count} ${UNITS[unit]}`, int64Json(count));
 }
 
-/** @param parts counts by the name of their unit */
+/** Formats an interval. `parts` maps the name of each unit to its count. */
 export function intervalOf(parts: Record<string, bigint>): Scalar {
   const text = Object.entries(parts).map(([unit, count]) => `${count} ${unit}`);
   const json = Object.values(parts).map(int64Json);
@@ -65,7 +65,7 @@ export function intervalOf(parts: Record<string, bigint>): Scalar {
 /** As `Date.toISOString` without the `Z`, but for any year, and with 6 or 9 fractional digits where 3 are not enough. */
 function isoText(count: bigint, unit: number): string {
   const perCycle = PER_CYCLE[unit]!;
-  // Date only has to cover 400 years on either side of 1970.
+  // Reduce the time to within 400 years of 1970, which Date can represent. The year is corrected below.
   const rest = count % perCycle;
   const total = rest * NANOSECONDS[unit]!;
   const belowMs = (Number(total % 1_000_000n) + 1_000_000) % 1_000_000;

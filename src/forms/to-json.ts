@@ -35,7 +35,7 @@ export function toJson(value: unknown, options: JsonOptions = {}): string {
 const MAX_LABELS = 1000;
 const MAX_STRING_LENGTH = 2 ** 31 - 1;
 
-/** Writes text directly: an object in between would move integer-like keys to the front, and a number would round decimals. */
+/** Writes JSON text directly. Going through JavaScript values would reorder integer keys and round decimals. */
 class Writer {
   readonly #options: JsonOptions;
   /** The objects that contain the current part. */
@@ -43,10 +43,7 @@ class Writer {
   readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
   readonly #labels = new Map<string, string>();
   #partsLeft: number;
-  /**
-   * Characters written so far in open containers. Limited because a small table can repeat a long value in millions of
-   * rows.
-   */
+  /** Characters written so far. Limited because a small table can repeat a long value in millions of rows. */
   #length = 0;
   #depth = 0;
 
@@ -55,7 +52,7 @@ class Writer {
     this.#partsLeft = options.maxParts ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Returns undefined for `undefined`, so that an enclosing object can omit the property. */
+  /** Returns a value's JSON, or undefined for `undefined`, so that an enclosing object can omit the property. */
   value(value: unknown): string | undefined {
     if (typeof value === "number") return numberJson(value);
     if (typeof value === "bigint") return String(value);
@@ -99,7 +96,7 @@ class Writer {
     return this.#container(keys.length, i => this.value((object as Record<string, unknown>)[keys[i]!]), keys);
   }
 
-  /** An object if the keys are distinct strings, else an array of pairs. */
+  /** Writes a Map as an object if its keys are distinct strings, otherwise as an array of pairs. */
   #map(map: ReadonlyMap<unknown, unknown>): string | undefined {
     const keys = Array.from(map.keys(), key =>
       typeof key === "bigint" && !Number.isSafeInteger(Number(key)) ? String(key) : stringOf(key),
@@ -130,7 +127,7 @@ class Writer {
     return this.#container(cell.length, i => this.#cell(cell.at(i)), keys);
   }
 
-  /** An array, or an object if there are `keys`. */
+  /** Writes an array, or an object if `keys` is given. */
   #container(length: number, member: (index: number) => string | undefined, keys?: readonly string[]): string {
     this.#partsLeft -= length;
     if (this.#partsLeft < 0) throw new TypeError("the value has too many parts for JSON");
@@ -157,7 +154,7 @@ class Writer {
     return keys === undefined ? `[${body}]` : `{${body}}`;
   }
 
-  /** A key with its colon. Rows repeat their keys, so the first ones are cached. */
+  /** Returns a quoted key followed by a colon. The first keys seen are cached, because rows repeat them. */
   #label(key: string): string {
     let label = this.#labels.get(key);
     if (label === undefined) {
@@ -189,7 +186,7 @@ function elementJson(element: number | bigint): string {
   return typeof element === "bigint" ? int64Json(element) : numberJson(element);
 }
 
-/** Parsers keep only one value per key, so a repeated name gets the first free suffix: `id`, `id_1`, `id_2`. */
+/** Renames repeated names (`id`, `id_1`, `id_2`), because JSON parsers keep only one value per key. */
 function uniqueNames(names: readonly string[]): string[] {
   const taken = new Set(names);
   const suffixes = new Map<string, number>();

@@ -2,10 +2,7 @@ import { fitsDouble } from "./json-parser.ts";
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
-/**
- * Serializes a value that `isJson` accepts, so that numbers round-trip exactly. @throws RangeError if it is too deep or
- * long
- */
+/** Serializes a value that `isJson` accepts, with exact numbers. @throws RangeError if it is too deep or long */
 export function writeJson(value: unknown): string {
   if (!hasSpecialNumber(value)) return JSON.stringify(value);
   return JSON.stringify(value, (_, part) =>
@@ -13,11 +10,11 @@ export function writeJson(value: unknown): string {
   );
 }
 
-/** A double in JSON. NaN and the infinities are null, as in `JSON.stringify`. */
+/** Formats a double as JSON. NaN and the infinities become null, as in `JSON.stringify`. */
 export function numberJson(value: number): string {
   if (!Number.isFinite(value)) return "null";
   if (!isSpecialNumber(value)) return String(value);
-  // Written as integers, -0 would be read as 0 by Python, and 2 ** 60 as the BigInt 1152921504606847000.
+  // Use float notation. As integers, Python would read -0 as 0, and `parseJson` would turn 2 ** 60 into a wrong BigInt.
   return value === 0 ? "-0.0" : value.toExponential();
 }
 

@@ -45,7 +45,6 @@ export type DType =
   | "float32"
   | "float64";
 
-/** A typed array constructor. */
 export interface TensorDataConstructor {
   readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
@@ -53,7 +52,6 @@ export interface TensorDataConstructor {
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): TensorData;
 }
 
-/** Typed array constructors by dtype. */
 const arrays = new Map<DType, TensorDataConstructor>([
   ["int8", Int8Array],
   ["uint8", Uint8Array],

@@ -29,7 +29,7 @@ export function isLaidOut(shape: readonly number[], strides: readonly number[], 
   return shape.includes(0) || shape.every((length, axis) => length === 1 || strides[axis] === as[axis]);
 }
 
-/** The number of elements from the first that a layout addresses to the last, including gaps. */
+/** Returns how many elements of the underlying array a layout spans, from its first to its last, including gaps. */
 export function spanOf(shape: readonly number[], strides: readonly number[]): number {
   if (shape.includes(0)) return 0;
   return shape.reduce((span, length, axis) => span + (length - 1) * strides[axis]!, 1);

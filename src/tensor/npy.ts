@@ -66,7 +66,7 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
   const descr = `${data.BYTES_PER_ELEMENT === 1 ? "|" : "<"}${codeOf(dtype)}`;
   const lengths = shape.length === 1 ? `${shape[0]},` : shape.join(", ");
   const text = `{'descr': '${descr}', 'fortran_order': ${isColumnMajor ? "True" : "False"}, 'shape': (${lengths}), }`;
-  // Version 1.0: 10 bytes, then the header, which ends with a line feed.
+  // Format version 1.0 has a 10-byte prefix, then the header text, padded and ending in a line feed.
   const start = Math.ceil((10 + text.length + 1) / ALIGNMENT) * ALIGNMENT;
   const header = new Uint8Array(start);
   const filled = `${MAGIC}\x01\x00${String.fromCharCode((start - 10) & 255, (start - 10) >> 8)}${text}`;
@@ -130,7 +130,7 @@ function dtypeIn(header: string): DType {
 
 function shapeIn(header: string): readonly number[] {
   const tuple = /(["'])shape\1\s*:\s*\(([^()]*)\)/.exec(header)?.[2];
-  // The limit allows for a trailing comma plus one extra item, so that too many dimensions are still detected.
+  // Split off at most two extra items: enough to allow a trailing comma and still detect too many dimensions.
   const items = tuple?.split(",", MAX_DIMENSIONS + 2).map(item => item.trim());
   if (items?.at(-1) === "") items.pop();
   // Python 2 wrote long integers with an L.

@@ -2,12 +2,12 @@ import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { elementBytes, hasOffsets, isListView, isView, offsetBytes, Type, type TypeInfo } from "../format.ts";
 import { viewOf } from "./flatbuffers.ts";
 
-/** The widths of the numbers in an interval, by its unit. */
+/** The byte widths of the fields of an interval value, indexed by interval unit. */
 const INTERVALS = [[4], [4, 4], [4, 4, 8]];
 
 /** Returns buffer number `index` of a big-endian array in little-endian order. The input is not changed. */
 export function toLittleEndian(type: TypeInfo, index: number, buffer: Uint8Array): Uint8Array {
-  // A copy even if nothing is swapped, so that the result does not retain the input.
+  // Copy even if nothing needs swapping, so that the result does not keep the input's memory alive.
   const bytes = new Uint8Array(buffer);
   if (index === 1 && isView(type)) {
     const view = viewOf(bytes);

@@ -13,13 +13,13 @@ type Codec = (input: Uint8Array, length: number) => Uint8Array;
 function decompressZstd(input: Uint8Array, length: number): Uint8Array {
   let output: Uint8Array | undefined;
   try {
-    // Unlike Bun.zstdDecompressSync, this stops at a limit.
+    // Unlike Bun.zstdDecompressSync, node:zlib can limit the output size.
     output = zstdDecompressSync(input, { maxOutputLength: length });
   } catch {
     check(false);
   }
   check(output.length === length);
-  // A short result is a view of a larger buffer, all of which would be stored with it.
+  // A small result is a view of a larger buffer. Copy it, so that the whole buffer does not end up in the store.
   return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
 }
 

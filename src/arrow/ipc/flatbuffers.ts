@@ -5,14 +5,14 @@ import { isUtf8 } from "node:buffer";
 /** Read budget per byte of metadata. Corrupt offsets could otherwise revisit the same table without end. */
 const READS_PER_BYTE = 16;
 
-/** @throws RangeError, as a read past the end of a DataView does */
+/** Asserts that the Arrow data is intact. @throws RangeError, like an out-of-bounds DataView read */
 export function check(condition: boolean): asserts condition {
   if (!condition) throw new RangeError("the Arrow data is damaged or cut off");
 }
 
 export const viewOf = (bytes: ArrayBufferView) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-/** A table in a buffer. Its fields are addressed by their position in the schema. Every read is checked. @throws RangeError */
+/** Reads a FlatBuffers table's fields by their position in the schema. @throws RangeError if a read is invalid */
 export class FlatTable {
   readonly #source: { readonly view: DataView; reads: number };
   readonly #start: number;
@@ -34,7 +34,7 @@ export class FlatTable {
     return at === undefined ? fallback : this.#integer(at, bytes);
   }
 
-  /** A 64-bit field that may not fit a double. */
+  /** Reads a 64-bit field without rounding it to a double. */
   bigint(index: number): bigint {
     const at = this.#find(index);
     return at === undefined ? 0n : this.#source.view.getBigInt64(at, true);
@@ -97,8 +97,8 @@ export class FlatTable {
   }
 }
 
-// pyarrow allows any bytes in metadata. In a string that is not UTF-8, each byte from 0x80 on becomes a lone surrogate, as with
-// Python's "surrogateescape", so that it can be written back.
+// pyarrow allows metadata strings that are not UTF-8. To write them back unchanged, each byte from 0x80 up is decoded
+// as the lone surrogate `ESCAPE + byte`, like Python's "surrogateescape".
 const ESCAPE = 0xdc00;
 
 function decodeString(bytes: Buffer): string {
@@ -108,7 +108,7 @@ function decodeString(bytes: Buffer): string {
 
 function encodeString(text: string): Buffer {
   const isEscaped = !text.isWellFormed() && !/[\x80-\udc7f\udd00-\uffff]/.test(text);
-  // latin1 keeps the low byte of each code unit.
+  // Encoding as Latin-1 keeps the low byte of each code unit, which restores the escaped bytes.
   return Buffer.from(text, isEscaped ? "latin1" : "utf8");
 }
 
@@ -126,7 +126,7 @@ export function buildFlatBuffer(root: Fields): Uint8Array {
   return new Builder().finish(root);
 }
 
-/** Writes front to back. Every field gets 8 aligned bytes, which read as the same little-endian integer at any width. */
+/** Writes a FlatBuffer front to back. Each field gets 8 little-endian bytes, so it can be read at any width. */
 class Builder {
   #bytes = Buffer.alloc(512);
   #end = 4;
@@ -137,7 +137,7 @@ class Builder {
     return this.#bytes.subarray(0, end);
   }
 
-  /** Returns the start of `bytes` new bytes, which is 8-aligned and has room for a `prefix` before it. */
+  /** Reserves `bytes` bytes and returns their 8-aligned offset. Leaves at least `prefix` free bytes before them. */
   #reserve(bytes: number, prefix = 0): number {
     const start = Math.ceil((this.#end + prefix) / 8) * 8;
     this.#end = start + bytes;
@@ -191,7 +191,7 @@ class Builder {
     return first - 4;
   }
 
-  /** Returns the position of the first element. */
+  /** Writes a vector's length, reserves `bytes` bytes for its elements and returns the offset of the first. */
   #vector(length: number, bytes: number): number {
     const first = this.#reserve(bytes, 4);
     this.#integer(first - 4, length, 4);

@@ -11,7 +11,7 @@ const MIN_MATCH = 4;
 /** LZ4's maximum compression ratio. */
 const MAX_RATIO = 255;
 
-/** Below this length, a loop is faster than a call that copies. */
+/** Below this many bytes, copying in a loop is faster than a native call. */
 const SHORT_COPY = 48;
 
 /** Decompresses frames whose content has exactly `length` bytes. @throws RangeError if they are damaged */
@@ -74,7 +74,7 @@ function decodeBlock(block: Uint8Array, output: Uint8Array, to: number, frameSta
     const end = to + lengthOf(token & 15) + MIN_MATCH;
     check(at <= block.length && from >= frameStart && from < to && end <= output.length);
     if (end - to < SHORT_COPY) for (let i = from; to < end; ) output[to++] = output[i++]!;
-    // A match that overlaps its source repeats it, so each copy may be twice as long as the last.
+    // A match may overlap its own output, repeating a pattern. Each pass copies all bytes since `from`, doubling them.
     else for (; to < end; to += to - from) output.copyWithin(to, from, Math.min(to, from + end - to));
     to = end;
   }

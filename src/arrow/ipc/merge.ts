@@ -10,7 +10,7 @@ import {
   viewAs,
 } from "../stored.ts";
 
-/** Merging needs memory for each value, even if the values themselves have no bytes. */
+/** Maximum number of dictionary values to merge. Each one costs memory, even if it takes no bytes in the input. */
 const MAX_MERGED_VALUES = 2 ** 24;
 
 const INDEX_ARRAYS = {
@@ -37,7 +37,7 @@ export function mergeDictionaries({ fields }: StoredSchema, batches: readonly St
   return batches.map(({ length }, i) => ({ length, columns: merged[i]! }));
 }
 
-/** Each element of `batches` has an array for each field. */
+/** Merges the dictionaries of each column. Each element of `batches` holds one array per field. */
 function mergeColumns(fields: readonly StoredField[], batches: readonly (readonly StoredArray[])[]): StoredArray[][] {
   const columns = fields.map((field, i) =>
     mergeColumn(
@@ -90,7 +90,7 @@ function mergeParts(
   return [[arrayOf(type, [...known.keys()])], indexes];
 }
 
-/** The bytes of each value, as a latin1 string. */
+/** Returns the bytes of each value as a Latin-1 string, or null for a null value. */
 function valuesOf(type: TypeInfo, array: StoredArray): (string | null)[] {
   const { length, buffers } = array;
   const data = buffers.at(-1)!;

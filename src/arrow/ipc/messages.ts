@@ -3,10 +3,9 @@ import { check, FlatTable, viewOf } from "./flatbuffers.ts";
 
 // The framing of streams and files. The positions of the fields are those of Arrow's Message.fbs and File.fbs.
 
-/** The kinds of messages in a stream. */
 export const Kind = { SCHEMA: 1, DICTIONARY: 2, BATCH: 3 } as const;
 
-/** Versions of the metadata. */
+/** Arrow's metadata version numbers, as encoded in messages. */
 export const Version = { V4: 3, V5: 4 } as const;
 
 /** The first and last bytes of a file. */
@@ -73,7 +72,7 @@ function readFile(bytes: Uint8Array): Messages {
   return { isFile: true, schema, messages, rest: new Uint8Array(0) };
 }
 
-/** Returns undefined at the end of a stream. */
+/** Parses the message at offset `start`. Returns undefined at the end of a stream. */
 function messageAt(bytes: Uint8Array, start: number): Message | undefined {
   if (start + 4 > bytes.length) return undefined;
   const view = viewOf(bytes);
@@ -91,7 +90,7 @@ function messageAt(bytes: Uint8Array, start: number): Message | undefined {
 
 /** Checks that ignoring the `rest` of a stream loses no rows. @throws RangeError, InvalidArgumentError */
 export function checkRest(rest: Uint8Array): void {
-  // Too short for an end marker, so it is the start of a truncated message.
+  // Fewer than 4 bytes can't be an end marker. Unless they are zero padding, they begin a truncated message.
   check(rest.length >= 4 || rest.every(byte => byte === 0));
   const view = viewOf(rest);
   if (rest.length < 16 || view.getInt32(0, true) !== CONTINUATION || view.getInt32(8, true) !== CONTINUATION) return;

@@ -8,7 +8,7 @@ import { check } from "./flatbuffers.ts";
 import { Kind, type Message, readMessages, Version } from "./messages.ts";
 import { isBigEndian, readSchema } from "./schema.ts";
 
-// The libraries' own readers trust the lengths in the metadata, and each of them misreads or refuses some valid input.
+// Replaces the readers of apache-arrow and flechette, which trust declared lengths and misread some valid input.
 
 /** Maximum decompressed size of a stream or file. Matches the limit for uncompressed input. */
 const MAX_DECOMPRESSED_BYTES = 2 ** 32;
@@ -20,7 +20,7 @@ export interface IpcArray extends StoredArray {
   readonly dictionaryLength?: number;
 }
 
-/** An IPC stream or file whose framing and schema have been read. The columns are views of its bytes, unless they are compressed or big-endian. */
+/** Reads an IPC stream or file. Columns are views of the input, unless it is compressed or big-endian. */
 export class IpcReader {
   readonly schema: StoredSchema;
   /** The bytes after the last message of a stream. */
@@ -33,12 +33,12 @@ export class IpcReader {
   readonly #bodies: Body[] = [];
   readonly #dictionaries = new Map<bigint, StoredArray[]>();
   readonly #dictionaryLengths = new Map<StoredArray[], number>();
-  /** Dictionaries that an index points into, but that have not arrived yet. */
+  /** Dictionaries that a batch has already used, but whose message has not been read yet. */
   readonly #awaited = new Set<StoredArray[]>();
 
   /** @throws RangeError if the bytes are damaged, InvalidArgumentError if they are not supported */
   constructor(bytes: Uint8Array) {
-    // Not a Buffer, whose `slice` does not copy.
+    // Convert to a plain Uint8Array, because `slice` does not copy if the array is a Buffer.
     const { isFile, schema, messages, rest } = readMessages(
       new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
     );
@@ -59,9 +59,7 @@ export class IpcReader {
       .reduce((sum, length) => sum + length, 0);
   }
 
-  /**
-   * Reads the record batches. Call only once, and validate the result with `checkBatches`. @throws as the constructor
-   */
+  /** Reads the record batches. Call only once, then `checkBatches`. @throws the same errors as the constructor */
   read(): StoredBatch[] {
     if ((this.convertedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
       throw new InvalidArgumentError(
@@ -95,7 +93,7 @@ export class IpcReader {
     const parts = this.#dictionaries.get(id);
     check(parts !== undefined && (parts.length > 0 ? isDelta || !this.#isFile : !isDelta));
     const part = this.#array(valueFields.get(id)!, body);
-    // Earlier batches see a delta too. It does not change their values, and all batches share one dictionary.
+    // A delta is appended in place, so all batches share one dictionary. The indexes of earlier batches stay valid.
     const current = isDelta || parts.length === 0 ? parts : [];
     current.push(part);
     this.#dictionaries.set(id, current);
@@ -126,7 +124,7 @@ export class IpcReader {
   }
 }
 
-/** Fields with the same layout can share a dictionary. */
+/** Returns a string that describes a field's layout. Only fields with the same layout can share a dictionary. */
 function layoutOf({ format, children = [], dictionary }: StoredField): string {
   return `${format}(${(dictionary ? [dictionary] : children).map(layoutOf)})`;
 }

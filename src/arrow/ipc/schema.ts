@@ -34,13 +34,10 @@ const PARAMETERS: Readonly<Record<number, readonly Parameter[]>> = {
 
 const LISTS: readonly number[] = [Type.List, Type.LargeList, Type.ListView, Type.LargeListView, Type.FixedSizeList];
 
-/** Bounds the power of ten that the libraries compute from the scale. The largest decimals have 76 digits. */
+/** Maximum scale of a decimal, because the libraries compute `10 ** scale`. The widest decimals have 76 digits. */
 const MAX_SCALE = 1000;
 
-/**
- * Reads a schema, and records the id of each dictionary-encoded field in `ids`. @throws RangeError,
- * InvalidArgumentError
- */
+/** Reads a schema, and records each dictionary-encoded field's id in `ids`. @throws RangeError, InvalidArgumentError */
 export function readSchema(schema: FlatTable, ids: Map<StoredField, bigint>): StoredSchema {
   return { fields: schema.tables(1).map(field => readField(field, ids)), ...readMetadata(schema, 2) };
 }
@@ -93,7 +90,7 @@ function readFormat(typeId: number, type: FlatTable | undefined, childCount: num
     timezone: typeId === Type.Timestamp ? type?.string(1) : undefined,
     typeIds: typeIds?.length ? typeIds : Array.from({ length: childCount }, (_, i) => i),
   });
-  // A parameter that is out of range does not survive the format string.
+  // Detect out-of-range parameters by converting the type to its format string and back, which would change them.
   check(format !== undefined);
   const facts = parseFormat(format);
   check(parameters.every(([name, value]) => Number(facts[name]) === value));

@@ -24,7 +24,7 @@ export function validateRows({ fields }: StoredSchema, batches: readonly StoredB
   const dictionaryLengths = new Map<readonly StoredArray[], number>();
   const visit = (field: StoredField, array: IpcArray, column: string, hasExactNulls = true): void => {
     const { children, dictionary } = array;
-    // flechette does not count the values inside a null fixed-size list, although its bitmap marks them as null.
+    // flechette's null count omits the children of a null fixed-size list, so don't require an exact count there.
     const isExactBelow = hasExactNulls && !field.format.startsWith("+w:");
     for (const [i, child] of children?.entries() ?? []) visit(field.children![i]!, child, column, isExactBelow);
     const total =
