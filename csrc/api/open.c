@@ -382,7 +382,7 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	if (copied)
 		client->copied_in_use = false;
 	if (r == 0 && pm_load(&client->late) != 0)
-		pm_notifier_wake(client); /* close dropped stores now, or they pile up if opened in a loop */
+		pm_notifier_wake(client); /* close dropped stores now, so that they do not pile up in a loop of opens */
 	pm_mutex_unlock(&pm_registry_mutex);
 	/* Best-effort removal of spill files left by dead processes. */
 	if (r == 0 && client->spill != NULL) {

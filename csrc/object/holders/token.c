@@ -99,7 +99,7 @@ static void end_view(pm_client *client, uint32_t token) {
 	at->viewed = 0;
 	if (at->slot == 0)
 		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1);
-	if (is_protected) /* a view that is still writable keeps its lease, or it could corrupt a later object */
+	if (is_protected) /* a still writable view keeps its lease, so that it cannot corrupt a later object */
 		drop_lease(client, slot, at->count);
 }
 

@@ -54,7 +54,7 @@ typedef struct pm_channel_row {
 	uint64_t pending;    /* one bit per receiver that has yet to take it */
 	uint32_t state;      /* enum pm_message_state in the low byte; above it, the row of the receiver that holds it */
 	uint32_t attempts;   /* number of deliveries */
-	uint32_t next, prev; /* derived */
+	uint32_t next, prev; /* derived: the neighbouring rows in order of arrival */
 	pm_message_part part;
 } pm_channel_row;
 
@@ -62,8 +62,8 @@ typedef struct pm_channel_header {
 	plasmid_channel shared;
 	uint64_t order; /* the last sequence number given to a message or a waiter */
 	uint64_t dropped;
-	/* derived */
-	uint64_t present; /* a bit for each receiver */
+	/* The remaining fields are derived from the rows. */
+	uint64_t present; /* one bit per receiver row that is in use */
 	uint32_t used, free, first, last;
 	uint32_t next_ready; /* no READY row precedes this one */
 	uint32_t waiting_receivers;
