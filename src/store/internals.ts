@@ -36,7 +36,7 @@ export interface StoreSettings {
 export class StoreInternals implements RefHome {
   readonly name: string;
   closed = false;
-  /** The public object. Refs reach it through this field, so it is not collected while one of them lives. */
+  /** The public Store. Refs point to it through this field, so it is not garbage collected while a ref is alive. */
   readonly store: object;
   readonly segment: Segment;
   readonly codec: ObjectCodec;
@@ -77,12 +77,12 @@ export class StoreInternals implements RefHome {
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
     this.exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
-      // A process warning would wait for the next turn of the event loop, and there is none at exit.
+      // Print directly: `process.emitWarning` needs another event loop iteration, and there is none at exit.
       warnings.flush(console.error);
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
-    // Every ref points here, and structured clone of a ref must not traverse these parts.
+    // Hide these fields from structured clone, which would otherwise reach them through any ref that it copies.
     for (const key of Object.keys(this)) Object.defineProperty(this, key, { enumerable: false });
   }
 

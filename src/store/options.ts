@@ -227,7 +227,7 @@ function quotaOf({ quota }: OpenOptions): number {
   return quota === undefined ? 0 : positiveSize("quota", quota, "no quota");
 }
 
-// Rejects 0, which the core would interpret as "use the default".
+// Parses a size option into bytes. Rejects 0, which the core would interpret as "use the default".
 function positiveSize(what: string, size: Size, fallback: string): number {
   const bytes = parseSize(size);
   if (bytes > 0) return bytes;

@@ -40,7 +40,7 @@ export class Refs {
     );
   }
 
-  /** Returns a reused `BareRef` for the object in the exchange buffer, which is held only by `token`. */
+  /** Returns the shared `BareRef`, pointed at the object in the exchange buffer. Only `token` retains the object. */
   bare(token: number): BareRef {
     return this.#bare.set(token, this.#segment.words);
   }
@@ -53,7 +53,7 @@ export class Refs {
   writeName(name: string): number {
     if (name === this.#name) return this.#nameBytes;
     this.#name = undefined;
-    // Short ASCII strings need no validation, because ref strings are longer.
+    // A short ASCII name needs no validation: it is too short to be a ref string.
     const short = typeof name === "string" ? this.#segment.writeShortName(name) : 0;
     this.#nameBytes = short || this.#segment.writeName(checkObjectName(name));
     this.#name = name;
@@ -247,7 +247,7 @@ export class Refs {
   }
 }
 
-/** A handle cannot be set on a frozen ref, so it goes on a twin with the same lifetime. */
+/** A frozen ref cannot store a handle, so an unfrozen copy (its twin) holds the handle while the ref is alive. */
 const twins = new WeakMap<ObjectRef, ObjectRef>();
 
 function twinOf(ref: ObjectRef): ObjectRef {

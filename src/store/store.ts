@@ -592,7 +592,7 @@ export class Store implements Disposable {
     return [...usageOf(others), ...usageBySite(this.#segment, this.#callSites)];
   }
 
-  /** The segment, after reaping dead processes so that their leases and refs aren't reported. */
+  /** Returns the segment after reaping dead processes, so that reports don't include their leases and refs. */
   get #inspected(): Segment {
     this.#segment.core.plasmid_reap(this.#segment.at);
     return this.#segment;

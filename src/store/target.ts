@@ -20,8 +20,8 @@ export type ValueOf<R> =
   R extends ObjectRef<infer T> ? T : R extends string ? unknown : { -readonly [K in keyof R]: ValueOf<R[K]> };
 
 /**
- * Parses a ref string; returns other targets unchanged. The parsed ref retains its object from its first use. With
- * `home` it retains nothing, unless the object may be on another node.
+ * Converts a ref string to a ref, and returns other targets unchanged. The ref normally retains its object from its
+ * first use. If `home` (the store) is given, the ref retains nothing, unless the object may be on another node.
  */
 export function targetOf(target: Target, home: RefHome | null = null): Target {
   if (typeof target !== "string" || !isRefText(target)) return target;

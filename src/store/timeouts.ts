@@ -12,7 +12,7 @@ export const OBJECT_RESTORE_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
-/** Longer waits are split into several core calls, because a terminated Worker only stops once back in JavaScript. */
+/** Maximum duration of one blocking core call, because a Worker cannot be terminated while in native code. */
 export const MAX_BLOCKING_CALL_MS = 25;
 
 // Polling and background work
@@ -20,7 +20,7 @@ export const MAX_BLOCKING_CALL_MS = 25;
 /** How often waiters poll a shared structure, in case the process that should wake them is stopped. */
 export const STRUCTURE_POLL_MS = 100;
 
-/** How often a writer polls for space that no process announces, such as free space in the file system. */
+/** How often a writer polls for space that can appear without a wake-up, such as free space in the file system. */
 export const SPACE_POLL_MS = 100;
 
 /** How often a waiting thread checks that its wake-up socket is intact. */
@@ -32,5 +32,5 @@ export const DROPPED_STORE_POLL_MS = 2000;
 /** How often an upload reports its progress. */
 export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
 
-/** Delay before replaced versions are collected; the application may use one until it receives the next. */
+/** Delay before replaced versions of a name are collected, so that the application can switch to the new one. */
 export const OLD_VERSION_DELAY_MS = 10;

@@ -14,7 +14,7 @@ export class CallSites {
     this.#store = store;
   }
 
-  /** Records the caller of `called` as the call site of the ref string `ref`. */
+  /** Records the source line that called the function `called` as the call site of the object `ref`. */
   recordCaller(ref: string, called: (...args: never[]) => unknown): void {
     this.record(ref, callerOf(called));
   }

@@ -51,7 +51,8 @@ export function directoryOf(options: { directory?: string } | undefined): string
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
 
-// The core rejects any other directory that is writable by others, because its mode is probably a mistake.
+// Whether the directory is meant for several users: writable by others, and either sticky or a mount point.
+// The core rejects any other directory that others can write to, because its mode is probably a mistake.
 function isShared(directory: string): boolean {
   try {
     const info = lstatSync(directory);
@@ -99,7 +100,7 @@ export function warnIfOnDisk(directory: string): void {
   warnOnce(directory, () => text);
 }
 
-// Returns undefined if a sandbox denies statfs. The store then grows as far as it can.
+// Returns the file system's statistics, or undefined if a sandbox denies statfs.
 function fileSystemOf(path: string): StatsFs | undefined {
   try {
     return statfsSync(path);
@@ -158,7 +159,7 @@ function filesIn(directory: string): string[] {
   }
 }
 
-// The core encodes all but letters, digits, "-", "_" and "." as %XX. A file with any other name is not a store.
+// Returns the store name that a file name encodes (with %XX escapes), or undefined if the escapes are invalid.
 function nameOf(encoded: string): string | undefined {
   try {
     return decodeURIComponent(encoded);

@@ -10,8 +10,8 @@ import { statsOf } from "./stats.ts";
 const MAX_KEPT = 8;
 
 /**
- * Segments kept open after their Store was collected. An application often puts objects for other processes and then
- * only waits for them, so a "last-close" store could otherwise vanish before they open it.
+ * Segments kept open after their Store was garbage collected. An application often puts objects for other processes and
+ * never uses its Store again. Closing a "last-close" store then would delete it before those processes open it.
  */
 const kept = new Set<Segment>();
 

@@ -17,7 +17,7 @@ export interface HoldSummary {
   oldestS: number;
 }
 
-/** The objects that one process holds. Pid 0 stands for pinned, contained and unreferenced objects. */
+/** The objects that one process holds. The row with pid 0 counts pinned, contained and unreferenced objects. */
 export interface HolderRowSummary {
   pid: number;
   elsewhere?: true;
@@ -26,7 +26,7 @@ export interface HolderRowSummary {
   draft: HoldSummary;
 }
 
-/** Like `holderRows`, in steps of well under a millisecond, so that other work can run in between. */
+/** Like `holderRows`, but yields more than once per millisecond, so that other work can run in between. */
 export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary[]> {
   const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
   const next = new Uint32Array([1]);
@@ -38,7 +38,7 @@ export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary
   return rowsOf(segment, words, MAX_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
 }
 
-/** The rows of `plasmid_holders`. */
+/** Returns totals of what each process holds. The first row covers the objects that belong to no process. */
 export function holderRows(segment: Segment): HolderRowSummary[] {
   const { core, at } = segment;
   const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
@@ -108,7 +108,7 @@ export function holdersOfTarget(segment: Segment, refs: Refs, target: Target): H
   const { plasmid_holders_of } = segment.core;
   const list = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) =>
     plasmid_holders_of(at, slot, a, b, c, d, words, MAX_HOLDS);
-  // Binding a foreign ref would add a holder.
+  // Don't bind the ref to this store: that would take a handle, and add this process to the holders.
   const count = refs.call(target, list, false);
   return Array.from({ length: count }, (_, i) => {
     const at = i * HoldRow.size;

@@ -17,7 +17,7 @@ export function openInProcess<T>(name: string, open: () => T): T {
   } catch (error) {
     if (!(error instanceof NoSpaceError || error instanceof SystemError)) throw error;
   }
-  // Closed stores hold their memory until their views are collected, and tests open many stores.
+  // A closed store holds its memory until its views are garbage collected, and tests open many stores in a row.
   symbols().host?.collect();
   try {
     return open();
@@ -60,7 +60,7 @@ export function inProcessFiles(directory: string): string[] {
 
 let warned = false;
 
-/** Warns once that stores are not shared. If the application chose this backend, only warns in Workers. */
+/** Warns once that stores are not shared. With PLASMID_BACKEND=memory, only Workers get the warning. */
 export function warnInProcess(): void {
   if (warned || (process.env.PLASMID_BACKEND === "memory" && Bun.isMainThread)) return;
   warned = true;

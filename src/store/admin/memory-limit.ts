@@ -26,7 +26,7 @@ export function memoryLimit(system = "/"): number {
   return Math.min(...limits);
 }
 
-// In a container the group may be the mount's root while /proc shows the host path, so missing files are skipped.
+// Returns the limits of a cgroup and its ancestors, in bytes. A container may not see them all; those are Infinity.
 function limitsAround(mount: string, group: string, file: string): number[] {
   const limits: number[] = [];
   for (let at = normalize(group); ; at = dirname(at)) {
@@ -35,7 +35,7 @@ function limitsAround(mount: string, group: string, file: string): number[] {
   }
 }
 
-// "max" and an empty file mean no limit. cgroup v1 writes a huge number instead.
+// Parses a cgroup memory limit. "max" and an empty file mean no limit; cgroup v1 writes a huge number instead.
 function bytesOf(text: string): number {
   return /^\d+\s*$/.test(text) ? Number(text) : Number.POSITIVE_INFINITY;
 }

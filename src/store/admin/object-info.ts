@@ -131,7 +131,7 @@ export function printableObjectsOf(...given: Parameters<typeof objectsOf>): Gene
   return Object.defineProperty(objectsOf(...given), INSPECT, { value: shown });
 }
 
-/** Returns undefined if the object is not in the store. */
+/** Describes one object, or returns undefined if it is not in the store. */
 export function objectInfoOf(segment: Segment, ref: ObjectRef): ObjectInfo | undefined {
   if (ref.slot === 0) return undefined;
   const rows = new ObjectRows(1);

@@ -66,7 +66,7 @@ function openExisting(directory: string, name: string, settings: OpenSettings): 
   }
 }
 
-// Opens the store with any capacity, or creates it with the default. Retries on a concurrent create or destroy.
+// Opens the store whatever its capacity, or creates it with the default capacity. Retries if another process races.
 function openAnyCapacity(directory: string, name: string, settings: OpenSettings, fallback?: number): Segment {
   const existing = { ...settings, flags: settings.flags | OpenFlag.EXISTING };
   for (;;) {

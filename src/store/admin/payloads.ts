@@ -32,7 +32,7 @@ export interface CheckedPayloads {
   unchecked: number;
 }
 
-/** Verifies in-memory payloads; `repairs` quarantines bad ones. @throws InvalidArgumentError without checksums. */
+/** Verifies payloads, quarantining bad objects if `repairs`. @throws InvalidArgumentError if checksums are off */
 export function checkPayloads(segment: Segment, repairs: boolean): CheckedPayloads {
   const check = new Uint32Array(PayloadCheck.size / 4);
   const rows = new ObjectRows(ROWS);

@@ -20,7 +20,7 @@ const LENGTH_AT = 8;
 const TEXT_AT = 9;
 const TEXT_BYTES = RECORD_BYTES - TEXT_AT;
 
-/** This process's descriptor: undefined until first use, null if the file could not be created. */
+/** The descriptor of this process's call site file: undefined until first use, null if it could not be created. */
 let own: number | null | undefined;
 
 /** Publishes an object's call site to other processes. Best effort: never throws. */
@@ -34,7 +34,7 @@ export function publishSite(store: string, ref: string, site: string): void {
   try {
     writeSync(own, record, 0, record.length, offsetOf(store, ref));
   } catch {
-    // The put has succeeded; only the server's view of the call site is lost.
+    // Ignore the error: the put has succeeded, and the server just won't show this call site.
   }
 }
 
@@ -54,7 +54,7 @@ function openOwn(): number | null {
   const existing = descriptorsOf("self").find(descriptor => isSiteFile("self", descriptor));
   if (existing !== undefined) return Number(existing);
   try {
-    // musl's loader accepts this name too.
+    // The name "libc.so.6" also works on musl.
     const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
     const file = symbols.memfd_create(Buffer.from(`${NAME}\0`), MFD_CLOEXEC);
     return file < 0 ? null : file;
@@ -96,7 +96,7 @@ function readSite(path: string, store: string, ref: string): string | undefined 
   return record.readBigUInt64LE() === checksumOf(ref, text) ? text.toString() : undefined;
 }
 
-/** Indexed by slot, so that short-lived objects don't displace old ones. Each store starts at a different record. */
+/** Returns the file offset of an object's record. Indexing by slot keeps new objects from displacing live ones. */
 function offsetOf(store: string, ref: string): number {
   const slot = Number(ref.slice(ref.lastIndexOf("@") + 1));
   return ((Bun.hash.crc32(store) + slot) % RECORDS) * RECORD_BYTES;

@@ -31,13 +31,13 @@ export class Current<T = unknown> implements Listener {
   readonly #waits: WaitQueue;
   readonly #versions: NameVersions;
   readonly #reader: { peek(ref: ObjectRef): unknown };
-  /** Retains the object behind `#value`; `NONE` if there is no value. */
+  /** A ref that keeps the object of `#value` in the store; `NONE` if there is no value. */
   #kept: ObjectRef = NONE;
   #value: T | undefined;
   /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
-  /** A separate ref for the application, so that disposing it does not affect this object. */
+  /** The ref handed to the application. It is separate from `#kept`, so that disposing it releases nothing here. */
   #publicRef: ObjectRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
@@ -77,7 +77,7 @@ export class Current<T = unknown> implements Listener {
     return this.#value;
   }
 
-  /** A ref to the value that `value` last returned, barring an `await` in between. It retains that version. */
+  /** A ref that retains the version which `value` last returned. After an `await`, it may be a newer version. */
   get ref(): ObjectRef<T> | undefined {
     const { slot, a, b, c, d } = this.#kept;
     if (slot === 0) return undefined;

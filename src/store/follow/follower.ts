@@ -47,7 +47,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
   #ended = false;
-  /** Serializes calls to `next`. It must not retain their values. */
+  /** Makes concurrent `next` calls run one at a time. Resolves to nothing, so that it retains no value. */
   #queue: Promise<void> = Promise.resolve();
 
   /** @internal */

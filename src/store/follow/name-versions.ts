@@ -3,9 +3,9 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { OldVersions } from "./old-versions.ts";
 
-/** `plasmid_watch_rebound`: the name is bound to another object. */
+/** Result of `plasmid_watch_rebound` if the name is bound to another object. */
 const REBOUND = 0;
-/** `plasmid_watch_rebound`: the name is unbound. */
+/** Result of `plasmid_watch_rebound` if the name is unbound. */
 const UNBOUND = 2;
 
 /** Tracks the successive objects bound to a name, without retaining them. */

@@ -6,14 +6,14 @@ import { statsOf } from "../admin/stats.ts";
 import { OLD_VERSION_DELAY_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 
-/** Smaller objects have no views. */
+/** Smaller objects are copied when read, so they have no views that would hold store memory. */
 const LARGE_BYTES = 32768;
-/** Old versions may occupy up to 1/N of the store before this thread collects garbage. */
+/** This thread collects garbage once old versions occupy 1/PARTS of the store's capacity. */
 const PARTS = 8;
 
 /**
- * Triggers collections to release the views of old versions. They look small to the GC, so they could otherwise fill
- * the store and make the next put wait for every reader to collect.
+ * Triggers garbage collections to release views of a name's replaced values. The GC sees such views as small, so they
+ * could otherwise fill the store and make the next put wait for every reader to collect.
  */
 export class OldVersions {
   readonly #segment: Segment;

@@ -27,7 +27,7 @@ const copyRange = Buffer.prototype.copy as (this: Uint8Array, ...range: [Uint8Ar
 export interface FetchRequest {
   /** The ref in this store: slot and id. */
   readonly words: Uint32Array;
-  /** The ref in wire form: the slot on its home node, the id, and the home node's number. */
+  /** The ref as sent between nodes: the slot on the node that created the object, the id, and that node's number. */
   readonly remote: Uint32Array;
   /** 2 if a reader is waiting for the object, 1 for a prefetch. */
   readonly priority: number;
@@ -97,9 +97,9 @@ export class NodeAccess {
   }
 
   /**
-   * Holds a handle on each object in `remotes` (seven words each) while `use` runs with their local refs. Missing
-   * objects become promised. A new container cannot reference freed or lost objects, so those are replaced by
-   * placeholders that fail in the same way afterwards.
+   * Retains the objects in `remotes` (seven words each) while `use` runs with their local refs. Objects that are not in
+   * this store become promised. A new object cannot contain refs to freed or lost objects, so `use` gets placeholders
+   * for those. Afterwards each placeholder is marked as freed or lost, like its original.
    */
   async holding<R>(remotes: Uint32Array, use: (refs: ObjectRef[]) => Promise<R>): Promise<R> {
     const { core, at } = this.#segment;
@@ -145,7 +145,7 @@ export class NodeAccess {
     return SpilledFile.open(this.#segment, ref);
   }
 
-  /** Converts local refs to wire form, seven words each. */
+  /** Converts local refs to the form that is sent between nodes, seven words each. */
   remoteWords(references: readonly ObjectRef[]): Uint32Array {
     const { core, at } = this.#segment;
     const words = new Uint32Array(references.length * 7);
@@ -256,15 +256,15 @@ export class NodeAccess {
     return sum;
   }
 
-  /** Fails a fetch request. FREED and LOST are permanent; other codes only reach the current waiters. */
+  /** Fails a fetch with `code`. FREED and LOST are permanent; other codes only fail the reads that are waiting. */
   fail(words: ArrayLike<number>, code: number): void {
     const { core, at } = this.#segment;
     core.plasmid_fail(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, code);
   }
 
   /**
-   * Changes the node from which a promised object is fetched. Without `home`, this process must create the object.
-   * Returns false if it is no longer needed or already here.
+   * Sets the node (`home`) from which a promised object is fetched. Without `home`, this process must create the object
+   * itself. Returns false if the object is no longer needed or is already in this store.
    */
   redirect(words: ArrayLike<number>, home?: Origin): boolean {
     const { core, at } = this.#segment;
@@ -330,12 +330,12 @@ export class NodeAccess {
     return code < 0 ? code : [exchange[0]!, exchange[1]!, exchange[2]!];
   }
 
-  /** See `SpaceReclaimer.onNeed`. */
+  /** Registers a callback for when another process needs space and requests a garbage collection. */
   onNeedOfSpace(callback: () => void): void {
     this.#reclaimer.onNeed(callback);
   }
 
-  /** See `SpaceReclaimer.collectAll`. */
+  /** Asks all processes of this store to collect garbage, because another node needs space. */
   collectAll(): void {
     this.#reclaimer.collectAll();
   }
@@ -398,7 +398,7 @@ export class NodeAccess {
     } while (next[0] !== 0);
   }
 
-  // Promises a placeholder object with a random id.
+  // Creates a promised object with a random id, to stand in for a freed or lost one.
   #promisePlaceholder(): RemoteRows {
     const { core, at } = this.#segment;
     const rows = new RemoteRows(1);

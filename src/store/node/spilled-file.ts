@@ -3,10 +3,10 @@ import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 
-/** The core copies the refs under its lock, so an object with more than this is restored instead. */
+/** An object with more refs is restored instead of read from its file, because copying refs holds the store's lock. */
 const MAX_REFS = 4096;
 
-/** Each buffer costs a system call, so an object with more than this is restored instead. */
+/** An object with more buffers is restored instead of read from its file, because each buffer costs a system call. */
 const MAX_BUFFERS = 4096;
 
 const refWords = new Int32Array((MAX_REFS * Ref.size) / 4);
@@ -17,7 +17,7 @@ interface Part {
   readonly bytes: number;
 }
 
-/** Reads a spilled object from its file, using no store memory. Stays readable until `close`, even if it moves. */
+/** Reads a spilled object from its file, using no store memory. Works until `close`, even if the object is moved. */
 export class SpilledFile {
   readonly #segment: Segment;
   readonly #place: Uint32Array;
@@ -35,7 +35,7 @@ export class SpilledFile {
     this.references = references;
   }
 
-  /** Returns undefined if the object is not on disk or cannot be read directly. A restore then reports any error. */
+  /** Opens an object's spill file. Returns undefined if it has none, or if the object must be restored to be read. */
   static async open(segment: Segment, { slot, a, b, c, d }: ObjectRef): Promise<SpilledFile | undefined> {
     const place = new Uint32Array(DiskPlace.size / 4);
     const isOnDisk = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MAX_REFS) === 1;
@@ -105,7 +105,7 @@ export class SpilledFile {
     return this.#file.close();
   }
 
-  // The buffer table follows the encoded value.
+  // Reads each buffer's offset and length from the table that follows the encoded value.
   async #readTable(): Promise<void> {
     const table = new Uint32Array((this.#place[DiskPlace.buffers >> 2]! * Span.size) / 4);
     await this.#read(new Uint8Array(table.buffer), Math.ceil(this.#parts[0]!.bytes / 8) * 8);

@@ -116,7 +116,7 @@ export class Lease<T = unknown> implements Disposable {
   /** @internal Like `release`, but frees the memory and the value's refs now. All access to them must be over. */
   finish(): void {
     this.#escaped = false;
-    // A small object's buffers are copies, so they hold no store memory.
+    // A context of 0 marks a buffer that was copied out of the store. Such copies need no detaching.
     if (this.#contexts.every(context => context === 0)) this.#buffers = [];
     this.release();
     endLeases(this.#segment, [], this.#references);
@@ -154,7 +154,7 @@ export class Lease<T = unknown> implements Disposable {
     }
     this.#buffers = [];
     this.#value = undefined;
-    // If the drain fails, a later call or the notifier thread retries it.
+    // Free the released memory now. If this call fails, a later call or the notifier thread does it.
     if (released) segment.core.plasmid_drain(segment.at);
   }
 }

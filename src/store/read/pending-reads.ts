@@ -18,7 +18,7 @@ import { Restore } from "./restore.ts";
 /** Number of event loop iterations for which a get retries in a full store before it fails. */
 const MAX_FULL_RETRIES = 5;
 
-/** Maximum targets of a list watched at once, because each wake-up checks them all. The rest are read in order. */
+/** A get of a list watches at most this many targets at once, because each wake-up checks every watched target. */
 const MAX_WATCHED = 1024;
 
 const NO_CODES = new Int32Array();
@@ -155,7 +155,7 @@ export class PendingReads {
   async #complete(reads: PendingRead[], values: unknown[], options: WaitOptions | undefined): Promise<void> {
     let next = 0;
     let pending: PendingRead[] = [];
-    // Names beyond the watch window are read early: unlike a ref, a name does not retain its object.
+    // Read names beyond the first MAX_WATCHED early: their objects could be evicted before their turn comes.
     const namesAhead = new Set(reads.filter(({ target }, i) => i >= MAX_WATCHED && typeof target === "string"));
     const interest: Interest = { groups: ALL_GROUPS };
     const poll = () => {
@@ -195,7 +195,8 @@ export class PendingReads {
     return true;
   }
 
-  // With thousands of pending gets, groups let a change to one name wake only a few of them.
+  // Returns the bit mask of wake-up groups (hash buckets of names and ids) whose changes can unblock these reads. A
+  // narrow mask avoids polling thousands of unrelated gets whenever one name changes.
   #groupsOf(pending: readonly PendingRead[]): number {
     const [read] = pending;
     if (pending.length !== 1 || read!.restore.isRunning) return ALL_GROUPS;
@@ -203,10 +204,10 @@ export class PendingReads {
     return read!.group;
   }
 
-  // Tries to read the value. On false, a wake-up has been requested for when a retry may succeed.
+  // Tries to read the value into `values`. If it returns false, a wake-up has been requested for the retry.
   #attempt(read: PendingRead, values: unknown[]): boolean {
     const { target, restore } = read;
-    // Poll first, because only the restore knows why an object could not be read.
+    // Check a running restore first, because only its result says why the object could not be read from disk.
     let code = restore.isRunning ? restore.poll() : 0;
     while (code !== undefined) {
       // The name may have been rebound in the meantime.
@@ -215,13 +216,13 @@ export class PendingReads {
       if (code < 0 && !isFull && code !== Code.FREED && code !== Code.NOT_SEALED) {
         throw this.#segment.failure(code, targetText(target), true);
       }
-      // Other reads have completed since the last try. Yield, so that the caller can consume and drop their values.
+      // The store is full, but values from other completed reads may be holding the space. Let the caller drop them.
       if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
       let found: Found | Absent | Spilled;
       try {
         found = this.#resolver.resolve(target, isFull ? ReadMode.BLOCKING : ReadMode.NON_BLOCKING);
       } catch (error) {
-        // The current stack may still reference dead values, so retry from a fresh one.
+        // The current stack may keep unused views from being garbage collected, so retry from a fresh stack.
         if (!isFull || !(error instanceof StoreFullError) || ++read.fullRetries === MAX_FULL_RETRIES) throw error;
         return this.#scheduleRetry(read);
       }
@@ -248,7 +249,7 @@ export class PendingReads {
     return false;
   }
 
-  // Serves GC requests while blocking: another process may need space for the very object that is awaited here.
+  // Blocks until the target is read. Collects garbage on request, as the target's writer may be waiting for space.
   #block(target: Target, deadline: number): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {
@@ -264,7 +265,7 @@ export class PendingReads {
     }
   }
 
-  // An in-process store has no other thread that could put the object.
+  // Builds the error for a `getSync` that could never finish: an in-process store has no other writer thread.
   #unreachable(target: Target): TimedOutError {
     const what = "the object does not exist, and cannot be put while getSync blocks the store's only thread";
     const context = { store: this.#segment.name, object: targetText(target) };

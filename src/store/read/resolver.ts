@@ -214,7 +214,7 @@ export class Resolver {
     throw targetFailure(this.#segment, code, target);
   }
 
-  // Returns null if the target must be resolved again, e.g. because its name was rebound during the restore.
+  // Restores or copies a spilled object. Returns null if the caller must resolve the target again.
   #restoreOrCopy(code: number, ref: ObjectRef, target: Target): ValueWithBuffers | null {
     try {
       return this.#spilled.restoreOrCopy(code, ref, target);
@@ -279,7 +279,7 @@ export class Resolver {
   }
 }
 
-/** `Reflect.set` doesn't throw on a frozen ref, whose reads fall back to the view cache. */
+/** Caches views on a ref for its next read. Uses `Reflect.set`, because assignment would throw on a frozen ref. */
 function cacheOnRef(ref: ObjectRef, views: CachedViews): void {
   Reflect.set(ref, "cachedViews", views);
 }

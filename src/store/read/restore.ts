@@ -30,8 +30,8 @@ export class Restore {
   }
 
   /**
-   * Returns the result code, or undefined while the restore is running or too many others are; a wake-up follows in
-   * that case. After success (0), the object stays in memory until `end`.
+   * Returns the restore's result code. Returns undefined while it is running or waiting for other restores, and then a
+   * wake-up follows. After success (0), the object stays in memory until `end`.
    */
   poll(): number | undefined {
     const { core, at } = this.#segment;

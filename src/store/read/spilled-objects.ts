@@ -42,8 +42,8 @@ export class SpilledObjects {
     return this.#reclaimer.collect(attempt, code, isDue);
   }
 
-  // Returns false if the object doesn't fit and nothing more can be spilled. A freed object or rebound name is left for
-  // the next lookup to report.
+  // Restores an object to memory. Returns false if it doesn't fit and nothing more can be spilled. Returns true even if
+  // the object was freed meanwhile, because the caller's next lookup reports that.
   #restore({ slot, a, b, c, d }: ObjectRef, target: Target): boolean {
     const { core, at } = this.#segment;
     let isRefused = false;
@@ -56,7 +56,7 @@ export class SpilledObjects {
       return isRefused ? 0 : code;
     };
     let code = attempt();
-    // The disk may be full of objects that only this process's garbage retains.
+    // The spill disk may be full of objects that only this process's uncollected refs still retain.
     if (isRefused) code = this.collect(attempt, code);
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, 0);
     if (isRefused) return false;
@@ -64,7 +64,7 @@ export class SpilledObjects {
     throw this.#segment.failure(code, targetText(target), true);
   }
 
-  // Returns null if the object changed concurrently. A private copy is never shared, so writes to it cause no warning.
+  // Copies an object to this process's private memory and decodes it. Returns null if it changed concurrently.
   #copy({ slot, a, b, c, d }: ObjectRef, target: Target): ValueWithBuffers | null {
     const { core, at } = this.#segment;
     const attempt = () => core.plasmid_lease_private(at, slot, a, b, c, d);

@@ -23,7 +23,7 @@ export class RemoteRows {
     return rows;
   }
 
-  /** Sets row `i` from a ref in wire form (seven words): the slot on its home node, the id, and the node number. */
+  /** Sets row `i` from a ref as sent between nodes (seven words): its slot on the origin node, id, and node number. */
   set(i: number, from: Uint32Array, at: number): void {
     const { words } = this;
     const row = i * WORDS;
@@ -33,7 +33,7 @@ export class RemoteRows {
     words[row + HOME_SLOT] = from[at]!;
   }
 
-  /** Writes row `i` to `to` in wire form. */
+  /** Writes the ref of row `i` to `to`, as the seven words that are sent between nodes. */
   get(i: number, to: Uint32Array, at: number): void {
     const { words } = this;
     const row = i * WORDS;

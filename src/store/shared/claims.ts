@@ -6,7 +6,7 @@ import type { SharedStructure, SharedStructures } from "./structures.ts";
 /** `plasmid_claim_flag`. */
 const Flag = { WAIT: 1, ALL: 2, JOIN: 4 } as const;
 
-/** `PLASMID_CLAIM_BYTES`, `PLASMID_CLAIM_GROUP`, and the header. */
+/** Layout of a claims structure. The first two are `PLASMID_CLAIM_BYTES` and `PLASMID_CLAIM_GROUP` in the core. */
 const ROW_BYTES = 48;
 const GROUP = 64;
 const HEADER_BYTES = 64;
@@ -20,7 +20,7 @@ export function claimBytes(groups = 1): number {
 
 /** A thread's request for permits. */
 export interface ClaimRequest {
-  /** The two halves of the key; 0 if the structure has a single key. */
+  /** `low` and `high` are the halves of the 64-bit key to claim. Both are 0 if the structure has a single key. */
   readonly low: number;
   readonly high: number;
   readonly permits: number;
@@ -93,7 +93,7 @@ export class Claims {
       return over;
     };
     const poll = () => {
-      // Check first, so that threads woken together don't each have to acquire the permits in turn.
+      // Check `isOver` first, so that threads that no longer need the permits don't each acquire them in turn.
       if (row !== 0 && endIfOver()) return true;
       claim = this.ask(row, request);
       if (claim !== undefined) return true;
@@ -144,7 +144,7 @@ export class Claims {
     });
   }
 
-  /** Releases `permits` (default: all, which ends the claim). `all` wakes every waiter instead of only the next. */
+  /** Releases `permits` permits; 0 releases all and ends the claim. With `all`, wakes every waiter, not just one. */
   end(row: number, permits = 0, all = false): void {
     const { core, at } = this.#structures.segment;
     core.plasmid_claim_end(at, this.#structure.token, row, permits, all ? Flag.ALL : 0);

@@ -16,7 +16,7 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.channel]: ChannelHeader.version,
 };
 
-/** A structure that ends before its version word, as a counter of version 1 does, has version 1. */
+/** Reads a structure's format version. One that is too short to have a version word, like a counter, is version 1. */
 export function structureVersion(kind: StructureKind, buffer: ArrayBuffer): number {
   const offset = VERSION_OFFSETS[kind];
   return buffer.byteLength < offset + 4 ? 1 : new DataView(buffer).getUint32(offset, true) + 1;

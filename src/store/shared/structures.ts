@@ -25,7 +25,7 @@ export interface StructureLayout {
   stays: boolean;
   /** Structures with the same name but different settings are distinct. Default: none. */
   settings?: string;
-  /** False if it has no version word, because another structure holds the version of both. Default: true. */
+  /** False if the structure has no format version word, because a related structure holds it. Default: true. */
   isVersioned?: boolean;
 }
 
@@ -98,7 +98,7 @@ export class SharedStructures {
     };
   }
 
-  /** False if the structure was freed; the next `open` creates a new one. @throws if the store is unusable. */
+  /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
   isThere({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
     return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;

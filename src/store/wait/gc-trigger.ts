@@ -6,7 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 /** Every Nth collection is a full one, because survivors of young collections are promoted to the old generation. */
 const FULL_EVERY = 16;
 
-/** A full collection counts as fast if the last one took under FAST_GC_MS or, before the first, the heap is small. */
+/** A full GC counts as fast if the last one took under FAST_GC_MS. Before the first, heap size decides instead. */
 const SMALL_HEAP_BYTES = 2 ** 25;
 const FAST_GC_MS = 10;
 const SLOW_GC_DELAY_MS = 100;
@@ -16,8 +16,8 @@ const COOLDOWN_FACTOR = 10;
 
 /**
  * Triggers garbage collections in this thread, because uncollected refs and views retain store objects. Other processes
- * request a collection when they need space. That wakes the event loop, and calls that may block the loop poll for
- * requests with `serveRequest`. All times are on the `now()` clock.
+ * request a collection when they need space. A request wakes this thread's event loop, and calls that may block the
+ * loop check for one with `serveRequest`. All times are on the `now()` clock.
  */
 export class GcTrigger {
   readonly #segment: Segment;
@@ -46,12 +46,10 @@ export class GcTrigger {
     return this.#at;
   }
 
-  /**
-   * Runs a full collection and returns the drain's code. A later call or the notifier thread retries a failed drain.
-   */
+  /** Runs a full collection, then frees the store memory that it released. Returns the core's result code. */
   collect(): number {
     const { core, at } = this.#segment;
-    // Consume the request first: a later request may concern garbage that this collection misses.
+    // Clear the pending request before collecting, so that one that arrives during the collection is not lost.
     core.plasmid_collection_asked(at);
     const begin = now();
     installCompiledCode();
@@ -63,9 +61,9 @@ export class GcTrigger {
   }
 
   /**
-   * Collects and retries. A young collection is tried first, because it is much faster and `Bun.gc` also drops compiled
-   * code. But only `Bun.gc` frees objects that the current job has read through a WeakRef, so once a young collection
-   * fails to help, the following ones are full.
+   * Collects garbage and retries `attempt`. Tries a young-generation collection first, because it is much faster than a
+   * full one and keeps compiled code. Once a young collection fails to help, the following ones are full: only those
+   * free objects that the current job has read through a WeakRef.
    */
   retry(attempt: () => number): number {
     this.#retries = (this.#retries + 1) % FULL_EVERY;
@@ -82,8 +80,8 @@ export class GcTrigger {
   }
 
   /**
-   * Waits for the JIT compiler to release its references, runs a full collection and retries. After a failure this is
-   * limited to a tenth of the thread's time, and returns `code` unchanged in between.
+   * Waits for the JIT compiler to release its references, runs a full collection and retries `attempt`. Failed calls
+   * are limited to a tenth of the thread's time: during the cooldown, this returns `code` without doing anything.
    */
   retryCompiled(attempt: () => number, code: number): number {
     const begin = now();
@@ -103,9 +101,9 @@ export class GcTrigger {
   }
 
   /**
-   * Collects as much as an event loop can afford, and retries. A young collection takes about 1 ms. Full ones are
-   * limited to a tenth of the time, and slow ones to callers that have waited `SLOW_GC_DELAY_MS` since `since`.
-   * Thousands of callers may time out at once, so after a failure this returns `last` during a cooldown.
+   * Collects garbage without stalling the event loop for long, and retries `attempt`. Full collections are limited to a
+   * tenth of the time, and slow ones run only once `SLOW_GC_DELAY_MS` has passed after `since`. Thousands of callers
+   * may time out at once, so a failure starts a cooldown, during which this just returns the previous code, `last`.
    */
   retryBriefly(attempt: () => number, last: number, since: number): number {
     const begin = now();
@@ -136,8 +134,8 @@ export class GcTrigger {
   }
 
   /**
-   * Runs a young collection, then a rate-limited full one if that released nothing or the previous call was young-only.
-   * Skipped if this thread holds no store objects. Returns whether anything was released.
+   * Runs a young-generation collection, and returns whether any store object was released. A rate-limited full
+   * collection follows if nothing was, or if the previous call ran none. No-op if this thread holds no store objects.
    */
   collectBriefly(): boolean {
     const { core, at } = this.#segment;

@@ -32,7 +32,7 @@ export class Readiness {
     return this.#segment.core.plasmid_group_of(this.#segment.at, this.#refs.writeName(target));
   }
 
-  /** Like `watch`, in one native call if all targets are refs. The code is 1 for each target that is not ready. */
+  /** Like `watch`, for a list. Returns a code per target, which is 1 if the target is not ready. */
   watchMany(targets: readonly Target[]): Int32Array {
     if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
     const codes = new Int32Array(targets.length);
@@ -70,7 +70,7 @@ export class Readiness {
     );
   }
 
-  // LOST here means that another node lost the object.
+  // Throws if `code` is an error. LOST means that another node lost the object, so that error names the target.
   #check(code: number, target: Target): number {
     if (code === Code.LOST) throw targetFailure(this.#segment, code, target);
     return this.#segment.check(code);

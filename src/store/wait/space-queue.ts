@@ -25,8 +25,8 @@ export class SpaceQueue {
   }
 
   /**
-   * Whether an attempt is worthwhile: true for the head, and for a caller that needs less than everyone ahead of it.
-   * The core only gives such a caller space that cannot delay the head.
+   * Whether a queued caller should try to allocate now: it is first in the queue, or needs less space than everyone
+   * ahead of it. The core only lets a later caller use space that the first one is not waiting for.
    */
   mayFit(ticket: number, bytes: number): boolean {
     for (const [other, needed] of this.#callers) if (other === ticket || needed <= bytes) return other === ticket;

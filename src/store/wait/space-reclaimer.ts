@@ -77,9 +77,9 @@ export class SpaceReclaimer {
     const needed = this.#spaceNeeded(bytes, largest);
     let code = this.#reclaimOwn(attempt, needed);
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-    // Dead processes may still hold space, and the objects just collected may have prevented others from spilling.
+    // Release what dead processes hold, then spill again: the collection may have made more objects spillable.
     core.plasmid_reap(at);
-    // Check before the last attempts, because another thread may free space right up until it exits.
+    // Check for other clients before the last attempts, because a client may free space right up until it exits.
     const isAlone = core.plasmid_others(at) === 0;
     code = this.#spillOrPrivatize(attempt, attempt(), needed);
     if (SpaceReclaimer.isOutOfSpace(code))
@@ -95,7 +95,7 @@ export class SpaceReclaimer {
     }
   }
 
-  // Blocks until other processes have released enough.
+  // Blocks until other processes have released enough space or the timeout expires. Returns the last attempt's code.
   #awaitOthers(attempt: () => number, needed: number, bytes: number): number {
     const { core, at } = this.#segment;
     const begin = now();
@@ -142,12 +142,12 @@ export class SpaceReclaimer {
           isDue ? this.#gc.retryBriefly(queuedAttempt, code, begin) : code,
           needed,
         );
-        // By then other processes have had time to collect their garbage.
+        // Release weak pins only after other processes have had time to collect their garbage.
         if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(queuedAttempt, code, needed);
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
       this.#gc.requestFromOthers();
-      // Keep retrying: the core treats an idle head of the queue as stopped, and serves the next waiter.
+      // Retry periodically: if the first waiter stays idle, the core assumes it is stopped and serves the next one.
       this.#schedulePoll();
       return false;
     };
@@ -172,8 +172,8 @@ export class SpaceReclaimer {
     return isRecent && !again ? code : this.#gc.retry(attempt);
   }
 
-  // Whether the file system or disk is full. Any process may free space there without notifying the store. The spill
-  // limit is different: only the store's own clients use that space.
+  // Whether space can appear without a wake-up, and must be polled for. That is so when the file system or spill disk
+  // is full, because unrelated processes may free space there.
   #isUnannounced(code: number): boolean {
     return (
       code === Code.NO_SPACE ||
@@ -181,7 +181,7 @@ export class SpaceReclaimer {
     );
   }
 
-  // Polls from a fresh stack, which references no garbage, or for the next waiter. All waiters share one timer.
+  // Polls the waiters from a timer, where the current stack no longer keeps garbage alive.
   readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
 
   // All waiters share one timer. It is unref'd, because the waiters themselves keep the process alive.
@@ -196,17 +196,17 @@ export class SpaceReclaimer {
     return bytes;
   }
 
-  // Runs the steps that involve no other process.
+  // Reclaims space without other processes' help: collects garbage, spills, and moves views to private memory.
   #reclaimOwn(attempt: () => number, needed: number): number {
     if (now() - this.#gc.at < RECENT_MS) {
       const code = this.#spill(attempt, needed === 0 ? attempt() : Code.STORE_FULL, needed);
-      // Move views only after a collection, to avoid copying garbage.
+      // Move views to private memory only after a collection, to avoid copying views that are garbage.
       return SpaceReclaimer.isOutOfSpace(code) ? this.#privatize(attempt, this.#gc.retry(attempt)) : code;
     }
     return this.#spillOrPrivatize(attempt, this.#gc.retry(attempt), needed);
   }
 
-  // Returns the code of the last attempt, or `code` if there was none.
+  // Spills objects, then moves views to private memory. Returns the last attempt's code, or `code` if none ran.
   #spillOrPrivatize(attempt: () => number, code: number, needed: number): number {
     return this.#privatize(attempt, this.#spill(attempt, code, needed));
   }

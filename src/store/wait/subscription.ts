@@ -27,7 +27,7 @@ export interface SubscribeOptions {
   buffer?: number;
 }
 
-// Cleans up after collected subscriptions. The core ends its side when their handles are collected.
+// Cleans up after garbage-collected subscriptions. The core unsubscribes when their `#handle` is collected.
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /**
@@ -154,7 +154,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
       this.#queue = this.#queue.slice(this.#at);
       this.#at = 0;
     }
-    // Events in the store may be overwritten, so fetch them early.
+    // Refill the buffer once it is half empty, because the store overwrites events that are fetched too late.
     if (!this.#watched && this.#left <= this.#maxBuffered / 2) this.#fill();
     return event;
   }

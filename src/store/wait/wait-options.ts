@@ -36,8 +36,8 @@ export function checkTimeout(options: WaitOptions | null): void {
 }
 
 /**
- * Like `checkOptions`, but also warns about a bare number, unless it is an index from `targets.map(store.get, store)`,
- * which passes the array as `list`.
+ * Like `checkOptions`, but also warns if the options are a number. `targets.map(store.get, store)` passes an index
+ * there, so no warning is emitted if `list`, the third argument of a `map` callback, is set.
  */
 export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
   if (typeof options === "number" && list === undefined) warnOfOptions(options, "{ timeoutMs: 5000 }");

@@ -4,10 +4,10 @@ import { whenAborted } from "../../base/race.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
-/** Up to this many awaited objects are polled without a pause. */
+/** With up to this many awaited objects, every wake-up is polled immediately. */
 const MAX_UNTHROTTLED = 256;
 
-/** Beyond that, pause 1 ms per this many objects, which limits polling to a fifth of the thread's time. */
+/** With more, polls are 1 ms apart per this many awaited objects. That limits polling to a fifth of the time. */
 const OBJECTS_PER_MS = 500;
 
 const one = () => 1;
@@ -160,7 +160,7 @@ export class WaitQueue implements WakeHandler {
   }
 }
 
-// Nothing would catch an error thrown in a timer, and the promise would never settle.
+// Returns what `onTimeout` returns or throws. An error thrown from the timer would leave the promise pending.
 function outcome(onTimeout: () => unknown): unknown {
   try {
     return onTimeout();

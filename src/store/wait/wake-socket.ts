@@ -15,7 +15,7 @@ export interface WakeTarget {
   exiting(last: boolean): void;
 }
 
-/** Holds its Store strongly only during a wait, so that an unreachable Store can be collected. */
+/** A Store registered with a wake socket. `strong` is only set during a wait, so an idle Store can be collected. */
 interface Listener {
   readonly weak: WeakRef<WakeTarget>;
   strong: WakeTarget | undefined;
@@ -32,8 +32,8 @@ function wakeSockets(): Map<number, WakeSocket> {
   if (shared[KEY] === undefined) {
     const all = new Map<number, WakeSocket>();
     shared[KEY] = all;
-    // Last chance for a Store to print warnings. Exit handlers registered later may still use their Stores, which the
-    // core then closes on exit.
+    // At exit, let each Store print its pending warnings. Stores are closed here only if this is the last exit handler,
+    // because a later handler may still use them.
     process.on("exit", function exiting() {
       const last = process.listeners("exit").at(-1) === exiting;
       for (const socket of [...all.values()]) socket.exiting(last);
@@ -54,8 +54,8 @@ function identityOf(fd: number): string {
 
 /**
  * The socket through which the core wakes this thread's event loop, shared by all of the thread's Stores on one
- * segment. It is always open, because other processes may ask an idle one to collect garbage, but it only keeps the
- * process alive during a wait.
+ * segment. It stays open even when nothing is waiting, because other processes may request a garbage collection at any
+ * time. It only keeps the process alive during a wait.
  */
 export class WakeSocket {
   #fd = -1;
@@ -100,14 +100,14 @@ export class WakeSocket {
     const { core, at } = store.segment;
     const fd = store.segment.check(core.plasmid_wake_fd(at));
     let socket = wakeSockets().get(fd);
-    // The descriptor number may be reused from a socket that the application closed. Both then get new descriptors.
+    // If the application closed an older wake socket with the same descriptor number, replace it and start over.
     if (socket?.replaceIfLost()) return WakeSocket.of(store);
     if (socket === undefined) socket = new WakeSocket(fd, core);
     socket.join(store);
     return socket;
   }
 
-  /** Must be public, like everything that other Stores call: after a hot reload, private members are inaccessible. */
+  /** Registers a Store. Public, because after a hot reload the new module copy cannot access private members. */
   join(store: WakeTarget): void {
     const { at } = store.segment;
     const listener: Listener = { weak: new WeakRef(store), strong: undefined };
@@ -159,13 +159,13 @@ export class WakeSocket {
     return identityOf(this.#fd) !== this.#identity;
   }
 
-  // Don't close the socket: its descriptor may now refer to one of the application's files.
+  // Drops the socket without closing it, because its descriptor may now refer to one of the application's files.
   #abandon(): void {
     this.#socket?.unref();
     this.#socket = undefined;
   }
 
-  // Other code may close the descriptor by mistake. The event loop would not notice, and would wait forever.
+  // Checks periodically that other code has not closed the descriptor, which would make waits hang forever.
   readonly #scheduleCheck = coalesced(() => {
     if (this.#closed || this.#holds === 0) return;
     this.replaceIfLost();
@@ -179,7 +179,7 @@ export class WakeSocket {
     wakeSockets().delete(this.#fd);
     this.#core.plasmid_wake_fd_close(this.#fd);
     const stores = [...this.#listeners.values()].map(({ weak }) => weak.deref());
-    // Call it for every Store, because the core records a descriptor for each.
+    // Request the new descriptor for every Store, because the core records it per Store.
     const fds = stores.map(store => (store === undefined ? -1 : this.#core.plasmid_wake_fd(store.segment.at)));
     const fd = fds.find(fd => fd >= 0);
     if (fd === undefined) {
@@ -216,7 +216,7 @@ export class WakeSocket {
     this.#socket = undefined;
   }
 
-  // Fails pending and future waits, which could never be woken.
+  // Handles the loss of the socket by failing pending and future waits, since nothing could wake them.
   #gone(cause?: unknown): void {
     if (this.#closed) return;
     this.#socket = undefined;

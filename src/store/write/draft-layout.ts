@@ -26,7 +26,7 @@ export type ViewsOf<L extends DraftLayout> = {
       : never;
 };
 
-/** A layout presented as a single byte array type of `length` bytes. */
+/** A layout in the form of a byte array type and a length in bytes, so that it is allocated like a single array. */
 export interface LaidOut {
   readonly type: ViewFactory<Views>;
   readonly length: number;
@@ -67,7 +67,7 @@ export function layOut(layout: DraftLayout): LaidOut {
       const [type, count] = part as [ViewConstructor, number];
       const kind = typeof type === "function" ? kindOfPrototype(type.prototype as object) : -1;
       if (TYPED_ARRAYS[kind] === undefined || !Number.isSafeInteger(count) || count < 0) throw invalid(at, part);
-      // A serializer would read the elements, which do not exist yet.
+      // Reject types with a custom serializer: it would read the elements, which are not written yet.
       if (isSerialized(type.prototype as object)) throw invalid(at, part);
       // An empty array occupies no bytes, so any offset will do.
       const offset = count === 0 ? 0 : Math.ceil(length / ALIGNMENT) * ALIGNMENT;

@@ -85,7 +85,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   condition: (() => PutCondition) | undefined;
   readonly #words: Int32Array;
   readonly #type: ViewFactory<V>;
-  /** The view's buffer. The core aborts the draft when this buffer, or its replacement after a detach, is collected. */
+  /** The view's buffer, or its replacement after a detach. The core aborts the draft when it is garbage collected. */
   #buffer: ArrayBuffer | null;
   #state: "open" | "sealed" | "aborted" = "open";
   #detached = false;
@@ -95,7 +95,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   #view: V | undefined;
   #ref: ObjectRef<V> | undefined;
 
-  /** @internal Collecting `buffer` aborts the draft. It is the view's buffer, unless the view is empty. */
+  /** @internal `buffer` is the view's buffer, or a stand-in if the view is empty. Collecting it aborts the draft. */
   constructor(
     home: DraftHome,
     token: number,
@@ -123,9 +123,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     return this.#view ?? this.#emptyView();
   }
 
-  /**
-   * @internal Like `view`, for callers that never use it after the draft ends. The memory is then freed without a GC.
-   */
+  /** @internal Like `view`, for callers that never use it after a seal or abort. Freeing it then needs no GC. */
   get ownView(): V {
     return this.#view ?? this.#emptyView();
   }
@@ -222,7 +220,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     segment.core.plasmid_drain(segment.at);
   }
 
-  /** The draft stays open, without a view: `seal` has already detached any view that was exposed. */
+  /** Throws the error of a failed seal. The draft stays open, but has no view because `seal` has detached it. */
   #failSeal(code: number): never {
     const error = this.#home.segment.failure(code, this.#text());
     this.#view = undefined;

@@ -67,14 +67,14 @@ export class Drafts implements DraftHome {
     return this.#draftOfItem(token, type, bytes);
   }
 
-  // `plasmid_create` has written the draft's address into the item.
+  // Wraps the draft that `plasmid_create` just allocated, whose address is in `#draftItem`.
   #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number): Draft<V> {
     const item = this.#draftItem;
     const buffer = this.segment.view(item.address, bytes, item.context);
     return this.#draft(new Draft(this, token, item.refWords(), type, buffer));
   }
 
-  /** Like `allocate`, but waits asynchronously for space. `wait` is only called if the store is full. */
+  /** Like `allocate`, but waits asynchronously for space. If the store is full, `wait` supplies the wait options. */
   async allocateWhenFits<V extends View | Views>(
     type: ViewFactory<V>,
     length: number,
@@ -95,7 +95,7 @@ export class Drafts implements DraftHome {
       return token;
     };
     if (SpaceReclaimer.isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
-    // `allocate` handles any other error.
+    // If no draft was created, the failure was not a lack of space. `allocate` handles or throws it.
     return draft ?? this.allocate(type, length, zero, options);
   }
 
@@ -134,7 +134,7 @@ export class Drafts implements DraftHome {
     };
     if (SpaceReclaimer.isOutOfSpace(attempt()))
       await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
-    // `allocateMessage` handles any other error.
+    // If no draft was created, the failure was not a lack of space. `allocateMessage` handles or throws it.
     return draft ?? this.allocateMessage(message, options);
   }
 
@@ -157,7 +157,7 @@ export class Drafts implements DraftHome {
   #allocateEmpty<V extends View | Views>(type: ViewFactory<V>, flags: number, options?: PutOptions): Draft<V> {
     const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
-    // An empty view has no memory whose collection could abort the draft, so attach a one-byte buffer instead.
+    // A dropped draft is aborted when its buffer is collected. An empty view has no buffer, so attach a dummy one.
     this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
     const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
     return this.#draft(new Draft(this, token, words, type, this.segment.handle(token), new type(0)));
@@ -167,7 +167,7 @@ export class Drafts implements DraftHome {
   #begin(code: number, item: Pointer | Uint32Array, bytes: number, options?: PutOptions): number {
     if (code >= 0) return code;
     const attempt = () => this.#core.plasmid_create(this.#at, item);
-    // A draft larger than the store needs address space for its view, and cannot fall back to a copy.
+    // NO_VIEW means no address space for the draft's view. Collecting other views may free some.
     const found = code === Code.NO_VIEW ? this.#reclaimer.collect(attempt, code, true) : code;
     const last = SpaceReclaimer.isOutOfSpace(found) ? this.#reclaimer.reclaim(attempt, bytes) : found;
     return this.segment.check(last, options?.name && JSON.stringify(options.name));

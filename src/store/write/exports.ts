@@ -25,7 +25,7 @@ export class Exports {
     this.#reclaimer = reclaimer;
   }
 
-  /** See `ObjectRef.export`. */
+  /** Pins an object for `ObjectRef.export`, and returns the pin's identifier. */
   pin(target: ObjectRef, options: ExportOptions): PinName {
     const { ttlMs = 0, owner } = options;
     if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, MAX_TTL_MS);
@@ -37,7 +37,7 @@ export class Exports {
     return [words[0]!, words[1]!, words[2]!];
   }
 
-  /** See `ObjectRef.toJSON`. */
+  /** Pins an object for `ObjectRef.toJSON`. Repeated calls in one process share the pin. */
   pinShared(target: ObjectRef): void {
     this.#pin(target, ExportFlag.SHARED, 0);
   }
@@ -52,14 +52,14 @@ export class Exports {
     return this.#refs.adopt(this.#segment.check(core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second), text));
   }
 
-  /** A ref string that names a pin removes only that pin, because other owners may depend on theirs. */
+  /** Removes a pin. If the target is an exported string that identifies a pin, removes exactly that one. */
   unpin(target: Target): void {
     const isNamed = typeof target === "string" && isRefText(target) && pinNameOf(target) !== undefined;
     if (isNamed) this.adopt(target)[Symbol.dispose]();
     else this.#refs.call(target, this.#segment.core.plasmid_unpin);
   }
 
-  // Only the node that created a pin can adopt it atomically.
+  // Throws if the ref was exported on another node, because only that node can adopt the pin atomically.
   #checkPinIsHere(ref: ObjectRef): void {
     const origin = parsedOriginOf(ref);
     if (origin === undefined || origin.node === this.#node()) return;
@@ -70,7 +70,7 @@ export class Exports {
     );
   }
 
-  // A pin needs a slot in the object table, which may be full of garbage.
+  // Creates a pin. It needs a slot in the object table, so space is reclaimed if the table is full.
   #pin(target: ObjectRef, flags: number, ttlMs: number): void {
     const { core, at } = this.#segment;
     const ref = this.#refs.bind(target);

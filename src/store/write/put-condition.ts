@@ -10,7 +10,7 @@ export interface PutCondition {
   readonly isBound?: boolean;
   /** Token of a shared structure to check as well, or 0 to check only the name. */
   readonly structure: number;
-  /** Index of a 64-bit word in that structure, whose value must not exceed `max`. */
+  /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `most`. */
   readonly word: number;
   readonly most: number;
 }

@@ -141,13 +141,13 @@ export class Writer {
     return { object, attempt: () => this.#core.plasmid_create(this.#at, items.words) };
   }
 
-  // The core reads a small value from the exchange buffer, where `encodeSmall` left it.
+  // Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer.
   #objectOf(encoded: number | EncodedValue, flags: number): EncodedObject {
     if (typeof encoded !== "number") return { ...encoded, flags };
     return { inband: this.segment.data.subarray(0, encoded), buffers: [], references: [], flags };
   }
 
-  // `draft` is the draft's token or an error code.
+  // Seals a promised object's draft (a token or an error code). Returns false if the object is no longer needed.
   #sealPromised(ref: ObjectRef, draft: number): boolean {
     if (!this.#isFulfilled(ref, draft)) return false;
     const token = this.#core.plasmid_seal(this.#at, draft);
@@ -157,12 +157,13 @@ export class Writer {
     return true;
   }
 
-  // FREED and LOST may concern a ref inside the value rather than the promise, which then still has waiters: throw.
+  // Returns whether `code` is a success; false if the promised object exists or is gone. Throws other errors.
   #isFulfilled({ slot, a, b, c, d }: ObjectRef, code: number): boolean {
     if (code >= 0) return true;
     if (code === Code.ALREADY_SEALED) return false;
     const error = this.#failed(code, undefined);
     if (code !== Code.LOST && code !== Code.FREED) throw error;
+    // LOST and FREED may concern a ref inside the value. The promised object then still has waiters, so throw.
     const state = new Int32Array(1);
     this.#core.plasmid_states(this.#at, Int32Array.of(slot, a, b, c, d), 1, state);
     if (state[0] === Code.NOT_SEALED) throw error;
@@ -188,7 +189,7 @@ export class Writer {
     return this.#memory.use(() => this.#putObjects(Array.from(values, encode)));
   }
 
-  // `putMany` with a single value.
+  // Implements `putMany` for a single value, reporting error paths as for a list.
   #putSingle(value: unknown, options: PutOptions): ObjectRef {
     try {
       return this.put(value, options);
@@ -209,7 +210,7 @@ export class Writer {
       return { ref: await this.#putByDeadline(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
-    // Without Blobs, the encoding is in scratch memory that the next call reuses, so don't await before the first try.
+    // Without Blobs, the encoding is in scratch memory that the next call reuses, so put it before any await.
     return await (encoding instanceof Promise ? encoding.then(put) : put(encoding));
   }
 
@@ -284,7 +285,7 @@ export class Writer {
     const encode = (value: unknown) => {
       if (this.codec.busy) return this.codec.reentrant(() => this.#encode(value, options, blobs));
       const object = this.#encode(value, options, blobs, keep);
-      // Later encodings must be copied out of scratch memory, because other calls run before their put.
+      // Only the first encoding may stay in scratch memory. Other calls could overwrite a later one before its put.
       keep = undefined;
       return object;
     };
@@ -309,7 +310,7 @@ export class Writer {
     return items;
   }
 
-  // Slow path, kept out of line.
+  // Stores a value that is large or has buffers or refs. Kept out of line, so that `put` stays small.
   #putLarge(value: EncodedValue, options?: PutOptions): ObjectRef {
     return this.#putObjects([{ ...value, flags: flagsOf(options), name: nameOf(options) }], options?.name)[0]!;
   }
@@ -329,7 +330,7 @@ export class Writer {
     return item;
   }
 
-  // Slow path, kept out of line.
+  // Reclaims space and retries a small put that has options. Kept out of line, as it is rarely needed.
   #putItemAgain(bytes: number, condition: PutCondition | undefined): number {
     const attempt = () => {
       setCondition(this.segment, condition);
@@ -338,12 +339,12 @@ export class Writer {
     return this.#reclaimer.reclaim(attempt, bytes);
   }
 
-  // Includes the core's detail message, which identifies the contained ref that caused the failure.
+  // Builds a put's error with the core's detail message, which names the contained ref if one caused the failure.
   #failed(code: number, name: string | undefined): Error {
     return this.segment.failure(code, name === undefined ? undefined : JSON.stringify(name), true);
   }
 
-  // Slow path, kept out of line. The encoded value is still in the exchange buffer.
+  // Handles a failed small put: reclaims space and retries, or throws. The value is still in the exchange buffer.
   #putSmallAgain(code: number, bytes: number): number {
     const attempt = () => this.#core.plasmid_put_small(this.#at, bytes);
     return this.segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
