@@ -35,7 +35,7 @@ export function checkChoice(value: unknown, name: string, choices: readonly stri
   throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use "${choices.join('" or "')}"`);
 }
 
-/** The test behind `checkInteger`, for callers that throw their own error. */
+/** Whether `value` is an integer from `min` to `max`, inclusive. */
 export function isIntegerIn(value: number, min: number, max = Infinity): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
 }
@@ -47,7 +47,7 @@ export function isCount(value: unknown): value is number {
 
 const warned = new Set<string>();
 
-/** Emits a warning once per `subject`, for misuse that cannot be an error because the first release accepted it. */
+/** Emits a warning once per `subject`. Used for misuse that must not throw, because the first release accepted it. */
 export function warnOnce(subject: string, text: () => string): void {
   if (warned.has(subject)) return;
   warned.add(subject);

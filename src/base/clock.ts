@@ -50,7 +50,7 @@ export function startUserTimeout(work: () => void, ms: number): Timeout {
 export function startInterval(work: () => void, ms: number): Timeout {
   let isUnreferenced = false;
   const tick = () => {
-    // Rearmed first, so that `work` can cancel the interval or throw.
+    // Restart the timer first, so that `work` can cancel the interval, and an error in `work` doesn't stop it.
     timer = startTimeout(tick, ms);
     if (isUnreferenced) timer.unref();
     work();

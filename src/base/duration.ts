@@ -3,7 +3,7 @@ import { InvalidArgumentError } from "./errors.ts";
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Callers pass the same few strings repeatedly, and parsing one costs as much as a whole cache hit. */
+/** Caches parsed durations: callers repeat the same few strings, and parsing one costs as much as a cache hit. */
 const parsed = new Map<string, number>();
 const MAX_PARSED = 256;
 
@@ -30,9 +30,7 @@ export function parseDuration(duration: Duration, what: string): number {
   );
 }
 
-/**
- * Parses a duration from the command line, a file or a URL into ms. A bare number means seconds. Undefined if invalid.
- */
+/** Parses a duration from a flag, file or URL into ms; a bare number means seconds. Returns undefined if invalid. */
 export function parseTime(text: string): number | undefined {
   return parseCached(/^[\d.\s]+$/.test(text) ? `${text}s` : text);
 }

@@ -3,16 +3,16 @@ import { isNative } from "./is-native.ts";
 import { areTimersReplaced } from "./real-clock.ts";
 import { areClocksStopped, unixMs } from "./stopped-clocks.ts";
 
-/** The resolution of `now` under bun:test's fake timers. A clock adds it at each switch, so that it never goes back. */
+/** Resolution of `now` under fake timers. Added when switching between real and fake time, so time never goes back. */
 const RESOLUTION_MS = 1;
 
 /** The period from one installation of fake timers to their removal. */
 interface FakeSession {
   /** Identifies the fake timers. */
   readonly source: unknown;
-  /** Their reading at the start. */
+  /** The fake clock's time at the start of the session, in milliseconds. */
   readonly start: number;
-  /** Milliseconds by which the test has advanced them. */
+  /** Milliseconds by which the test has advanced the fake clock. */
   elapsed: number;
   /** The time of each `SharedClock` at the start, by its id. */
   readonly origins: Map<string, number>;
@@ -24,7 +24,7 @@ let session: FakeSession | undefined;
 let lastOrigin = 0;
 let lastReadAt = 0;
 
-/** The session of the fake timers that are installed now, if they have a clock. */
+/** Returns the session of the installed fake timers, or undefined if there are none or they have no clock. */
 function fakeSession(): FakeSession | undefined {
   if (areTimersReplaced()) return readFakeClock();
   session = undefined;
@@ -37,7 +37,7 @@ function readFakeClock(): FakeSession | undefined {
     if (wasReinstalled()) session = undefined;
     return advance(Bun, performance.now(), 0);
   }
-  // @sinonjs/fake-timers, which Jest and Vitest use. It may leave `performance` alone.
+  // Handle @sinonjs/fake-timers, which Jest and Vitest use. It does not always fake `performance`.
   const { clock } = setTimeout as { clock?: { hrtime?(): [number, number] } };
   if (typeof clock?.hrtime === "function") {
     const [seconds, nanoseconds] = clock.hrtime();
@@ -47,12 +47,13 @@ function readFakeClock(): FakeSession | undefined {
     session = undefined;
     return undefined;
   }
-  // Other replacements start at zero or at the real time.
+  // Other fake timer libraries start their clock at zero or at the real time.
   const reading = performance.now();
   return advance(performance.now, reading, Math.min(reading, now()));
 }
 
-// bun:test restarts its clock at each installation, and sets `timeOrigin` to the real time. `setSystemTime` sets it to another time.
+// Whether bun:test's fake timers were installed again since the last call. Each installation sets `timeOrigin` to the
+// current real time, whereas `setSystemTime` sets it to an arbitrary time.
 function wasReinstalled(): boolean {
   const { timeOrigin } = globalThis.performance;
   const realTime = unixMs();
@@ -70,7 +71,7 @@ function advance(source: unknown, reading: number, start: number): FakeSession {
   return session;
 }
 
-/** Returns a function that measures the milliseconds since this call: on the real or the fake clock, whichever is further. */
+/** Returns a function that reports the ms elapsed since this call: real or fake time, whichever is greater. */
 export function startStopwatch(): () => number {
   const start = now();
   const first = fakeSession();
@@ -79,20 +80,20 @@ export function startStopwatch(): () => number {
 }
 
 /**
- * The clock of a cache or rate limiter, in milliseconds. Under fake timers it moves only when the test advances them. It keeps that lead over the
- * real clock afterwards, in shared memory: so it never goes back, and other processes agree with it.
+ * The clock of a cache or rate limiter, in milliseconds. Under fake timers it moves only when the test advances them.
+ * Its lead over the real clock is kept in shared memory, so it never goes back and all processes agree on it.
  */
 export class SharedClock {
   readonly #id: string;
   readonly #realTime: () => number;
   readonly #lead: Float64Array | Uint32Array;
 
-  /** `id`: identifies the shared structure. `realTime`: a clock that all processes share. `lead`: one word of the structure. */
+  /** `id` identifies the shared structure. `realTime` is a machine-wide clock. `lead` stores the lead, in ms. */
   constructor(id: string, realTime: () => number, lead: Float64Array | Uint32Array) {
     this.#id = id;
     this.#realTime = realTime;
     this.#lead = lead;
-    // What a test has advanced before it opens the structure does not count.
+    // Ignore fake time that passed before the structure was opened.
     const fake = fakeSession();
     if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
   }
@@ -101,12 +102,12 @@ export class SharedClock {
     return this.fakeTime() ?? this.running();
   }
 
-  /** The time of threads without fake timers. */
+  /** Returns the time as seen by threads without fake timers. */
   running(): number {
     return this.#realTime() + this.#lead[0]!;
   }
 
-  /** Undefined without fake timers. */
+  /** Returns the time under fake timers, or undefined if none are installed. */
   fakeTime(): number | undefined {
     const fake = fakeSession();
     if (fake === undefined) return undefined;
@@ -116,7 +117,7 @@ export class SharedClock {
     return time;
   }
 
-  // A whole number, so that no rounding error delays an expiry.
+  // Returns the time at which a fake session starts. It is a whole number, so that rounding cannot delay an expiry.
   #origin(): number {
     return Math.ceil(this.running()) + RESOLUTION_MS;
   }

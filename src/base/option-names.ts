@@ -1,4 +1,4 @@
-/** This many initial calls are checked, then one in this many. Checking costs a few percent of a small put. */
+/** After this many calls, options are checked only once per this many. A check adds a few percent to a small put. */
 const SAMPLE_INTERVAL = 64;
 
 /** Maximum edit distance at which a name still counts as a typo. */
@@ -40,7 +40,7 @@ export class OptionNames<Options extends object = object> {
   }
 }
 
-/** A missing `Ms` suffix always counts as a typo, even in a short name. */
+/** Whether `name` is probably a typo of the option `known`. A missing `Ms` suffix always counts as one. */
 function isMisspelled(name: string, known: string): boolean {
   return known === `${name}Ms` || editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
 }

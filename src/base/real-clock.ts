@@ -67,7 +67,7 @@ function startTimer(work: () => void, ms: number): Timeout {
   );
 }
 
-// Waits on a cell that never changes. This is the only timeout in the engine that bun:test's fake timers don't stop.
+// Starts a timer using `Atomics.waitAsync`, whose timeout is the only one that bun:test's fake timers don't stop.
 function startWaiter(work: () => void, ms: number): Timeout {
   const cell = new Int32Array(new SharedArrayBuffer(4));
   // A zero timeout would resolve immediately, and a loop of such timers would starve the event loop.

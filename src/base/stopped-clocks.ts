@@ -1,11 +1,11 @@
 const { setTimeout } = globalThis;
 
-/** Then `setTimeout` may be a fake of Bun 1.5, which keeps its mark for ever. */
+/** Whether fake timers were on when this module loaded. On Bun 1.5, the captured `setTimeout` then stays marked. */
 const wasLoadedStopped = isMarked(setTimeout);
 
 /**
- * Whether `jest.useFakeTimers()` of bun:test is on. It stops all clocks of the engine, also those that were captured before. Bun 1.4 marks the
- * original `setTimeout` meanwhile, and Bun 1.5 replaces the global with a marked one.
+ * Whether bun:test's `jest.useFakeTimers()` is on, which stops even clocks and timers that were captured earlier. Bun
+ * 1.4 marks the original `setTimeout` as fake, while Bun 1.5 replaces the global with a marked function.
  */
 export function areClocksStopped(): boolean {
   return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
@@ -16,10 +16,10 @@ export function isMarked(timer: unknown): boolean {
   return (timer as { clock?: unknown } | undefined)?.clock === true;
 }
 
-/** Returns a clock that also goes on while the one of `read` is stopped. Both count milliseconds. */
+/** Wraps the millisecond clock `read` so that it keeps running while fake timers have stopped it. */
 export function unstoppable(read: () => number): () => number {
   const origin = unixMs() - read();
-  // If `read` is stopped now, it jumps when it runs again.
+  // If fake timers are on now, `read` will jump when they are removed. The correction is computed at that point.
   let shift = areClocksStopped() ? undefined : 0;
   return () => {
     if (areClocksStopped()) return unixMs() - origin;
@@ -28,8 +28,8 @@ export function unstoppable(read: () => number): () => number {
   };
 }
 
-/** The real Unix time. */
+/** Returns the real Unix time in milliseconds, even under fake timers. */
 export function unixMs(): number {
-  // The time in such an id is never a fake one.
+  // Fake timers don't affect the timestamp in a version 7 UUID.
   return Bun.randomUUIDv7("buffer").readUIntBE(0, 6);
 }

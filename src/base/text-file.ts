@@ -19,7 +19,7 @@ export function encodingOf([a, b]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be
   return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "utf-8";
 }
 
-/** Check this first: the UTF-32LE byte-order mark starts with the UTF-16LE one. */
+/** Detects a UTF-32 byte-order mark. Check it before UTF-16, because the UTF-32LE mark starts with the UTF-16LE one. */
 function isUtf32([a, b, c, d]: Uint8Array): boolean {
   return (a === 0xff && b === 0xfe && c === 0 && d === 0) || (a === 0 && b === 0 && c === 0xfe && d === 0xff);
 }

@@ -1,6 +1,6 @@
 import { nextTurn, now } from "./clock.ts";
 
-/** Tells a long-running loop when to yield to the event loop, so that it does not starve timers, signals and sockets. */
+/** Decides when a long-running loop must yield to the event loop, so that timers, signals and sockets get to run. */
 export class TimeSlice {
   readonly #lengthMs: number;
   readonly #stepsPerCheck: number;

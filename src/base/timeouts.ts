@@ -19,13 +19,13 @@ export const DEFAULT_TIMEOUTS = {
   /** How long a fetched object waits for space in the store. */
   fetchSpaceMs: 10_000,
   /**
-   * How long a task may block later tasks to preserve order. Its reply or arguments may depend on them, or never
-   * arrive.
+   * How long a task may hold up later tasks to preserve their order. Without a limit they could wait forever, because
+   * the task's reply or arguments may depend on those later tasks, or never arrive.
    */
   taskOrderMs: 1000,
   /** How long a server caches the version of a task module before it checks the files again. */
   moduleVersionMs: 1000,
-  /** How long a retryable task retains its arguments while its result waits for space that they may be occupying. */
+  /** How long a task whose result doesn't fit keeps its arguments for a retry. Releasing them may free the space. */
   keptArgumentsMs: 5000,
 };
 

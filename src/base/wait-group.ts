@@ -18,7 +18,7 @@ export class WaitGroup {
     this.set(this.#count - count);
   }
 
-  /** For work that is counted elsewhere, such as in the size of a map. */
+  /** Sets the count directly, for work that is counted elsewhere, such as in the size of a map. */
   set(count: number): void {
     this.#count = count;
     if (count > 0) return;
@@ -36,7 +36,7 @@ export class WaitGroup {
         { timeoutMs: deadline - now() },
       );
       if (!isDrained) return;
-      // Lets the last piece of work run its callbacks, which may add more.
+      // Let the callbacks of the work that just finished run, because they may add more work.
       await nextTurn();
     }
   }

@@ -31,8 +31,8 @@ const NO_SLOTS: readonly number[] = [];
 const MAX_CACHED_NAMESPACES = 64;
 
 /**
- * For each object, the id of the last computation that returned it. If a later computation reuses the object, the
- * earlier one's caller gets the stored value instead.
+ * Maps each computed object to the id of the last computation that returned it. A compute function may reuse and
+ * overwrite an object, in which case the earlier computation's caller must get the stored value instead.
  */
 const lastReturnedBy = new WeakMap<object, number>();
 let jobCount = 0;
@@ -340,13 +340,13 @@ export class Cache<T = unknown> implements Disposable {
     return durationsOf(options, this.#times);
   }
 
-  // A hit doesn't use the options, but invalid ones should be reported before the first miss.
+  // Validates options on a hit, which doesn't use them, so that mistakes are reported before the first miss.
   #checkUnused(options: GetOrSetOptions): void {
     this.#timesOf(options);
     tagsOf(options);
   }
 
-  // Objects are immutable, so a decoded value is valid as long as its name is bound to the same object.
+  // Returns a key's entry. A previously decoded value is reused as long as the name is bound to the same object.
   #read(key: string): Entry | undefined {
     const decoded = this.#decoded;
     const { objects, invalidations } = this.#entries;
@@ -475,7 +475,7 @@ export class Cache<T = unknown> implements Disposable {
         found = { since: state.most, slots: [...tagSlots, keySlot] };
         entries.counters.count(Stat.RUNS);
         const result = compute({ key, signal, stale: old as T | undefined });
-        // Avoid `await` where possible: another computation could run meanwhile and reuse this value's memory.
+        // Avoid `await` where possible: another computation could run meanwhile and overwrite a buffer in this value.
         const value = isPending(result) ? await result : Bun.peek(result);
         // After an abort, the function may have returned a partial result or a fallback.
         if (!signal.aborted) job.createdAt = entries.write(name, key, value, times, tagSlots, state);
@@ -489,9 +489,9 @@ export class Cache<T = unknown> implements Disposable {
   }
 }
 
-/** False for a plain value and for a promise that is already fulfilled. */
+/** Whether a result must be awaited: false for a plain value and for a promise that is already fulfilled. */
 function isPending(result: unknown): boolean {
-  // A subclass may run its work in `then`.
+  // Only peek at native promises, because a Promise subclass may start its work in `then`.
   if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
   return isThenable(result);
 }
@@ -519,7 +519,7 @@ function settled(result: Promise<unknown>): Promise<Outcome> {
   );
 }
 
-/** Waits at most `timeoutMs`. With 0, only a computation that finishes without yielding to the event loop is in time. */
+/** Waits at most `timeoutMs` for an outcome. With 0, waits only until the next event loop iteration. */
 function within(outcome: Promise<Outcome>, timeoutMs: number): Promise<Outcome | undefined> {
   if (timeoutMs > 0) return race(outcome, { timeoutMs, unref: true });
   return Promise.race([outcome, nextTurn().then(() => undefined)]);

@@ -6,10 +6,7 @@ import { Template } from "./template.ts";
 /** Estimated bookkeeping overhead per decoded entry. */
 const OVERHEAD_BYTES = 200;
 
-/**
- * Unless values are shared, only one read in this many caches its result. Hot keys get cached soon, and cold ones cost
- * little.
- */
+/** Unless values are shared, only one read in this many keeps its decoded value, so mostly hot keys are kept. */
 const CACHE_EVERY = 64;
 
 /** The memory that a decoded value retains. */

@@ -4,10 +4,10 @@ import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
-/** Each group has rows for 64 waits. Waits that get no row are not checked. */
+/** Size of the wait-for graph, in groups of 64 rows. A wait that gets no row is not checked for deadlock. */
 const GROUPS = 16;
 
-/** Any number of threads may record the same wait. */
+/** Claim settings that let any number of threads record the same wait. */
 const SHARED = { permits: 1, limit: 1e9, joins: true };
 
 /** A value that a function is computing or waiting for. */
@@ -19,8 +19,8 @@ export interface WaitNode {
 }
 
 /**
- * A cross-process wait-for graph for deadlock detection. Each edge is a claim keyed by the hashes of both values, so it
- * disappears when its thread dies.
+ * A cross-process wait-for graph for deadlock detection. An edge means that one value's computation is waiting for
+ * another value. Edges are stored as claims, so they disappear when their thread dies.
  */
 export class Dependencies {
   readonly #structures: SharedStructures;

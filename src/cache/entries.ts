@@ -28,7 +28,7 @@ import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
 /** A cache's store is named with this prefix followed by the cache's name. */
 const STORE_PREFIX = "cache/";
 
-/** One group of claim rows is allocated per this much capacity. If rows run out, a value may be computed twice. */
+/** The table of running computations gets 64 rows per this much capacity. If it fills up, work may be duplicated. */
 const BYTES_PER_GROUP = 2 ** 18;
 const MAX_GROUPS = 1024;
 
@@ -103,7 +103,7 @@ export class Entries {
     return this.isAlive(entry, levels) ? entry : undefined;
   }
 
-  // Treating it as a miss would make two releases overwrite each other's entries without anyone noticing.
+  // Throws if a later release wrote the entry. Treating it as a miss would make releases overwrite each other.
   #rejectLaterVersion(stored: unknown, key: string): void {
     const version = laterVersionOf(stored);
     if (version === undefined) return;
@@ -125,8 +125,8 @@ export class Entries {
     // Skip reading the clock, which costs as much as the rest of a hit.
     if (freshUntil === Infinity) return true;
     const time = this.clock();
-    // The clock restarts at boot, but a store on disk or from a backup survives. An entry from the future has an
-    // unknown age.
+    // Reject an entry from the future, whose age is unknown. That happens when a store on disk or from a backup
+    // outlives a reboot, which restarts the clock.
     if (createdAt > time + CLOCK_SKEW_MS && createdAt > this.#clock.running() + CLOCK_SKEW_MS) return false;
     entry.isFresh = freshUntil > time;
     return freshUntil + grace > time;
@@ -138,14 +138,12 @@ export class Entries {
 
   /** Invalidates all entries that depend on this slot. @throws StoreClosedError, StoreDestroyedError. */
   invalidate(slot: number): void {
-    // Called for its errors: the slots stay mapped after a close or destroy, so the write would silently do nothing.
+    // Throw if the cache is closed or destroyed. The slots stay mapped then, so the write alone would not fail.
     this.store.internals.structures.isThere(this.#invalidationTable);
     this.invalidations.invalidate(slot);
   }
 
-  /**
-   * Captures a key's state before a computation. The result is stored only if the key isn't set or deleted meanwhile.
-   */
+  /** Returns a condition under which a computation may store its result: the key was not set or deleted since. */
   stateOf(name: string): PutCondition {
     const { invalidations, objects } = this;
     // Read the sequence number first, so that any later deletion has a greater one.
@@ -263,10 +261,10 @@ export class Entries {
     }
   }
 
-  /** Returns a stored error that occurred after time `since`, or that is still within its `errorTtl`. */
+  /** Returns a key's stored error if it occurred after time `since`, or is still within its `errorTtl`. */
   readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
     const entry = this.#errorEntry(name, key, levels);
-    // Timestamps can be equal under fake timers. The error then counts as older than both the call and any value.
+    // The error's timestamp can equal `since` under fake timers. Ties count as the error being older.
     if (entry === undefined || entry.createdAt > since) return entry;
     if (!entry.isFresh) return undefined;
     // A value set after the error supersedes it, even if that value has since expired.
@@ -280,7 +278,7 @@ export class Entries {
       if (entry !== undefined) this.failures.restoreClass(name, entry);
       return entry;
     } catch (error) {
-      // The error's class is registered only in the writer. This thread will run the function and get its own error.
+      // Only the writer has registered the error's class. Return nothing, so this thread runs the function itself.
       if (error instanceof DecodeError) return undefined;
       throw error;
     }
@@ -314,7 +312,7 @@ export class Entries {
     attempt();
   }
 
-  // Frees by ref, because the name may be rebound at any time.
+  // Frees an entry if its namespace was cleared. Frees by ref, because the name may be rebound at any time.
   #freeIfDead(name: string, level: number): void {
     const ref = this.objects.find(name);
     const entry = ref && unpackEntry(this.#peek(ref));
@@ -341,10 +339,7 @@ export class Entries {
   }
 }
 
-/**
- * Measures the offset from this thread's clock to another. Uses the fastest sample, because the thread may be
- * preempted.
- */
+/** Measures the offset from this thread's clock to `clock`. Uses the fastest sample, which preemption skews least. */
 function offsetOf(clock: () => number): number {
   let offset = 0;
   let fastest = Infinity;

@@ -46,7 +46,7 @@ function packDuration(ms: number): number {
   return ms === Infinity ? FOREVER : Math.ceil(ms);
 }
 
-/** Returns undefined if the object is not a cache entry, for example because it was put into the store directly. */
+/** Unpacks a stored entry. Returns undefined for any other object, such as one put into the store directly. */
 export function unpackEntry(stored: unknown): Entry | undefined {
   if (!Array.isArray(stored) || (stored.length !== 5 && stored.length !== 7)) return undefined;
   const createdAt: unknown = stored[1];
@@ -73,7 +73,7 @@ export function unpackEntry(stored: unknown): Entry | undefined {
   };
 }
 
-/** The version of an entry that a later release wrote. Its second element is a tag such as "v2", where version 1 has a number. */
+/** Returns an entry's format version if a later release wrote it. Such entries have a tag like "v2" at index 1. */
 export function laterVersionOf(stored: unknown): number | undefined {
   const tag: unknown = Array.isArray(stored) ? stored[1] : undefined;
   const version = typeof tag === "string" && /^v\d+$/.test(tag) ? Number(tag.slice(1)) : 0;

@@ -22,8 +22,7 @@ export interface ComputeRequest {
   /** Computes and stores the value. `hasOthers` returns whether several callers in this thread are waiting for it. */
   run(signal: AbortSignal, hasOthers: () => boolean): Promise<unknown>;
   /**
-   * Whether the key was invalidated since the computation began or its result arrived. If so, new callers must not
-   * join.
+   * Whether the key was invalidated after the computation began or its result arrived, so new callers must not join.
    */
   isOutdated(): boolean;
   /** Stores an error for other threads. */
@@ -43,9 +42,7 @@ export interface Flight {
   readonly job: ComputeRequest;
   readonly result: Promise<unknown>;
   readonly abort: AbortController;
-  /**
-   * The exclusive right to compute the value. Undefined while waiting for another thread, or if no claim row was free.
-   */
+  /** The exclusive right to compute the value. Undefined while another thread has it, or if no claim row was free. */
   claim: Claim | undefined;
   /** Timer for the next check of whether other threads are still waiting. */
   pollTimer?: Timeout;
@@ -186,8 +183,8 @@ export class Flights {
 
   async #run(flight: Flight): Promise<unknown> {
     const { job, abort } = flight;
-    // Remember the result that ended the wait, even if it is deleted right after: without a claim, this thread must not
-    // compute.
+    // Keep the other thread's result once it is seen. If it were deleted before a second read, this thread would have
+    // neither a value nor the right to compute one.
     let arrived: Outcome | undefined;
     const poll = () => {
       arrived = job.storedOutcome();
@@ -217,9 +214,7 @@ export class Flights {
     return startUserTimeout(() => abort.abort(this.#timeoutError()), job.hardTimeout);
   }
 
-  /**
-   * Acquires the right to compute the value. Yields undefined if `hasArrived` returned true, or no claim row is free.
-   */
+  /** Acquires the right to compute the value. The result is undefined if the value arrives first or no row is free. */
   #claim(
     job: ComputeRequest,
     signal: AbortSignal,
@@ -264,7 +259,7 @@ export class Flights {
   }
 }
 
-// A hash collision is harmless: the two keys are just computed one after the other.
+// Builds the claim for computing an entry. If two names' hashes collide, they are just computed one after the other.
 function requestFor(name: string): ClaimRequest {
   return { low: Bun.hash.xxHash32(name, 1) | 0, high: Bun.hash.xxHash32(name, 2) | 0, permits: 1, limit: 1 };
 }

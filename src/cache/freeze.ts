@@ -26,7 +26,8 @@ function forbidChanges(value: object): void {
 }
 
 /**
- * Binary data can't be frozen, a frozen global or sticky RegExp throws on use, and functions belong to the application.
+ * Whether to leave a value unfrozen. Binary data can't be frozen, a frozen global or sticky RegExp throws on use, and
+ * functions belong to the application.
  */
 function staysWritable(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return true;

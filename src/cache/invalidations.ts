@@ -5,7 +5,7 @@ const FIRST_SLOT = 2;
 const NUMBER = 0;
 const CHANGES = 1;
 
-/** Bounds on the number of tag slots. Keys and namespaces each get a quarter as many words. */
+/** Bounds on the number of tag slots. The table also has a quarter as many words for keys, and again for namespaces. */
 const MIN_SLOTS = 4096;
 const MAX_SLOTS = 65_536;
 const WORDS_PER_TAG_SLOT = 1.5;

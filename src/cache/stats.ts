@@ -12,7 +12,7 @@ type Stat = (typeof Stat)[keyof typeof Stat];
 /** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
 const PID = 0;
 
-/** The last word of row 0 is a double: the lead of the cache's clock, see `SharedClock`. In other rows it is 0. */
+/** In row 0, the last word holds how far the cache's clock is ahead of real time, in ms; see `SharedClock`. */
 const CLOCK_LEAD = WORDS - 1;
 
 /** The name of the shared structure in the store. */

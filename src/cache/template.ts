@@ -50,7 +50,7 @@ class Walk {
     const members = Object.entries(Object.getOwnPropertyDescriptors(value));
     this.parts += members.length;
     if (this.parts > MAX_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
-    // The length is the last key of an array that has neither holes nor named properties.
+    // Reject arrays with holes or named properties. In any other array, `length` is the last key.
     if (isArray && (members.length !== value.length + 1 || !isLength(members.pop()!))) return undefined;
     const inner: Node["inner"][number][] = [];
     for (const [key, { value: member, writable, enumerable, configurable }] of members) {
@@ -68,7 +68,7 @@ function isLength([key, { writable }]: [string, PropertyDescriptor]): boolean {
   return key === "length" && writable === true;
 }
 
-/** Functions are decoded by their names, so all copies share them. */
+/** Whether a value must be copied. Functions are not: they are decoded by name, so all copies share them. */
 function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }

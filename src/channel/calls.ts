@@ -4,10 +4,10 @@ import type { Segment } from "../native/segment.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
 
-/** `PLASMID_CHANNEL_ENDED`. */
+/** `PLASMID_CHANNEL_ENDED`: the result of a send or receive on a channel that has ended. */
 export const ENDED = 0x7fffffff;
 
-/** `PLASMID_CHANNEL_PARTIES`. */
+/** `PLASMID_CHANNEL_PARTIES`: the maximum number of receivers of one channel. */
 const MAX_RECEIVERS = 64;
 
 /** `SMALL` in the core's channel.c. Larger channels wake blocked senders only once they are three quarters empty. */
@@ -50,7 +50,7 @@ export class ChannelCalls {
     throw new ChannelFullError(what, { store: this.segment.name }, "End some of the loops over it first.");
   }
 
-  /** No-op if the store is already closed or destroyed. */
+  /** Unregisters a receiver or a waiting sender. No-op if the store is already closed or destroyed. */
   leave(row: number, sends: boolean): void {
     this.#core.plasmid_channel_leave(this.#at, this.token, row, sends ? 1 : 0);
   }

@@ -231,7 +231,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       new Promise<void>(resolve => {
         wake = resolve;
       });
-    /** Returns the delay before redelivery, or 0 if the message is done. */
+    /** Runs `work` on a message. Returns the delay in ms before redelivery, or 0 if the message is done. */
     const attempt = async (job: Job<T>): Promise<number> => {
       try {
         await work(job.value, job);
@@ -246,7 +246,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       running++;
       open++;
       const pauseMs = await attempt(job).catch(error => {
-        // Only `onError` can fail.
+        // `attempt` rejects only if `onError` throws.
         failure = { error };
         inbox.stop();
         return 0;

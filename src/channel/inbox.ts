@@ -8,18 +8,16 @@ import type { Store } from "../store/store.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
 
-/** Added to a message's state word to reach `PLASMID_MESSAGE_TAKEN` or `PLASMID_MESSAGE_LEASED`. */
+/** Offsets that a receiver adds to a fetched message's state word, to mark the message as taken or leased. */
 const TAKEN = 1;
 const LEASED = 2;
 
 const MAX_BATCH = 60;
 
-/**
- * If a batch takes longer than this to consume, rows are freed one by one, so that senders don't wait for all of it.
- */
+/** If consuming a batch takes longer than this, each message's row is freed at once to unblock waiting senders. */
 const SLOW_BATCH_MS = 0.2;
 
-/** A wait shorter than this enables spinning before the next one. A wake-up alone takes about 0.05 ms. */
+/** After a wait shorter than this, the receiver spins before it sleeps again. A wake-up alone takes about 0.05 ms. */
 const SHORT_WAIT_MS = 0.2;
 
 /** How long a receiver spins for the next message before it sleeps. */
@@ -31,7 +29,7 @@ const SPIN_MS = 0.03;
  */
 const MIN_FETCH_INTERVAL_MS = 0.015;
 
-/** Bundled messages are stored as one byte array. Their offsets include this array header. */
+/** Small messages may be bundled into one byte array object. Their offsets include this header of the array. */
 const BUNDLE_HEAD_BYTES = 3;
 
 interface Part {
@@ -53,13 +51,11 @@ export interface Received {
   readonly isSpilled: boolean;
   /** A small message's position in `ref`, if it is bundled with others. */
   readonly part: Part | undefined;
-  /** Only for a leased message of a fanout channel. */
+  /** The message as it was sent, for decoding it again on a retry. Only set for leased messages of fanout channels. */
   original: Original | undefined;
 }
 
-/**
- * Returns a DecodeError, which is delivered with the message. Rethrows other errors, since a later read may succeed.
- */
+/** Returns a DecodeError, to be delivered with the message. Rethrows other errors, since a later read may succeed. */
 function decodeError(error: unknown): unknown {
   if (error instanceof DecodeError) return error;
   throw error;
@@ -83,13 +79,9 @@ export class Inbox {
   readonly #retries: Received[] = [];
   /** Originals that hold a pin on their object. */
   readonly #pinned = new Set<Original>();
-  /**
-   * Number of retries to deliver before the next fetch. Otherwise they would starve in a channel that is never empty.
-   */
+  /** Number of retries to deliver before the next fetch, so that a steady stream of new messages can't starve them. */
   #retriesDue = 0;
-  /**
-   * True if, at the last fetch, the channel had ended and no other receiver held messages that could be redelivered.
-   */
+  /** True if, at the last fetch, the channel had ended and no other receiver held a message that could come back. */
   #isEnded = false;
   #isStopped = false;
   #isClosed = false;
@@ -137,7 +129,7 @@ export class Inbox {
     }
   }
 
-  // Waking a receiver costs the sender more than sending does, so after a short wait, spin briefly before sleeping.
+  // Spins briefly, and returns whether a message arrived. This spares the sender an expensive wake-up.
   #spinForMessage(): boolean {
     if (!this.#spins || this.#fansOut || this.#isEnded || this.#isStopped) return false;
     for (const end = now() + SPIN_MS; now() < end; ) if (this.#calls.hasReadyMessage) return true;
@@ -221,7 +213,7 @@ export class Inbox {
     if (stateAt !== 0) {
       const own = state + (this.#leases ? LEASED : TAKEN);
       if (Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
-      // The next fetch frees the message's row and memory, but that may be too late.
+      // Free the message now if it is large or a sender needs its row. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
       if (!this.#leases && isUrgent) this.#calls.settle(this.#row, row, false);
     }

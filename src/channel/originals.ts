@@ -3,8 +3,8 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 
 /**
- * A leased message of a fanout channel, as it was sent. Such a message leaves the channel when it is received, and a failed attempt may
- * have changed its decoded value, so a retry decodes it again from here.
+ * A leased message of a fanout channel, as it was sent. A retry decodes it again from here, because the message has
+ * left the channel and the failed attempt may have modified the first decoded value.
  */
 export interface Original {
   /** @throws the errors of `Store.peek` */
@@ -35,7 +35,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
   const { slot, a, b, c, d } = ref;
   // A ref is not enough: the channel frees a message unless it is pinned. This pin is released if the process dies.
   if (core.plasmid_export(at, slot, a, b, c, d, ExportFlag.OWNED, 0) < 0) {
-    // No table entry is free for the pin. Copy instead: waiting could block the very receiver that has to free one.
+    // The object table has no room for the pin. Copy the value: waiting could block the receiver that must make room.
     const snapshot = codec.snapshot(value);
     return { decode: () => codec.decodeSnapshot(snapshot) };
   }

@@ -43,12 +43,9 @@ class SendBatch implements Pending {
   readonly #outbox: Outbox;
   #values: readonly unknown[];
   #next = 0;
-  /** The error from capturing the value that follows `#values`. Thrown once the earlier values are sent. */
+  /** The error from encoding the first value that was left out of `#values`. Thrown once `#values` are sent. */
   #unencodable: { readonly error: unknown } | undefined;
-  /**
-   * Number of messages that are encoded but not sent. They are in `#copy` if that is set, and otherwise in the exchange
-   * area.
-   */
+  /** Number of messages that are encoded but not sent. They are in `#copy` if set, otherwise in the exchange area. */
   #count = 0;
   #copy: Uint8Array | undefined;
   /** The next message, if it is large. */
@@ -71,7 +68,7 @@ class SendBatch implements Pending {
    * Returns a promise if a large message is waiting for space in the store.
    */
   send(row: number): number | Promise<void> {
-    // A wait for space can outlast the sender's timeout.
+    // The send may have timed out while this batch was waiting for space.
     if (this.#isDropped) return 0;
     for (;;) {
       if (this.#object !== undefined) {
@@ -117,7 +114,7 @@ class SendBatch implements Pending {
     return undefined;
   }
 
-  // If encoding fails while earlier messages are unsent, returns undefined. They are sent first, and the retry throws.
+  // Encodes the next value. If that fails while earlier messages are unsent, returns undefined so they go out first.
   #encodeNext(): number | EncodedValue | undefined {
     try {
       return this.#outbox.encode(this.#values[this.#next]);
@@ -256,7 +253,7 @@ export class Outbox {
     checkSignal(options, this.segment.name);
     const batch = new SendBatch(this, values);
     if (this.#waiting.length > 0) {
-      // Storing a large message now saves a copy, but it must not take the space that an earlier one needs.
+      // Store a large message now to save a copy, unless an earlier queued send still needs space in the store.
       if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode());
     } else {
       const code = batch.send(0);
@@ -386,7 +383,7 @@ export class Outbox {
 
   async #reclaimSpace(batch: Pending): Promise<void> {
     let large: Promise<void> | undefined;
-    // The batch resumes at the next poll.
+    // Retries the send while space is being reclaimed. Messages that remain unsent are sent at the next poll.
     const attempt = () => {
       const code = batch.send(this.#row);
       if (typeof code === "number") return code;

@@ -60,8 +60,8 @@ export function memoryCorePath(): string {
   );
 }
 
-// A bundler copies the file and replaces the `require` with its new path. It tolerates a missing file only inside
-// `try`.
+// Returns the path of the WebAssembly core, also in a bundle: bundlers copy the file and replace the `require` with its
+// new path. They tolerate a missing file only inside `try`.
 function bundledCore(): string | undefined {
   try {
     // bun-ignore TS100150: an installation from a git URL does not have it.

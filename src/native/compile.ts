@@ -26,8 +26,8 @@ export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
 export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel", apk: "gcc musl-dev" } as const;
 
 /**
- * Compiles the files in parallel and links them. It is a shell script because opening a store is synchronous. For each file, the input has its
- * number, its path, and the progress text to print when it starts. Status 255 stops xargs at the first error.
+ * Compiles the files in parallel and links them. A shell script does this because opening a store is synchronous. Its
+ * input has three fields per file: number, path, and progress text. Status 255 stops xargs at the first error.
  */
 const SCRIPT = `set -e
 xargs -0 -P "$JOBS" -n 3 sh -c 'printf %s "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
@@ -76,7 +76,7 @@ export function compiledCore(sources: string, target: string, environment = proc
   return existsSync(library) ? library : compile(sources, target, library, environment);
 }
 
-/** What to print when a file starts compiling. A terminal gets one line that updates, a log one line per quarter. */
+/** Returns the progress text for file `index`. A terminal gets one line that updates; a log gets a line every 25%. */
 function progressText(index: number, count: number): string {
   const line = `plasmid: compiling its core (first use only): ${Math.floor((100 * index) / count)}%`;
   if (process.stderr.isTTY) return `\r${line}`;

@@ -4,8 +4,8 @@ import { PlatformError } from "../base/errors.ts";
 import { coreCacheDirectories } from "./private-directory.ts";
 
 /**
- * A bundler copies the libraries into the bundle or executable, and replaces each `require` with the copy's path. It
- * tolerates a missing library only inside `try`. No installation has all of them, so the warnings are suppressed.
+ * Returns the path of the core library in a bundle or executable. Bundlers copy the libraries and replace each
+ * `require` with the copy's path. No installation has them all, so `try` and `bun-ignore` tolerate missing ones.
  */
 function embedded(target: string): string | undefined {
   try {
@@ -34,8 +34,8 @@ function embedded(target: string): string | undefined {
 /** Whether this module is running from a bundle. */
 export const isBundled: boolean = !import.meta.path.endsWith("/src/native/embedded.ts") || !resolvesToItself();
 
-// In a CommonJS bundle, which bytecode requires, `import.meta` still refers to the source file, but `require` resolves
-// relative to the bundle.
+// Detects CommonJS bundles (used for bytecode) by returning false in them. There, `import.meta` still refers to the
+// source file, but `require` resolves relative to the bundle.
 function resolvesToItself(): boolean {
   try {
     return require.resolve(`./${basename(import.meta.path)}`) === import.meta.path;
@@ -45,7 +45,7 @@ function resolvesToItself(): boolean {
 }
 
 /**
- * Yields paths to load the bundled library from, best first. Several may be needed, since some can be mounted noexec.
+ * Yields paths of the bundled library, best first. There are several, because a directory may be mounted noexec.
  *
  * @throws PlatformError if a compiled executable has no private directory to extract it to.
  */
@@ -53,7 +53,7 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
   const copy = embedded(target);
   if (copy === undefined) return;
   const path = require.resolve(copy);
-  // Extract it ourselves: Bun would use the temporary directory, and load any existing file with the same name.
+  // Extract an embedded library ourselves: Bun would use the temp directory and trust any file with the same name.
   if (!path.startsWith("/$bunfs/")) return yield path;
   const bytes = readFileSync(path);
   const hash = new Bun.CryptoHasher("sha256").update(bytes).digest("hex").slice(0, 32);

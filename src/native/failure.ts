@@ -4,7 +4,7 @@ import { symbols } from "./symbols.ts";
 
 type ErrorClass = new (what: string, context?: errors.FailureContext) => errors.StoreError;
 
-/** Codes that share the class of another code. NO_VIEW only fails for drafts, which cannot fall back to a copy. */
+/** Error codes that are thrown with the error class of another code. */
 const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY" };
 
 let classes: Map<string, ErrorClass> | undefined;
@@ -40,7 +40,7 @@ const ADVICE: readonly [errno: string, advice: string][] = [
   ["(errno 30)", "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
 ];
 
-/** Returns an error with specific advice, if the cause has any. */
+/** Returns an error with advice specific to the core's detail message, or undefined if there is no such advice. */
 function knownFailure(code: number, detail: string, context: errors.FailureContext): errors.StoreError | undefined {
   if (code === Code.NAME_TAKEN && detail.includes(" by a draft ")) {
     const advice = "Seal or abort the draft, or wait until its process has exited.";

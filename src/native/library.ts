@@ -35,7 +35,7 @@ export function libraryPaths(
   // The npm package ships only the public header, so check for the sources.
   if (existsSync(join(sources, "api"))) {
     const compiled = compiledCore(sources, target, environment);
-    // Copy it to where bundlers look. Not in a checkout, where the copy would go stale with the next change.
+    // Copy the core to where bundlers find it. Skip that in a checkout, where the copy would soon be stale.
     if (root.includes("/node_modules/")) copyCore(compiled, built[2]!);
     return [compiled];
   }

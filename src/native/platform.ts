@@ -37,17 +37,17 @@ export function checkBun(version: string = Bun.version): void {
   );
 }
 
-/** For example `linux-x64-glibc`. A core compiled on the host runs only with that host's C library. */
+/** Returns a name like `linux-x64-glibc`. A locally compiled core runs only with the C library it was built for. */
 export function targetName(target: Target): string {
   return `${packagedName(target)}-${target.libc}`;
 }
 
-/** `linux-x64` or `linux-arm64`: the cores in the package run with both C libraries. */
+/** Returns `linux-x64` or `linux-arm64`. The prebuilt cores run with both glibc and musl. */
 export function packagedName({ os, arch }: Target): string {
   return `${os}-${arch}`;
 }
 
-/** Checks the running executable's loader, because both C libraries may be installed. */
+/** Whether this process uses musl. Checks the executable's loader, because both C libraries may be installed. */
 function isMusl(): boolean {
   return interpreterOf("/proc/self/exe")?.includes("/ld-musl-") === true;
 }

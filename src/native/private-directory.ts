@@ -27,7 +27,7 @@ export function isPrivate(directory: string): boolean {
   }
 }
 
-/** Returns undefined if the user has no home directory, as in a container with an arbitrary uid. */
+/** Returns the user's home directory, or undefined if there is none, as in a container with an arbitrary uid. */
 function home(): string | undefined {
   try {
     return homedir();

@@ -32,11 +32,11 @@ export interface OpenSettings {
   quota?: number;
 }
 
-// The declaration in bun-types omits the last two parameters. The in-process backend replaces this function, to track
-// its buffers.
+// The cast adds the deallocator parameters, which bun-types omits. The in-process backend replaces this function, to
+// track its buffers.
 let toArrayBuffer = toArrayBufferOf as ToArrayBuffer;
 
-/** Up to this length, a loop is faster than a TextEncoder. */
+/** Names up to this length are encoded with a loop, which is faster than a TextEncoder. */
 const SHORT_NAME = 32;
 
 const utf8 = new TextEncoder();
@@ -74,7 +74,7 @@ export class Segment {
   dataWords!: Uint32Array;
   /** A one-word counter, incremented when a write to a view gives this process a private copy of an object's pages. */
   readonly privatized: Uint32Array;
-  /** When this buffer is collected along with the Segment, the core closes the store if needed and frees its memory. */
+  /** When this buffer is garbage collected with the Segment, the core closes the store and frees its memory. */
   readonly anchor: ArrayBuffer;
   /** Name of the store, for messages. */
   readonly name: string;
@@ -179,7 +179,7 @@ export class Segment {
     return this.handleOf(this.contextOf(token));
   }
 
-  /** Like `handle`, for the context of a reference row. The buffer's length is the number of refs that share it. */
+  /** Like `handle`, but takes the `plasmid_release` argument. The buffer's length is the number of refs sharing it. */
   handleOf(context: number, refs = 1): ArrayBuffer {
     return toArrayBuffer(PLACEHOLDER_AT, 0, refs, context as Pointer, this.core.release);
   }
@@ -195,8 +195,8 @@ export class Segment {
   }
 
   /**
-   * Detaches a buffer, but retains its bytes until the buffer object itself is collected. Native code (an addon or an
-   * FFI call) may still be using them, and the only sign of that is that it keeps the object alive.
+   * Detaches a buffer, but retains its bytes until the buffer object itself is garbage collected. Native code (an addon
+   * or an FFI call) may still be using the bytes, in which case it keeps the buffer object alive.
    *
    * @param context as passed to `view`, or 0 if the buffer owns its memory
    * @returns false, leaving the buffer unchanged, if the runtime has I/O in flight on it

@@ -160,7 +160,7 @@ function open(path: string) {
   return Object.assign(symbols, { release, drop, host: undefined as MemoryHost | undefined });
 }
 
-/** The functions of plasmid.h, and for `toArrayBuffer` the addresses of plasmid_release and plasmid_drop. */
+/** The functions of plasmid.h, plus the addresses of plasmid_release and plasmid_drop for use as deallocators. */
 export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;

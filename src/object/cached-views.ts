@@ -11,11 +11,11 @@ const MAX_CACHED_OBJECTS = 1024;
 const TYPES_BY_PROTOTYPE = new Map(TYPED_ARRAYS.map(type => [type.prototype, type]));
 
 /**
- * What a get of a large object caches for the next get: the in-band bytes, and weak references to the buffers. While
- * the buffers are alive, the next get reuses them and needs no new lease, because they hold one.
+ * What a get of a large object caches for the next get: the in-band bytes, and weak references to the buffers. The
+ * buffers hold a lease on the object, so while they are alive, the next get reuses them without a new lease.
  */
 export class CachedViews {
-  /** Keeps the structured clone warning working while this is a ref's first property. */
+  /** Makes structured clone warn about a ref, even after these views have replaced its `CLONE_GUARD`. */
   readonly clone = CLONE_GUARD;
   readonly slot: number;
   readonly a: number;
@@ -24,8 +24,8 @@ export class CachedViews {
   readonly d: number;
   readonly inband: Uint8Array;
   /**
-   * `Segment.privatized` at the time of the lease. If it has grown since, the buffers may contain this process's
-   * writes.
+   * The count of writes through views (`Segment.privatized`) at the time of the lease. If the count has grown since,
+   * the buffers may have been modified.
    */
   readonly privatized: number;
   readonly #first: WeakRef<ArrayBuffer>;
@@ -62,10 +62,7 @@ export class CachedViews {
     this.#length = (value as Uint8Array).length;
   }
 
-  /**
-   * Recreates the value if it is one typed array whose buffer is neither collected nor detached. Otherwise returns
-   * null.
-   */
+  /** Recreates a value that is a single typed array. Returns null for other values, or if the buffer is gone. */
   view(): unknown {
     const type = this.#type;
     if (type === null) return null;

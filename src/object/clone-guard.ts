@@ -6,8 +6,8 @@ export interface CloneGuard {
 }
 
 /**
- * Structured clone turns a ref into a plain object, which no store accepts. It reads own properties in order, so a
- * ref's first property points to this guard, whose getter logs a warning.
+ * Warns when a ref is passed to structured clone, which turns it into a plain object that no store accepts. Each ref's
+ * first property points to this guard, so cloning the ref runs the getter below.
  */
 export const CLONE_GUARD: CloneGuard = Object.defineProperty({}, "ref", {
   enumerable: true,

@@ -60,7 +60,7 @@ export class DraftItem {
     return u64(this.#words, Item.room);
   }
 
-  /** The context of the view on the elements, as written by the core. */
+  /** The argument of `plasmid_release` for the draft's view, as written by the core. */
   get context(): number {
     return u64(this.#words, Item.context);
   }
@@ -85,8 +85,8 @@ export class DraftItem {
     this.#bytes = bytes;
   }
 
-  // For classes that may have a custom serializer. Only the kind and length of an out-of-band array are encoded, so the
-  // array is backed by a placeholder. The garbage collector still counts the placeholder's size each time.
+  // Encodes an array type that may have a custom serializer. Only the array's kind and length are encoded, so it needs
+  // no real memory. This is slower, because the garbage collector counts the placeholder's full size.
   #encodeOther(shape: Shape, bytes: number): Uint8Array {
     const placeholder = this.#segment.placeholder(bytes);
     try {

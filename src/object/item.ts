@@ -79,7 +79,7 @@ export class Items {
     const spans = new Uint32Array((object.buffers.length * Span.size) / 4);
     let at = 0;
     for (const buffer of object.buffers) {
-      // The in-band bytes record the length before detaching, so no reader could decode the object.
+      // The encoded value still records the length of a buffer that is now detached, so no reader could decode it.
       if (buffer.byteLength === 0 && (buffer.buffer as ArrayBuffer).detached)
         throw new EncodeError("a getter detached a buffer that was already encoded; put a copy of it", "$");
       setU64(spans, at + Span.address, this.#address(buffer));
@@ -89,7 +89,7 @@ export class Items {
     return spans;
   }
 
-  // An empty array has no address, and needs none.
+  // Returns an array's address (0 if it is empty), and keeps the array alive.
   #address(array: Uint8Array | Uint32Array | Int32Array): number {
     if (array.byteLength === 0) return 0;
     this.#alive.push(array);
@@ -112,9 +112,7 @@ export class Items {
   }
 }
 
-/**
- * A reusable `plasmid_item` for an object without buffers or refs. Its value and name are passed in the exchange area.
- */
+/** A reusable `plasmid_item` for an object without buffers or refs. The value and name are in the exchange area. */
 export class SmallItem {
   /** The item's address, to pass to the core. */
   readonly at: Pointer;

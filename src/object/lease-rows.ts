@@ -6,8 +6,8 @@ import { ObjectRef, type RefHome } from "./ref.ts";
 const TWO_32 = 4294967296;
 
 /**
- * Returns the buffers from the last `plasmid_lease`, each of which now owns its lease. Must precede any other call to
- * the core. Each buffer's context is appended to `contexts` (0 for an empty buffer).
+ * Returns the buffers from the last `plasmid_lease`; each now owns its lease. Call it before any other core call.
+ * Appends each buffer's argument for `plasmid_release` to `contexts` (0 for an empty buffer).
  */
 export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffer[] {
   const count = segment.counts[Exchange.buffers >> 2]!;
@@ -40,7 +40,7 @@ export function endLeases(segment: Segment, buffers: readonly ArrayBuffer[], ref
   if (buffers.length + references.length > 0) segment.core.plasmid_drain(segment.at);
 }
 
-/** For handles that several refs share, how many of these have been released. */
+/** For each handle that several refs share, the number of those refs that have been released. */
 const releasedRefs = new WeakMap<ArrayBuffer, number>();
 
 /** Releases one ref. Refs that share a handle keep their objects alive until the last of them is released. */
@@ -63,9 +63,7 @@ function readU64(rows: Pointer, at: number): number {
   return read.u32(rows, at) + read.u32(rows, at + 4) * TWO_32;
 }
 
-/**
- * Returns the contained refs from the last `plasmid_lease`, bound to `home`. Must precede any other call to the core.
- */
+/** Returns the contained refs from the last `plasmid_lease`, bound to `home`. Call it before any other core call. */
 export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
   const count = segment.counts[Exchange.references >> 2]!;
   const refs = new Array<ObjectRef>(count);
@@ -96,7 +94,7 @@ export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
   return refs;
 }
 
-/** Counts the refs in the group that starts at row `from`. Rows with slot 0 have no object, and are not counted. */
+/** Counts the refs that share a handle with the row at word `from`. Rows with slot 0 have no object and don't count. */
 function refsInGroup(words: Int32Array, from: number): number {
   let refs = 0;
   for (let w = from; w < words.length && words[w + 5] === words[from + 5]; w += ReferenceRow.size >> 2)

@@ -15,7 +15,7 @@ export class MessageMemory {
     try {
       return work();
     } finally {
-      // Allocate the full size at once: pages use no memory until they are written.
+      // Create the arena the first time it is needed, at full size: pages use no memory until they are written.
       if (start === 0 && this.#used > this.#bytes.length && this.#bytes.length < ARENA_BYTES) {
         this.#bytes = new Uint8Array(ARENA_BYTES);
       }

@@ -17,7 +17,7 @@ import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts
  */
 export const BUFFER_THRESHOLD = 32768;
 
-/** Smaller messages are simply copied, because small allocations are cheap. */
+/** Smaller encoded values are copied rather than passed to `Keep`, because small allocations are cheap. */
 const KEEP_FROM_BYTES = 1 << 14;
 
 const NONE: never[] = [];
@@ -45,13 +45,13 @@ export interface ValueWithBuffers {
  * the exchange area is in use; a call that finds it set must go through `reentrant`.
  */
 export class ObjectCodec {
-  /** A value is being read from, or written to, the exchange. */
+  /** True while a value is being encoded into, or decoded from, the exchange area. */
   busy = false;
   /** If true, leasing a long string returns a `LongText` instead of decoding it. */
   keepsTexts = false;
   #runsNoCode = false;
   readonly #segment: Segment;
-  /** See `Segment.privatized`. */
+  /** Counts this process's writes through views; see `Segment.privatized`. */
   readonly #privatized: Uint32Array;
   readonly #home: RefHome;
   readonly #mode: CodecMode;
@@ -107,8 +107,8 @@ export class ObjectCodec {
   }
 
   /**
-   * Encodes a value. If it has no buffers or refs and fits into `target`, a part of the exchange area, it is left there
-   * for `plasmid_put_small` and the result is its length in bytes.
+   * Encodes a value. A value without buffers or refs that fits into `target` (part of the exchange area) is left there
+   * for `plasmid_put_small`, and its length in bytes is returned. Any other value is returned as an `EncodedValue`.
    */
   encodeSmall(value: unknown, target = this.#segment.data): number | EncodedValue {
     if (value instanceof Snapshot) return smallOrWhole(value, target);
@@ -131,7 +131,7 @@ export class ObjectCodec {
     return new Snapshot(this.#encodeToScratch(value));
   }
 
-  // The message is valid until the next call.
+  // Encodes a value into scratch memory. The result is valid until the next call.
   #encodeToScratch(value: unknown): EncodedValue {
     const encoded = this.encodeSmall(value);
     if (typeof encoded !== "number") return encoded;
@@ -153,7 +153,7 @@ export class ObjectCodec {
       const snapshot = this.snapshot(value);
       return { bytes: payloadBytes(snapshot), restore: () => this.#restore(value, snapshot) };
     } catch {
-      // Encoding the enclosing value will fail too, and that error has the right path.
+      // The value can't be encoded. Leave the error to the enclosing value's encoding, which reports the full path.
       return { bytes: 0, restore: () => value };
     }
   }
@@ -260,10 +260,7 @@ export class ObjectCodec {
     }
   }
 
-  /**
-   * Decodes over the buffers of an earlier get. Returns undefined if they were collected, detached or possibly
-   * modified.
-   */
+  /** Decodes an object from an earlier get's buffers. Returns undefined if they are gone or may be modified. */
   cached(views: CachedViews): unknown {
     if (views.privatized !== this.#privatized[0]) return undefined;
     const view = views.view();
@@ -279,14 +276,14 @@ export class ObjectCodec {
   }
 
   /**
-   * Decodes the object that `plasmid_lease` just leased. If `remember` is given, later gets may share the buffers, and
-   * it is called with the views if they are worth caching.
+   * Decodes the object that `plasmid_lease` just leased. If `remember` is given, later gets may share the buffers:
+   * `remember` is called with the views if they are worth caching.
    */
   leased(remember?: (views: CachedViews) => void): ValueWithBuffers {
     return this.#leased(leasedBuffers, remember);
   }
 
-  /** Decodes the object that was just leased over copies of its buffers, and releases the leases. */
+  /** Decodes the object that was just leased, using copies of its buffers, and releases the leases. */
   leasedCopy(): unknown {
     return this.#leased(copiedLeases).value;
   }
@@ -346,7 +343,7 @@ function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedV
   return inband.length;
 }
 
-/** Disables the limits against malicious input, because only this user's processes can write to the store. */
+/** Creates a decoder without limits against malicious input, because only this user can write to the store. */
 function newDecoder(mode: CodecMode, keepsUnknown: boolean): Decoder {
   if (mode === "messages") return new MessageDecoder();
   return new Decoder({
@@ -370,7 +367,7 @@ function clearOutput(encoder: Encoder): void {
   encoder.references.length = 0;
 }
 
-// `in-band bytes | table of {offset, bytes} at the next multiple of 8 | buffers`, offsets from the object's first byte.
+// Copies out an object's buffers. Their {offset, bytes} table follows the in-band bytes at the next multiple of 8.
 function copiedBuffers({ data, dataWords }: Segment, start: number, inband: number, count: number): ArrayBuffer[] {
   const object = data.byteOffset + start;
   const buffers = new Array<ArrayBuffer>(count);

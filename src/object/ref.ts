@@ -29,7 +29,7 @@ export interface Origin {
   readonly node: string;
   /** The object's slot on that node. */
   readonly slot: number;
-  /** True if the store knows of no other origin than its own node. */
+  /** True if the object was created on this node, or the store does not know where it came from. */
   readonly isHere?: boolean;
 }
 
@@ -89,10 +89,7 @@ function hex(word: number): string {
 export class ObjectRef<T = unknown> implements Disposable {
   /** The type of the object's value. The field is never set. */
   declare readonly value?: T;
-  /**
-   * @internal Views from an earlier get, reused by the next. Must be the first property, so that structured clone
-   * warns.
-   */
+  /** @internal Views from an earlier get, reused by the next. Must be the first property: see `CLONE_GUARD`. */
   cachedViews: CachedViews | CloneGuard;
   /** @internal The object's slot in the table. Only a hint. */
   slot: number;

@@ -34,8 +34,8 @@ export interface Preserved {
   /** The size of its snapshot. */
   readonly bytes: number;
   /**
-   * Returns the original value if it is unchanged, and otherwise a clone of its earlier state (see `Cloner`). Always
-   * cloning would duplicate objects that several parts share.
+   * Returns the original value if it is unchanged, and otherwise a clone of its earlier state (see `Cloner`). The
+   * original is preferred because cloning would duplicate objects that it shares with the rest of the enclosing value.
    */
   restore(): unknown;
 }

@@ -22,8 +22,8 @@ interface OpenQueues {
 const open = new WeakMap<Store, OpenQueues>();
 
 /**
- * Queues with permits held. Keeps their stores alive: a garbage-collected store is closed, which would release the
- * permits.
+ * The queues in which this thread holds permits. This set keeps their stores from being garbage collected, which would
+ * close the stores and release the permits.
  */
 const used = new Set<PermitQueue>();
 
@@ -47,7 +47,7 @@ export class PermitQueue {
   #callers = 0;
   /** Resolves when all current callers have stopped waiting. */
   #left = Promise.resolve();
-  /** The row of the waiting claim, or 0. */
+  /** The row of this thread's claim in the shared wait queue; 0 if it is not waiting. */
   #row = 0;
   /** The number of granted claims. */
   #claimed = 0;
@@ -122,7 +122,7 @@ export class PermitQueue {
     this.#left = before.then(() => left);
     this.#callers++;
     try {
-      // Only the first caller polls on each wake-up. Polling for thousands of callers would be too slow.
+      // Wait for earlier callers, so that only one polls on each wake-up. Polling for thousands would be too slow.
       if (this.#callers > 1) {
         const elapsed = startStopwatch();
         await this.#waitForTurn(before, options, now() + timeoutMs);
@@ -131,7 +131,7 @@ export class PermitQueue {
       return await this.#wait(request, { ...options, timeoutMs });
     } finally {
       leave();
-      // The next caller inherits a claim that still waits.
+      // Leave the shared wait queue if this was the last caller. Otherwise the next caller takes over the position.
       if (--this.#callers === 0 && this.#row !== 0) {
         this.#claims.end(this.#row);
         this.#row = 0;

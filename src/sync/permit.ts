@@ -123,8 +123,8 @@ async function wait(
 }
 
 /**
- * Waits on behalf of a caller that already holds permits. If the caller doesn't await this call, it may still release
- * them, so the call fails only if they are still held after `DEADLOCK_MS`.
+ * Waits for permits on behalf of a caller that already holds some. That is not always a deadlock: a caller that doesn't
+ * await this call can still release its permits. So it fails only if they are still held after `DEADLOCK_MS`.
  */
 async function waitAsHolder(
   queue: PermitQueue,
@@ -133,7 +133,7 @@ async function waitAsHolder(
   caller: Flow | undefined,
 ): Promise<Claim> {
   const controller = new AbortController();
-  /** Returns undefined if the caller has released enough permits by now. */
+  /** Builds the deadlock error, or returns undefined if the caller has released enough permits by now. */
   const failureOf = (Failure: typeof DeadlockError | typeof TimedOutError) => {
     const held = permitsIn(caller, queue.id);
     if (held + request.permits <= request.limit) return undefined;
@@ -156,7 +156,6 @@ async function waitAsHolder(
   }
 }
 
-/** Builds the deadlock message. */
 function deadlockMessage(queue: PermitQueue, { permits, limit }: ClaimRequest, held: number): string {
   return limit === 1
     ? `this code already holds ${queue.title}, and would wait for itself`

@@ -9,14 +9,14 @@ import { type SharedStructure, StructureKind } from "../store/shared/structures.
 import type { Store } from "../store/store.ts";
 import { checkCount } from "./arguments.ts";
 
-/** `PLASMID_LIMIT_GROUP_BYTES`, and the expected keys per group. A group holds up to 31, because keys hash unevenly. */
+/** Size of a hash table bucket (`PLASMID_LIMIT_GROUP_BYTES`), and its expected number of keys. It has room for 31. */
 const GROUP = { bytes: 4096, keys: 16 };
 const MAX_KEYS = 65_536;
 
-/** `PM_LIMIT_LONGEST_MS`. */
+/** The longest window that the core supports (`PM_LIMIT_LONGEST_MS`). */
 const MAX_WINDOW_MS = 2 ** 31;
 
-/** `PLASMID_LIMIT_LEAD_AT`. */
+/** Byte offset of the word that holds the `SharedClock` lead (`PLASMID_LIMIT_LEAD_AT`). */
 const CLOCK_LEAD_AT = 4;
 
 /** Longer keys are hashed, because the core accepts at most 512 bytes. */
@@ -119,8 +119,8 @@ export class RateLimiter {
       : core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, fakeTime);
   }
 
-  // Limiters with a different window or size use separate tables, so an application can change these settings at any
-  // time.
+  // Opens the limiter's table. Each combination of window and size has its own table, so an application can change
+  // these settings at any time.
   #open(): void {
     const settings = `${this.windowMs}/${this.#groups}`;
     const layout = { bytes: this.#groups * GROUP.bytes, stays: false, settings };

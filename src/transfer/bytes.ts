@@ -11,7 +11,7 @@ const MAX_IO_BYTES = 8 * 1024 * 1024;
 /** Smaller reads and writes are buffered. */
 const BUFFER_BYTES = 256 * 1024;
 
-/** Reads an open file, a pipe for instance, from its current position. */
+/** Reads an open file or pipe from its current position. */
 export class ByteReader {
   readonly #fd: number;
   #buffered: Uint8Array = new Uint8Array(0);
@@ -22,7 +22,7 @@ export class ByteReader {
     this.#fd = fd;
   }
 
-  /** Fills `target`, or as much as possible at end of file. Returns the number of bytes read. */
+  /** Fills `target`, stopping early only at end of file. Returns the number of bytes read. */
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
@@ -64,7 +64,7 @@ export class ByteReader {
   }
 }
 
-/** Writes to an open file, a pipe for instance. Call `flush` at the end. */
+/** Writes to an open file or pipe. Call `flush` at the end. */
 export class ByteWriter {
   readonly #fd: number;
   readonly #buffer = new Uint8Array(BUFFER_BYTES);

@@ -2,7 +2,7 @@ import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 
-/** An object being copied. `K` identifies a finished copy. */
+/** An object being copied. `K` is the type of the key that identifies a finished copy. */
 export interface Passing<K> {
   ref: ObjectRef;
   /** The encoded value. Its views are valid only until the copy completes. */

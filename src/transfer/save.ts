@@ -38,7 +38,7 @@ export async function saveStore(store: Store, to: ByteWriter): Promise<Saved> {
     // Locks, channels and other structures belong to running processes.
     info.structure === undefined &&
     (info.name !== undefined || info.pinned.forGood);
-  // A contained object may be written before the listing reaches it, so collect names and pins first.
+  // Collect the names and pins of contained objects first, because these may be written early, with their container.
   for (const info of store.objects()) if (info.contained > 0 && reachable(info)) saver.remember(info);
   let seen = 0;
   for (const info of store.objects()) {

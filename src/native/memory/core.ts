@@ -99,7 +99,7 @@ class Calls {
     return name === "plasmid_structure_open" ? this.#withStructure(converted) : converted;
   }
 
-  /** Releases the leases, handles and stores of collected buffers. The core defers part of this to its thread. */
+  /** Releases the leases, handles and stores of garbage-collected buffers, and schedules the core's cleanup thread. */
   releaseCollected(): void {
     if (this.#released.drain()) this.#instance.runThreads();
   }
@@ -143,7 +143,7 @@ class Calls {
     };
   }
 
-  // A lease leaves WebAssembly addresses in the exchange. Translate them to host addresses.
+  // Wraps a lease call, translating the WebAssembly addresses in its result rows to host addresses.
   #withRows(call: Call): Call {
     return (store, ...ref) => {
       const code = call(store, ...ref);

@@ -64,7 +64,7 @@ export class Instance {
     return this.bytes;
   }
 
-  /** Grows on demand only: the garbage collector counts the whole memory, and runs less often when it is large. */
+  /** Grows the memory. Done only on demand, because the GC counts the whole memory and then runs less often. */
   #grow(bytes: number): number {
     const { memory } = this.exports;
     const needed = Math.ceil((bytes >>> 0) / PAGE);

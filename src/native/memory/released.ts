@@ -13,9 +13,9 @@ export type ToArrayBuffer = (
 ) => ArrayBuffer;
 
 /**
- * Native deallocators. The garbage collector may run them at any time, so they only queue their argument (negated for a
- * store). `queue[0]` is the length, followed by room for one entry per live buffer. Only native code changes the queue,
- * so a collection cannot interrupt an update.
+ * C source of the buffer deallocators. The garbage collector may run them at any time, so they only queue their
+ * argument (negated for a store). `queue[0]` is the queue's length, followed by room for one entry per live buffer.
+ * Only native code changes the queue, so a collection cannot interrupt an update.
  */
 const SOURCE = `
 static double *queue;
@@ -99,7 +99,7 @@ class ReleasedBuffers implements OwnedBuffers {
     return (toArrayBuffer as ToArrayBuffer)(at, offset, bytes, context, deallocator);
   }
 
-  // Grows the queue so that it has room for every live buffer.
+  // Counts a new live buffer, and grows the queue if it no longer has room for all of them.
   #add(): void {
     if (++this.#live + 1 < this.#queue.length) return;
     const longer = new Float64Array(2 * this.#queue.length);
