@@ -153,8 +153,8 @@ export class Entries {
   }
 
   /**
-   * Stores a value and returns its `createdAt`. If there is no space, removes the old value and returns undefined. `state`
-   * makes the write conditional: see `stateOf`.
+   * Stores a value and returns its `createdAt`. If there is no space, removes the old value and returns undefined.
+   * `state` makes the write conditional; see `stateOf`.
    */
   write(
     name: string,

@@ -25,8 +25,8 @@ const FOREVER = -1;
 const NO_SLOTS: readonly number[] = [];
 
 /**
- * Packs an entry into an array, which avoids storing field names. `ttl` is in milliseconds from `createdAt`, and `grace`
- * from the end of `ttl`.
+ * Packs an entry into an array, which avoids storing field names. `ttl` is in milliseconds from `createdAt`, and
+ * `grace` in milliseconds from the end of `ttl`.
  */
 export function packEntry(
   value: unknown,

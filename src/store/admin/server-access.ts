@@ -83,7 +83,7 @@ export class ServerAccess {
     return waits;
   }
 
-  /** Calls `lease` with long strings decoded as `LongText`. */
+  /** Runs `lease` in a mode where a long string is returned as a `LongText` instead of being decoded. */
   keepingTexts<R>(lease: () => R): R {
     this.#codec.keepsTexts = true;
     try {

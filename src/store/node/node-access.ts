@@ -167,9 +167,9 @@ export class NodeAccess {
   }
 
   /**
-   * Fulfils promised objects that have no buffers or refs. The core copies the bytes, so no view is needed.
-   * `refs` has five words per object, and `payload` their concatenated bytes; a negative length skips an object.
-   * Returns a code for each: 0, or the reason why it was not stored.
+   * Stores the received payloads of promised objects that have no buffers or refs. `refs` has five words per object,
+   * and `payload` their concatenated bytes. A negative length skips an object. Returns a code for each object: 0, or
+   * the reason why it was not stored.
    */
   fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
     const { core, at } = this.#segment;
