@@ -7,10 +7,10 @@ import { quantile } from "./quantile.ts";
  * object: 1 GiB holds 178 resamples of 3,000,000 flights.
  */
 
-/** Consecutive flights per block: about 0.9 days. */
+/** The number of consecutive flights in a block, which covers about 0.9 days. */
 export const blockFlights = 15_000;
 
-/** Fills `draws` with random blocks of `from`, chosen by `seed`. Returns their sum, computed from prefix sums. */
+/** Fills `draws` with random blocks of `from`, chosen by `seed`. Returns the sum of all values drawn. */
 export async function draw(
   draws: Int16Array,
   from: Int16Array,

@@ -2,7 +2,7 @@ import { onExit } from "./cleanup.ts";
 import { Mailbox, type Partner } from "./partner.ts";
 
 const failure = Promise.withResolvers<never>();
-/** Rejects if a child exits before it is released. */
+/** Rejects if a child process exits before `release` has asked it to. */
 export const childFailed = failure.promise;
 
 /** A child process of the demo, with an IPC channel for small messages. It never outlives this process. */
@@ -20,7 +20,7 @@ export class Child implements Partner {
     this.#process = Bun.spawn([process.execPath, `${import.meta.dir}/${script}`, directory, ...args], {
       stdio: ["ignore", "inherit", "pipe"],
       serialization: "advanced",
-      // Own process group: Ctrl-C reaches only the parent, which then stops its children in order.
+      // A separate process group, so that Ctrl-C reaches only the parent, which then stops its children in order.
       detached: true,
       ipc: message => this.#messages.add(message),
     });
@@ -42,7 +42,7 @@ export class Child implements Partner {
     this.#process.send(message);
   }
 
-  /** Tells the child to exit, and waits until it has. */
+  /** Asks the child to exit, and waits until it has. */
   async release(): Promise<void> {
     this.#released = true;
     this.send("release");

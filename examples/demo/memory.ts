@@ -16,7 +16,7 @@ export function memoryOf(pid: number): Memory {
   return { pss: bytes("Pss"), shared: bytes("Pss_Shmem"), own: bytes("Pss_Anon") };
 }
 
-/** Free bytes in a memory file system, limited by both its size and the machine's available memory. */
+/** Returns the free bytes in a memory file system, capped at the machine's available memory. */
 export function freeBytesIn(directory: string): number {
   const { bavail, bsize } = statfsSync(directory);
   const available = /^MemAvailable:\s+(\d+) kB/m.exec(readFileSync("/proc/meminfo", "utf8"))?.[1];

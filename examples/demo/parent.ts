@@ -7,7 +7,7 @@ export const directory = process.argv[2]!;
 process.on("message", message => {
   if (message === "release") process.exit();
 });
-// A disconnect without a release means that the main process was killed, so clean up on its behalf.
+// The channel closes unexpectedly only if the main process was killed. Remove the demo's directory on its behalf.
 process.on("disconnect", () => {
   rmSync(directory, { recursive: true, force: true });
   process.exit();

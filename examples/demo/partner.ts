@@ -4,7 +4,7 @@ export interface Partner {
   /** Waits for the partner's next message. */
   next<T>(): Promise<T>;
   send(message: unknown): void;
-  /** Tells the partner to exit, and waits until it has. */
+  /** Asks the partner to exit, and waits until it has. */
   release(): Promise<void>;
 }
 

@@ -17,8 +17,8 @@ export interface Reader {
 const held = new Set<Flights>();
 
 /**
- * `_before` is the previous task's result. Depending on it runs the tasks one at a time, so that they don't disturb
- * each other's timings.
+ * Answers one question in a worker. `_before` is the previous task's result. It is passed only to make the tasks run
+ * one at a time, so that they don't disturb each other's timings.
  */
 export const ask = task(import.meta, "ask", async (question: Question, _before?: Reader): Promise<Reader> => {
   const { store } = Pool.current;

@@ -28,7 +28,7 @@ export interface Processes {
   nodes: NodesReport | undefined;
 }
 
-/** All in milliseconds. */
+/** The durations of the demo's steps, in milliseconds. */
 export interface Times {
   read: number;
   put: number;
@@ -40,7 +40,7 @@ export interface Times {
   answers: [question: Question, ms: number][];
   build: number;
   seal: number;
-  /** From the start of the seal. */
+  /** Time from the start of the large object's seal until the waiting process woke up. */
   largeWake: number;
   largeRead: number;
 }

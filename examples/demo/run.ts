@@ -129,7 +129,7 @@ async function runBaselines(
   progress: Progress,
 ): Promise<Omit<Processes, "members">> {
   progress.step("sending the flights over IPC");
-  for (const column of Object.values(columns)) sum(column); // warm the caches, as for a sender's own arrays
+  for (const column of Object.values(columns)) sum(column); // warm the CPU caches, as a real sender's would be
   const byIpc = await transferByIpc(columns, directory);
   progress.step("sending the flights through a file");
   const byFile = await transferByFile(columns, directory);
@@ -214,7 +214,7 @@ async function fetchFromNode(directory: string, progress: Progress): Promise<Nod
   const program = directoryProgram();
   if (program === null) return undefined;
   progress.step("fetching an object from another node");
-  // Both nodes hold a copy; leave half of the free space unused.
+  // Each of the two nodes holds a copy, so a quarter of the free space per copy leaves half of it unused.
   const bytes = Math.min(maxNodeBytes, 2 ** Math.floor(Math.log2(freeBytesIn(directory) / 4)));
   const child = new Child("the two-node cluster", "nodes.ts", directory, program, String(bytes));
   const report = await child.next<NodesReport>();

@@ -44,7 +44,7 @@ export function formatCount(count: number): string {
   return count.toLocaleString("en");
 }
 
-/** Always includes the sign. */
+/** Formats minutes with an explicit sign, such as `+3.5 min`. */
 export function formatMinutes(minutes: number): string {
   return `${minutes < 0 ? "−" : "+"}${Math.abs(minutes).toFixed(1)} min`;
 }

@@ -9,7 +9,7 @@ import type { Port } from "./partner.ts";
 export interface OpenReport {
   openMs: number;
 }
-/** The time at which `get` resolved, on the shared clock, and the result. */
+/** When this process's `get` resolved (on the shared clock), and what it read from the flights. */
 export interface FlightsReport {
   wokeAt: number;
   delayMinutes: number;

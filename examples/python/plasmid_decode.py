@@ -30,7 +30,10 @@ class JsValue:
 
 
 class Array(list):
-    """An array; `HOLE` is a missing element. `extra` lists named (key, flags, value)."""
+    """A JavaScript array, in which `HOLE` marks a missing element.
+
+    `extra` lists the array's named properties as (key, flags, value).
+    """
 
     cls, lock, extra = None, 0, ()
 
@@ -46,7 +49,7 @@ class BigInt(int):
 
 
 class Symbol(tuple):
-    """(0, key) of a registered symbol, (1, name) of a well-known one."""
+    """A JavaScript symbol: (0, key) if it is registered, or (1, name) if it is well-known."""
 
 
 UNDEFINED, HOLE, PENDING = object(), object(), object()
@@ -88,8 +91,8 @@ def decode(message, buffers=(), references=()):
         ValueError,
         struct.error,
     ) as error:
-        # Malformed input fails at the point of use, for example a string where a length is
-        # expected.
+        # Input is not validated up front. Malformed data, such as a string in place of a length,
+        # raises a built-in error where it is used.
         raise DecodeError(str(error)) from error
     finally:
         sys.setrecursionlimit(limit)

@@ -18,7 +18,10 @@ const MIB = 2 ** 20;
 await reportSmall();
 await reportNearlyFull();
 
-/** The server is attached to each store for half of the rounds: two stores differ by more than the server's effect. */
+/**
+ * Measures small calls with and without a server. The server alternates between the two stores, because two stores
+ * differ in speed by more than the server's effect.
+ */
 async function reportSmall(): Promise<void> {
   const stores = [newStore({ capacity: "64MiB" }), newStore({ capacity: "64MiB" })] as const;
   const batches = stores.map(store => {

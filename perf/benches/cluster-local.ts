@@ -38,7 +38,10 @@ async function reportGets(): Promise<void> {
   });
 }
 
-/** Each store is in the cluster for half of the rounds: two stores differ by more than the cluster's effect. */
+/**
+ * Measures puts inside and outside a cluster. The two stores swap roles halfway through, because two stores differ in
+ * speed by more than the cluster's effect.
+ */
 async function reportPuts(): Promise<void> {
   await using other = await BenchNode.start("alone", "64MiB");
   const put = (store: BenchNode["store"]) => (count: number) => {

@@ -1,6 +1,6 @@
 /**
- * Gets of 1 KiB from another node, compared with a WebSocket echo of the same size. A pull goes through the local
- * node's server, so an echo through a relay process gives its upper bound.
+ * Gets of 1 KiB from another node, compared with a WebSocket echo of the same size. Such a get goes through the local
+ * node's server, so the best it can achieve is the speed of an echo through a relay process.
  */
 import { freeEverywhere } from "../cluster/large-object.ts";
 import { BenchCluster, refOn } from "../cluster/nodes.ts";

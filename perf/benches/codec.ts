@@ -1,6 +1,7 @@
 /**
- * The codec on one data set, head-to-head with each peer. Each comparison runs in several fresh processes, because
- * variance between processes exceeds that between rounds. Quick runs and peers without goals use one process.
+ * Compares our codec with each competing serializer (peer) on one data set. Each comparison runs in several fresh
+ * processes, because timings vary more between processes than between rounds. Quick runs and peers without goals use
+ * one process.
  */
 import { join } from "node:path";
 import { findPython } from "../../scripts/tools/python.ts";
@@ -21,13 +22,13 @@ const REUSED_BUFFER = "plasmid, into a kept buffer";
 const OUT_OF_BAND_US = { encode: 12, decode: 15 };
 const OUT_OF_BAND = "plasmid, out of band";
 
-/** The no-op peer, for measuring our codec alone. */
+/** The name of a dummy competitor that does nothing, used to measure our codec alone. */
 const NO_PEER = "nobody";
 
 const data = process.argv[2]!;
 const { about, binaryOnly = false } = DATA[data]!;
 for (const peer of Object.keys(PEERS)) {
-  // A quick run skips peers without goals.
+  // A quick run skips the serializers against which there is no speed goal.
   if (!COPIES.includes(peer) && (!quick || peer in GOALS)) await compare(PLAIN, peer, GOALS[peer]?.[data]);
 }
 if (data === "d") {

@@ -1,7 +1,7 @@
 /**
- * Runs the same workload in 1, 2, 4 and 8 processes concurrently, and in Workers of one process. Each round has one
- * window per workload and thread count, so background load affects them all equally. Arguments select workloads; the
- * default is all.
+ * Runs the same workload in 1, 2, 4 and 8 processes concurrently, and in Workers of one process. Each round measures
+ * every workload and thread count for one short time window, so background load affects them all equally. Arguments
+ * select workloads; the default is all.
  */
 import { availableParallelism } from "node:os";
 import type { Task } from "../contention/contender.ts";
@@ -20,7 +20,10 @@ const WORKERS = 2;
 const TEAMS: readonly Team[] = quick
   ? [ONE, TWO, EIGHT]
   : [ONE, TWO, { kind: "processes", count: 4 }, EIGHT, { kind: "Workers", count: WORKERS }];
-/** Target time per window in which every process is on a core. Under load, windows grow up to `MAX_WINDOW_MS`. */
+/**
+ * How long all processes should run simultaneously in each measurement window. On a busy machine, the window is
+ * extended up to `MAX_WINDOW_MS` to achieve that.
+ */
 const WINDOW_MS = quick ? 60 : 150;
 const MAX_WINDOW_MS = 400;
 /** Trial windows used to estimate background load. */

@@ -21,7 +21,10 @@ const OBJECTS = 1_000_000;
 
 const store = newStore({ capacity: "512MiB", maxObjects: 2 * OBJECTS });
 
-/** Puts `count` numbers. Lists in the store keep them alive, so that the garbage collector has no refs to scan. */
+/**
+ * Puts `count` numbers, and returns refs to stored lists that keep them alive. Holding a ref to each number instead
+ * would slow down garbage collection.
+ */
 function fill(count: number): ObjectRef[] {
   const lists: ObjectRef[] = [];
   const values = Array.from({ length: REFS }, (_, i) => i);

@@ -11,7 +11,7 @@ const { stdout, exitCode } = Bun.spawnSync([program, String(seeds)], { stderr: "
 if (exitCode !== 0) throw new Error(`${program} exited with ${exitCode}`);
 const text = stdout.toString();
 
-/** Parses the median, minimum and maximum for an allocator and a free probability `p`. */
+/** Parses an allocator's occupancy from the C program's output. `p` is the probability that a step frees an object. */
 function occupancy(p: string, allocator: string): Sample {
   const line = new RegExp(`^ +${p} +${allocator} +([\\d.]+) +([\\d.]+) +([\\d.]+)`, "m").exec(text);
   if (line === null) throw new Error(`${program} did not print ${allocator} at ${p}:\n${text}`);

@@ -12,7 +12,7 @@ import { exactly } from "../stats/sample.ts";
 /** Not reduced in a quick run: with fewer objects, the table's growth step would distort the result. */
 const COUNT = 1_000_000;
 const BYTES = 100;
-/** The encoding adds two bytes. */
+/** Two bytes shorter than `BYTES`, because encoding adds a two-byte header. */
 const VALUE = "x".repeat(BYTES - 2);
 const perString = bytesOfMap();
 const store = newStore({ capacity: "256MiB", maxObjects: 1_048_576, maxClients: 64 });

@@ -1,6 +1,6 @@
 /**
- * A lock uncontended, contended by four processes, and with its owner killed; also counters and rate limiters. The peer
- * is Redis through Bun's client, where a lock takes two commands.
+ * Measures a lock that is uncontended, contended by four processes, or held by a killed process; also counters and rate
+ * limiters. They are compared with Redis through Bun's client, where a lock takes two commands.
  */
 import { do_not_optimize } from "mitata";
 import { Counter, Lock, RateLimiter } from "../../src/sync/index.ts";

@@ -1,7 +1,7 @@
 /**
- * Sends bytes to a waiting process, timed until the receiver has read every page. Each peer uses its fastest
- * configuration. The order is shuffled every round, because one transfer affects the CPU caches of the next. Missing
- * peers are reported as not installed.
+ * Sends bytes to a waiting process through Plasmid and through competing transports (peers), timed until the receiver
+ * has read every page. Each peer uses its fastest configuration. The order is shuffled every round, because one
+ * transfer affects the CPU caches of the next. Missing peers are reported as not installed.
  */
 
 import { writeFileSync } from "node:fs";
@@ -20,7 +20,9 @@ import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
 const MAX_BYTES = 2 ** 26;
 
-/** Payload sizes and round counts. The warm-up JIT-compiles our code; the peers are native. */
+/**
+ * Payload sizes and round counts. The warm-up rounds let the JIT compile our code, since the competitors are native.
+ */
 const SIZES = [
   { bytes: 1024, warmUps: 300, rounds: times(1_000) },
   { bytes: 2 ** 20, warmUps: 20, rounds: times(200) },
@@ -85,7 +87,7 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
         const name = `handed/${i++}`;
         store.put({ startNs: nowNs(), bytes }, { name });
         const arrival = await child.receive<Arrival>();
-        // Free it so that the next put reuses the pages, as the other senders do.
+        // Free the object so that the next put reuses its pages, as the other senders do.
         store.free(name);
         return arrival;
       },
@@ -102,7 +104,7 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
     return await notifyingSender(
       "redis",
       redis.url,
-      // Pipelined: the server runs the commands in order.
+      // The two commands need no await between them, because Redis runs them in order.
       (bytes, notice) => {
         void client.set("handed", bytes);
         void client.publish("notice", JSON.stringify(notice));

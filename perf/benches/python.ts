@@ -23,7 +23,7 @@ async function measure(python: string): Promise<Times> {
   return JSON.parse(text) as Times;
 }
 
-/** Reports one row per peer. */
+/** Reports one row for each alternative that the store is compared with. */
 function compare(all: Times, work: string, what: string, goalUs?: number): void {
   const own = all[work]!;
   const measured = sampleOf(own);

@@ -1,7 +1,7 @@
 /**
  * Allocates and seals an 800 MB object that is built in place. Writing 800 MB flushes the CPU caches, so cache misses
- * dominate the time. Both baselines therefore write the same amount in between: creating and detaching an ArrayBuffer
- * over existing memory (Bun's part of the cost), and an 8-byte draft.
+ * dominate the time. Both baselines therefore write 800 MB between their two timed calls too. One baseline creates and
+ * detaches an ArrayBuffer over existing memory, which is Bun's part of the cost. The other seals an 8-byte draft.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import type { Store } from "../../src/index.ts";
@@ -27,7 +27,7 @@ const small = newStore({ capacity: "16MB" });
 const own = new Float64Array(LENGTH);
 const ownAt = ptr(own) as Pointer;
 
-/** Writes to every page: the whole page, or only one cache line. */
+/** Writes to every page of `view`: all of its bytes if `whole` is set, otherwise one number per page. */
 function write(view: Float64Array, whole: boolean): void {
   if (whole) view.fill(Math.random());
   else for (let i = 0; i < view.length; i += 512) view[i] = i;

@@ -35,7 +35,7 @@ function request(method: string, path: string, headers: string[] = []): string {
 }
 
 interface Transfer {
-  /** GB/s. */
+  /** Throughput in GB/s. */
   rate: number;
   /** The server's peak additional memory. */
   extraBytes: number;

@@ -1,7 +1,7 @@
 /**
- * A working set of three times the capacity, so two thirds are on disk. Each step reads the oldest object, frees it and
- * puts a new one. The baseline is plain file I/O of the same volume in the same directory. It cycles through as much
- * memory as the store has, because one small buffer would stay in the CPU cache.
+ * Measures a working set of three times the store's capacity, so two thirds are on disk. Each step reads the oldest
+ * object, frees it and puts a new one. The baseline is plain file I/O of the same volume in the same directory. The
+ * baseline's buffers are as large as the store in total, because one small buffer would stay in the CPU cache.
  */
 import { closeSync, mkdirSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ function write(i: number): void {
   closeSync(fd);
 }
 
-/** Milliseconds of one cycle through the store. */
+/** Reads and replaces every object in the store once, and returns the milliseconds taken. */
 function spilled(): number {
   const start = performance.now();
   for (let i = 0; i < COUNT; i++) {
@@ -42,7 +42,7 @@ function spilled(): number {
   return performance.now() - start;
 }
 
-/** Milliseconds of one cycle through files. */
+/** The baseline: reads and replaces every plain file once, and returns the milliseconds taken. */
 function plain(): number {
   const start = performance.now();
   for (let i = 0; i < COUNT; i++) {

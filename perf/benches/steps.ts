@@ -18,7 +18,7 @@ const VALUE = { id: 7, b: "xyz" };
 const options = { capacity: "16MiB" };
 const name = `bench-${randomUUID()}`;
 const store = Store.open(name, { directory, ...options });
-// Open the store a second time to call the core directly. Keep the Segment referenced, or it is closed.
+// Open the store a second time to call the core directly. Keep the Segment referenced, or garbage collection closes it.
 const segment = Segment.open(directory, name, openSettings(options));
 const { core, at, data } = segment;
 const ref = store.put(VALUE, { pin: true });

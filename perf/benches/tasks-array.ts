@@ -10,7 +10,7 @@ import { openPool } from "../tasks/pool.ts";
 const LENGTH = 12_500_000;
 const SMALL = 125;
 const WARM_UPS = 3;
-/** Short calls per round. */
+/** How often each round repeats a call that is too short to time individually. */
 const CALLS = 50;
 
 await using pool = await openPool({ capacity: "640MiB" });
@@ -82,7 +82,7 @@ async function returnSame(): Promise<void> {
   const found = await pool.get(ref);
   if (found.length !== LENGTH || found[9] !== 0.5) throw new Error("received the wrong array");
   store.free(ref);
-  // The next round needs the space.
+  // Detach the result to release its space in the store for the next round.
   (found.buffer as ArrayBuffer).transfer(0);
 }
 

@@ -1,7 +1,7 @@
 /**
  * `map` over 3,000,000 flights in 200 chunks with two workers, given either values (which it must put first) or refs.
- * The baselines are the same function in this process, and in two threads that hold half of the chunks each, which
- * shows what two cores can currently achieve.
+ * One baseline runs the same function in this process. The other runs it in two threads that already hold half of the
+ * chunks each, which shows the best that two cores can achieve.
  */
 import { times } from "../run/bench.ts";
 import { flightColumns } from "../run/flights.ts";

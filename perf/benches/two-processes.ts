@@ -1,4 +1,7 @@
-/** Small gets and puts in two processes against one. A CPU-only loop shows the best speed-up from a second core. */
+/**
+ * Compares the throughput of small gets and puts in two processes with that in one. A CPU-only loop shows the best
+ * possible speed-up from a second core.
+ */
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";

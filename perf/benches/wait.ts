@@ -1,4 +1,4 @@
-/** A wait for 1,000 refs that are all ready, or all but one. The peer is `Promise.all` of 1,000 promises. */
+/** A wait for 1,000 refs that are all ready, or all but one, compared with `Promise.all` of 1,000 promises. */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";

@@ -5,7 +5,7 @@ import { type Call, integerOption } from "./command.ts";
 import type { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
 
-/** The options of every command that runs pairs. */
+/** The options of every command that compares two checkouts by running pairs of processes. */
 export const PAIR_OPTIONS = {
   json: { type: "boolean" },
   pairs: { type: "string" },
@@ -24,7 +24,7 @@ export const PAIR_HELP = `  --pairs N        pairs of fresh processes per probe 
   --seed N         seed for the order of the sides, to reproduce a run
   --json           print the result as JSON`;
 
-/** Parses the options for pairs, and sets up their progress line. */
+/** Parses the `PAIR_OPTIONS` of a command, and sets up the comparison's progress line. */
 export function pairOptions(
   call: Call,
   defaults: { pairs: number; maxPairs: number },

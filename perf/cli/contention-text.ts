@@ -49,9 +49,9 @@ function teamOf({ crowd: { count, kind } }: ScalingRow): string {
   return count === 1 ? "1 process" : `${count} ${kind}`;
 }
 
-/** Formats the median ± half of the spread as a percentage, which is shorter than both bounds. */
+/** Formats a sample as `median ±n%`, which is shorter than both bounds. n is half the range from `low` to `high`. */
 function spreadText({ median, low, high, count }: Sample, scale = 1): string {
-  // JSON turns NaN into null.
+  // A missing median is NaN, or null after a round trip through JSON.
   if (!Number.isFinite(median)) return "-";
   const text = formatNumber(median * scale);
   return count < 2 || median === 0 ? text : `${text} ±${Math.round((50 * (high - low)) / median)}%`;

@@ -16,7 +16,7 @@ export function goalTable(rows: readonly Row[]): string[] {
   );
 }
 
-/** On a busy machine the verdict can be inconclusive. */
+/** Returns whether a row reached its goal, as a label. On a busy machine the result can be inconclusive. */
 function verdictOf({ reached }: Row): string {
   if (reached === undefined) return "unsure";
   return reached ? "reached" : "MISSED";

@@ -4,7 +4,7 @@ import type { Row } from "../run/row.ts";
 import type { RunDirectories } from "../run/run-directories.ts";
 import { BENCH_DIRECTORY } from "./suite.ts";
 
-/** Only a very busy machine needs longer. */
+/** The time limit for one benchmark in a quick run. Only a very busy machine exceeds it. */
 const QUICK_TIMEOUT_MS = 300_000;
 const TIMEOUT_MS = 1_200_000;
 
@@ -56,7 +56,7 @@ export async function runBench(bench: string, options: BenchOptions): Promise<st
   clearTimeout(timer);
   signal.removeEventListener("abort", onAbort);
   process.off("exit", onExit);
-  // Kill any children that it left behind.
+  // Kill any child processes that the benchmark left behind.
   killGroup(child);
   return why ?? (code === 0 ? undefined : `exited with ${child.signalCode ?? code}`);
 }

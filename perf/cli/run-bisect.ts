@@ -37,7 +37,10 @@ export const bisectCommand: Command = {
   },
 };
 
-/** A revision's comparison with the good one, or the failure reason. Neither is set if it was aborted. */
+/**
+ * The result of comparing a revision with the known good one: `found` on success, `why` on failure, and neither after
+ * an abort.
+ */
 interface Measured {
   found?: Judgement;
   why?: string;

@@ -58,7 +58,7 @@ function countableProbes({ options }: Call): string[] {
   );
 }
 
-/** Counts the probes of this checkout, and of the base if there is one. */
+/** Counts each probe's instructions in this checkout, and in the `base` revision if one is given. */
 export async function countSides(
   { directories, signal }: Session,
   base: string | undefined,

@@ -60,7 +60,7 @@ export async function writeDashboard(data: DashboardData, out = savedPath("dashb
   return file;
 }
 
-/** @throws UsageError if the port is not available */
+/** Serves the dashboard page. @throws UsageError if the port is not available */
 function serve(page: () => Promise<string>, port: number): Bun.Server<undefined> {
   const handle = async ({ url }: Request) => {
     if (new URL(url).pathname !== "/") return new Response("not found\n", { status: 404 });

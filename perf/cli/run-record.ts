@@ -62,7 +62,7 @@ function benchesOf({ options: { benches, only } }: Call): readonly string[] {
   );
 }
 
-/** Returns whether all benchmarks succeeded. */
+/** Runs benchmarks and appends their results to the history. Returns whether all of them succeeded. */
 async function recordBenches(session: Session, benches: readonly string[], call: Call): Promise<boolean> {
   const environment = await currentEnvironment();
   const { runs, failed } = await runBenches(session, benches, integerOption(call, "pairs", DEFAULT_PAIRS));
@@ -75,7 +75,7 @@ async function recordBenches(session: Session, benches: readonly string[], call:
   return failed.size === 0;
 }
 
-/** Returns whether all probes ran. */
+/** Compares probes with the anchor revision and appends the results to the history. Returns whether all probes ran. */
 async function recordProbes(session: Session, probes: readonly string[], call: Call): Promise<boolean> {
   const anchor = await resolveRevision((call.options.anchor as string | undefined) ?? readAnchor().revision);
   const { judgements, failed, ...environment } = await compareIn(session, anchor, probes, call);

@@ -50,7 +50,7 @@ export const selfTestCommand: Command = {
     using interrupt = new Interrupt();
     interrupt.cleanUp(() => directories[Symbol.dispose]());
     const probes = probesFor(call);
-    // With fewer pairs no change could be reported, so the test would prove nothing.
+    // Run enough pairs for a change to be statistically detectable. Otherwise the self-test would prove nothing.
     const defaultPairs = Math.max(DEFAULT_PAIRS, pairsToDetectOne(probes.length, 1));
     const { progress, ...options } = pairOptions(
       call,
@@ -65,7 +65,7 @@ export const selfTestCommand: Command = {
       ...options,
       probes,
       runs,
-      // The harness is what is being tested, so its code is part of the key.
+      // The self-test checks the benchmark harness itself, so a change in perf/ must also invalidate saved progress.
       key: JSON.stringify([
         artifactOf(thisTree(), "{src,perf}/**/*.ts"),
         machineName(),
@@ -99,7 +99,7 @@ function probesFor(call: Call): readonly string[] {
   return call.options.only === undefined ? CHEAP : probesOf(call);
 }
 
-/** Whether the parts completed so far have passed, in a test of `runs` runs. */
+/** Whether the self-test is passing so far. `runs` is the planned number of same-code comparisons. */
 function isGoodSoFar({ alarms, foundInC, foundInTypeScript }: SelfTestResult, runs: number): boolean {
   return alarms <= maxFalseAlarms(runs) && foundInC !== false && foundInTypeScript !== false;
 }

@@ -100,7 +100,10 @@ function fileOf(quick: boolean): string {
   return quick ? QUICK_RUN : RECORDING;
 }
 
-/** Saves a run. A complete run replaces the previous one; otherwise its completed benchmarks are merged into it. */
+/**
+ * Saves a run. A complete run replaces the saved one. A partial run's finished benchmarks are merged into the saved
+ * one.
+ */
 function saveRecording(recording: Recording, before: Recording | undefined, isWholeSuite: boolean): void {
   const isComplete = isWholeSuite && recording.partial === undefined;
   save(fileOf(recording.quick), isComplete ? recording : inOrder(mergeRuns(before, recording)));

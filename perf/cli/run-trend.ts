@@ -56,7 +56,7 @@ async function mark({ options }: Call, history: string, marks: string): Promise<
   if (!probe || !revision || typeof options.why !== "string") {
     throw new UsageError("usage: --mark PROBE@REVISION --why TEXT");
   }
-  // Benchmark rows are not probes, and a probe can be marked before it has any history.
+  // Accept any probe, even one without history, and any benchmark row that appears in the history.
   const isKnown = Object.hasOwn(PROBES, probe) || readTrends(history, marks).some(trend => trend.probe === probe);
   if (!isKnown) throw new UsageError(`unknown probe ${probe}; see bun perf compare --list`);
   addMark({ probe, revision: await resolveRevision(revision), why: options.why }, marks);

@@ -52,7 +52,7 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
 function headlines(rows: readonly RecordedRow[]): string[] {
   const cells = HEADLINES.flatMap(([bench, what, name]) => {
     const found = rows.filter(row => row.bench === bench && row.what.startsWith(what));
-    // A peer that is not installed has no result.
+    // Prefer a row with a comparison result. There is none if the competing library is not installed.
     const row = found.find(one => speedUp(one) !== undefined) ?? found[0];
     return row === undefined ? [] : [[name, measuredText(row), comparisonText(row)]];
   });
@@ -75,7 +75,10 @@ function aligned(cells: readonly (readonly string[])[]): string[] {
   return columns(heads, cells).slice(2);
 }
 
-/** One line per benchmark, with its number of missed goals and the first of them. All codec data sets count as one. */
+/**
+ * Lists the missed goals, one line per benchmark: how many it missed, and the first one. All codec data sets count as
+ * one benchmark.
+ */
 function missed(rows: readonly RecordedRow[]): string[] {
   const judged = rows.filter(row => row.reached !== undefined);
   if (judged.length === 0) return ["no row with a goal was measured"];
@@ -123,7 +126,10 @@ function limitLines(lines: readonly string[], benches: readonly string[], max: n
   return [...lines.slice(0, max - 1), `  and ${lines.length - max + 1} more: ${[...others].join(", ")}`];
 }
 
-/** The value that the goal refers to: the measurement if the goal uses its unit, otherwise the ratio to the limit. */
+/**
+ * Formats a row's result in the terms of its goal: as the measured value if the goal is absolute, otherwise as the
+ * ratio to the baseline.
+ */
 function reachedOf(row: RecordedRow): string {
   const times = speedUp(row);
   const isMeasured = row.unit === "" || new RegExp(`\\d ?${RegExp.escape(row.unit)}(?!\\w)`).test(row.goal!);

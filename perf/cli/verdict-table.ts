@@ -18,7 +18,8 @@ function cellsOf(found: Judgement): string[] {
   return [
     found.probe,
     timeText(found.baseNs),
-    // Derived from the change, because with bimodal slice times this side's own median can contradict the pairs.
+    // Derive the new time from the base time and the change. If timings are bimodal, the new code's own median could
+    // contradict the change shown next to it.
     timeText(found.baseNs * (1 + found.change)),
     percent(found.change),
     `${percent(found.low)} .. ${percent(found.high)}`,

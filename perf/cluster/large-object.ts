@@ -9,7 +9,7 @@ export function largeObject(store: Store, bytes: number, round: number): ObjectR
   return draft.seal();
 }
 
-/** @throws if the size or the round's marker bytes are wrong */
+/** Verifies an object created by `largeObject`. @throws if the size or the round's marker bytes are wrong */
 export function checkLargeObject(value: Uint8Array, bytes: number, round: number): void {
   if (value.length !== bytes) throw new Error(`${value.length} bytes arrived instead of ${bytes}`);
   for (let at = round; at < bytes; at += PAGE) if (value[at] !== round) throw new Error(`byte ${at} is wrong`);

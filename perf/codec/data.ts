@@ -5,7 +5,7 @@ import { arrowColumns, flightColumns } from "../run/flights.ts";
 /** One value to encode. */
 export interface DataSet {
   readonly about: string;
-  /** Too large for text-based peers. */
+  /** Set if the value is too large for text-based serializers such as JSON. */
   readonly binaryOnly?: true;
   /** Builds the value; may return a promise. */
   make(): unknown;
@@ -77,7 +77,10 @@ interface Node {
   children: Node[];
 }
 
-/** A tree whose nodes refer to their children, their parent and a random node. Shallow enough for recursive peers. */
+/**
+ * Builds a tree whose nodes refer to their children, their parent and a random node. It is shallow, so that recursive
+ * serializers don't overflow the stack.
+ */
 function graph(count: number): Node[] {
   const all = list<Node>(count, i => ({ id: i, label: `n${i % 50}`, parent: null, peer: null, children: [] }));
   all.forEach((node, i) => {

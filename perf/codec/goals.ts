@@ -1,4 +1,4 @@
-/** The required [encode, decode] speed-up over each peer, by data set. */
+/** The required [encode, decode] speed-up over each competing serializer, by data set. */
 export const GOALS: Readonly<Record<string, Readonly<Record<string, readonly [number, number]>>>> = {
   msgpackr: {
     a: [2, 2],

@@ -1,6 +1,6 @@
 /**
- * `bun perf/codec/head-to-head.ts DATA OURS PEER`: alternates between our codec and a peer on one data set. Prints a
- * JSON line with both timings, and whether the peer round-trips the value.
+ * `bun perf/codec/head-to-head.ts DATA OURS PEER`: alternates between our codec and a competing serializer (the peer)
+ * on one data set. Prints a JSON line with both timings, and whether the peer round-trips the value.
  */
 import { quick } from "../run/bench.ts";
 import { NotInstalled } from "../run/installed.ts";
@@ -10,7 +10,10 @@ import { DATA } from "./data.ts";
 import { COPIES, type Implementation, OURS, PEERS } from "./implementations.ts";
 import { isSame } from "./same.ts";
 
-/** Timings in ns, ours first: the process's median, or one per round in a quick run, which uses a single process. */
+/**
+ * The result of one comparison process. Timings are in ns. A full run reports only the median of the rounds; a quick
+ * run reports every round, because it uses a single process.
+ */
 export interface Outcome {
   /** Whether the peer round-trips the value: "wrong" if it silently changes it, "cannot" if it throws. */
   peer: "right" | "wrong" | "cannot" | "not installed";
@@ -33,13 +36,14 @@ export async function headToHead(data: string, oursName: string, peerName: strin
   try {
     return await timeBoth(ours, peer, value);
   } catch (error) {
-    // A recursive peer may overflow the stack only after JIT compilation, which enlarges its frames.
+    // A recursive serializer can pass the first check and still overflow the stack later, because JIT-compiled code has
+    // larger frames.
     if (error instanceof RangeError) return { peer: "cannot", bytes: [0, 0] };
     throw error;
   }
 }
 
-/** Loads a peer. Returns undefined if it is not installed. */
+/** Loads a competing serializer. Returns undefined if it is not installed. */
 async function loadPeer(peer: string): Promise<Implementation | undefined> {
   try {
     return await PEERS[peer]!();

@@ -29,8 +29,9 @@ export const OURS: Readonly<Record<string, () => Implementation>> = {
 };
 
 /**
- * The peers, each in the configuration that its documentation recommends for speed. `structuredClone` and the copies do
- * the round trip in one step. Packages load lazily, so that a missing one does not affect the others.
+ * The competing serializers, each in the configuration that its documentation recommends for speed. `structuredClone`
+ * and the plain copies do the round trip in one step. Packages load lazily, so that a missing one does not affect the
+ * others.
  */
 export const PEERS: Readonly<Record<string, () => Implementation | Promise<Implementation>>> = {
   msgpackr: () => msgpackr({}),
@@ -40,7 +41,7 @@ export const PEERS: Readonly<Record<string, () => Implementation | Promise<Imple
   structuredClone: () => ({ encode: value => structuredClone(value) }),
   "@msgpack/msgpack": async () => {
     const msgpack = await installed("@msgpack/msgpack", () => import("@msgpack/msgpack"));
-    // Reuse both instances, which its README says is 20% faster than encode() and decode().
+    // Reuse the encoder and decoder. The library's README says that this is 20% faster than encode() and decode().
     const [encoder, decoder] = [new msgpack.Encoder(), new msgpack.Decoder()];
     return { encode: value => encoder.encode(value), decode: (bytes: Uint8Array) => decoder.decode(bytes) };
   },
@@ -74,10 +75,10 @@ export const PEERS: Readonly<Record<string, () => Implementation | Promise<Imple
   }),
 };
 
-/** Peers that only copy bytes or do nothing, so there is no result to check. */
+/** The entries of `PEERS` that only copy bytes or do nothing, so there is no result to check. */
 export const COPIES: readonly string[] = ["copy, warm", "copy, fresh", "nobody"];
 
-/** Text-based peers. They reject typed arrays, or expand them into objects with one field per element. */
+/** The text-based serializers. They reject typed arrays, or expand them into objects with one field per element. */
 export const TEXT_PEERS: readonly string[] = ["JSON", "seroval", "devalue"];
 
 async function msgpackr(options: { structures?: [] }): Promise<Implementation> {
@@ -86,7 +87,7 @@ async function msgpackr(options: { structures?: [] }): Promise<Implementation> {
 }
 
 async function cborX(options: { structures?: [] }): Promise<Implementation> {
-  // Its native addon is optional, and most installations lack it.
+  // Measure cbor-x without its optional native addon, which most installations lack.
   process.env.CBOR_NATIVE_ACCELERATION_DISABLED = "true";
   const cbor = await installed("cbor-x", () => import("cbor-x"));
   return packer(new cbor.Encoder({ structuredClone: true, ...options }));

@@ -10,7 +10,7 @@ export interface ComparisonOptions {
   sides: readonly [base: Side, other: Side];
   pin: Pin;
   budget: Budget;
-  /** Pairs per probe before the first interim analysis. */
+  /** How many pairs of processes each probe runs before the results are first analysed. */
   pairs: number;
   /** Maximum pairs for a probe whose verdict stays unsure. */
   maxPairs: number;
@@ -28,10 +28,10 @@ export interface ComparisonOptions {
 
 export const DEFAULT_BUDGET: Budget = { warmUpMs: 300, sliceMs: 10, slices: 40 };
 
-/** Default pairs per probe before the first interim analysis. */
+/** The default number of process pairs that each probe runs before the results are first analysed. */
 export const DEFAULT_PAIRS = 10;
 
-/** Compares two sides on all probes. The probes are interleaved, so that background load affects them equally. */
+/** Compares two checkouts on all probes. The probes are interleaved, so that background load affects them equally. */
 export async function compare(options: ComparisonOptions): Promise<Judgement[]> {
   const { probes, seed = Date.now() } = options;
   const random = randomFrom(seed);

@@ -19,8 +19,9 @@ async function slowedInC(): Promise<Side> {
 }
 
 /**
- * Copies the sources into build/ and injects a regression: every tenth peek does the configured number of extra peeks,
- * so one extra peek is exactly 10%. A delay loop would overlap with the peek in the CPU and have an unpredictable cost.
+ * Returns a copy of the sources in build/ with an injected regression. Every tenth peek does a configurable number of
+ * extra peeks, so one extra peek costs exactly 10%. A delay loop would have an unpredictable cost, because the CPU
+ * would overlap it with the peek.
  */
 export function slowedInTypeScript(): Side {
   const tree = join(root, "build", "perf", "slowed");
@@ -47,19 +48,23 @@ Store.prototype.peek = function (target) {
 };
 `;
 
-/** The two sides for a 10% regression injected in TypeScript. */
+/** Returns two builds to compare, of which the second has a 10% regression injected in TypeScript. */
 export function tenthInTypeScript(): [base: Side, slower: Side] {
   const slowed = slowedInTypeScript();
   return [withIterations(slowed, 0), withIterations(slowed, 1)];
 }
 
-/** Enough iterations to stand out from noise on any machine. The count for 10% is extrapolated from their cost. */
+/**
+ * Delay loop iterations for calibration: enough to stand out from noise on any machine. The iteration count for a 10%
+ * slowdown is extrapolated from their cost.
+ */
 const CALIBRATION_ITERATIONS = 400;
 const PAIRS = 3;
 
 /**
- * The two sides for a 10% regression injected in C. The iteration count is calibrated first, because its cost depends
- * on the machine. Both sides use the slowed library, so that the loop is their only difference.
+ * Returns two builds to compare, of which the second has a 10% regression injected in C. The delay loop is calibrated
+ * first, because its cost depends on the machine. Both builds use the slowed library, so that they differ only in the
+ * loop's iteration count.
  */
 export async function tenthInC(
   pin: Pin,

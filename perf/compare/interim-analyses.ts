@@ -25,11 +25,11 @@ export interface InterimOptions {
 }
 
 /**
- * Group sequential test: runs pairs of all probes, judges them, and runs more pairs of those that are unsure. Each
- * analysis spends a third of alpha.
+ * Judges the probes with a group sequential test: runs pairs of all probes, judges them, and runs more pairs for those
+ * that are unsure. Each analysis uses a third of `ALPHA` as its significance level.
  *
- * A suspected change must be confirmed by `pairs` fresh pairs, judged on their own. Verdicts are final: a decided probe
- * is not judged again, although its p-value still counts in later adjustments.
+ * A suspected change must be confirmed by `pairs` fresh pairs, judged on their own. A decided probe is not judged
+ * again, but its p-value still counts when later ones are adjusted for multiple testing.
  */
 export async function runInterimAnalyses(
   { probes, pairs, maxPairs, noiseOf, signal }: InterimOptions,
@@ -58,8 +58,8 @@ function isChange({ verdict }: Judgement): boolean {
 }
 
 /**
- * Runs fresh pairs of the probes with a suspected change, and returns those whose fresh pairs give the same verdict.
- * Their estimates then use all pairs, but p and q remain those of the interim analysis.
+ * Confirms suspected changes by running fresh pairs, and returns the judgements that these reproduce. The returned
+ * estimates use all pairs, but `p` and `q` remain those of the interim analysis.
  */
 async function confirm(
   changed: readonly Judgement[],

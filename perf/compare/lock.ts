@@ -1,6 +1,6 @@
 /**
- * An exclusive or shared file lock. flock(1) holds it in a child process that reads its stdin, so the lock is released
- * however this process exits. If flock is not installed, nothing is locked, as in the setup script.
+ * An exclusive or shared file lock. A flock(1) child process holds the lock until its stdin closes, so the lock is
+ * released even if this process crashes. If flock is not installed, nothing is locked, as in the setup script.
  */
 export class Lock implements AsyncDisposable {
   readonly #child: Bun.Subprocess<"pipe", "pipe", "ignore"> | undefined;

@@ -2,9 +2,9 @@ import { quantile } from "../stats/sample.ts";
 
 /** The result of one comparison of a checkout with itself. */
 export interface Difference {
-  /** ISO 8601. */
+  /** When the comparison ran, in ISO 8601. */
   at: string;
-  /** As a fraction: 0.01 means 1% slower. */
+  /** The measured change in time, as a fraction: 0.01 means 1% slower. */
   change: number;
 }
 

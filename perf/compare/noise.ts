@@ -2,7 +2,10 @@ import { readSaved, save } from "../run/saved.ts";
 import { machineName, withoutKernel } from "./machine.ts";
 import { type Difference, noiseLevel } from "./noise-level.ts";
 
-/** Self-comparison results on this machine with the default budget, per probe, oldest first. */
+/**
+ * This machine's measurement noise: for each probe, the changes measured when comparing a checkout with itself using
+ * the default budget, oldest first.
+ */
 export interface Noise {
   schema: number;
   machine: string;
@@ -31,7 +34,7 @@ export function addNoise(changes: ReadonlyMap<string, number>, at = new Date().t
   save(FILE, noise);
 }
 
-/** The 95th percentile of the differences of a probe, or 0 if there are fewer than five. */
+/** Returns a probe's noise: the 95th percentile of its self-comparison differences, or 0 with fewer than five. */
 export function noiseOf({ changes }: Noise, probe: string): number {
   const differences = changes[probe] ?? [];
   return differences.length < 5 ? 0 : noiseLevel(differences, 0.95);

@@ -4,7 +4,7 @@ import { logRatios, median } from "../stats/median.ts";
 import { type Random, shuffle } from "../stats/random.ts";
 import type { Pin } from "./pin.ts";
 
-/** A checkout and the library that was built from it. */
+/** One side of a comparison: a checkout and the library that was built from it. */
 export interface Side {
   tree: string;
   library: string;
@@ -12,23 +12,23 @@ export interface Side {
   env?: Record<string, string>;
 }
 
-/** The purpose of a slice. */
+/** Whether a slice (one timed batch of repetitions) only warms up the code, or counts as a measurement. */
 export type Phase = "warm up" | "measure";
 
 export interface Budget {
-  /** Warm-up per side: a third alone, and the rest alternating with the other side. */
+  /** Warm-up time per process. It runs a third of this alone, and the rest alternating with the other process. */
   warmUpMs: number;
   sliceMs: number;
-  /** Slices of each side in a pair. */
+  /** How many timed batches each of the two processes runs. */
   slices: number;
 }
 
 /** The result of one pair of processes. */
 export interface Pair {
-  /** Median nanoseconds. */
+  /** The median ns per repetition on the base side. `ns` is the same for the other side. */
   baseNs: number;
   ns: number;
-  /** The median log ratio of adjacent slices. Positive means that the second side is slower. */
+  /** The median of log(other side's time / base's time) over adjacent slices. Positive means slower than the base. */
   ratio: number;
 }
 
@@ -38,9 +38,9 @@ const WORKER = join(import.meta.dir, "worker.ts");
 const SOLO_WARM_UP = 1 / 3;
 
 /**
- * JIT-compile on the main thread. A pair shares one core, which a compiler thread would steal from either side. It
- * would also compile at random moments, with varying profile data: peeks of one checkout differed by 7% between
- * processes with it, and by 3% without.
+ * Makes the JIT compile on the main thread, to reduce noise. Both processes share one core, so a compiler thread would
+ * steal time from either. It would also compile at random moments, with varying profile data. Peek times of identical
+ * code differed by 7% between processes with a compiler thread, and by 3% without.
  */
 const NO_CONCURRENT_JIT = { BUN_JSC_useConcurrentJIT: "0" };
 
@@ -51,9 +51,9 @@ interface Running {
 }
 
 /**
- * Runs two fresh processes that alternate on one core, in a new random order for every two slices. The warm-up
- * alternates too, because a process that has been idle is up to a third slower for about 100 ms. The start order is
- * also random, so any remaining bias falls on either side.
+ * Measures a probe in two fresh processes, one per side, which take turns on one core. Which goes first is random in
+ * every round. They also take turns during the warm-up, because a process that has been idle is up to a third slower
+ * for about 100 ms. They start in random order, so that any remaining bias favours neither side.
  */
 export async function runPair(
   probe: string,

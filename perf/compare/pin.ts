@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 /** The core on which workers run, if they can be pinned to one. */
 export interface Pin {
-  /** Undefined without taskset(1). */
+  /** The core's number, or undefined if taskset(1) is not installed. */
   core: number | undefined;
   /** The command prefix that pins a process to the core. */
   commandPrefix: readonly string[];

@@ -69,7 +69,7 @@ export async function checkOut(revision: string, signal?: AbortSignal): Promise<
   return { tree, library: join(tree, "build", "release", "libplasmid.so") };
 }
 
-/** Locks that protect the worktrees in use from removal; a bisection needs its good revision in every step. */
+/** Locks that keep the worktrees in use from being pruned. A bisection, for example, reuses one in every step. */
 const inUse = new Map<string, Lock>();
 
 /** Removes the oldest worktrees, except for the last few and those in use. */

@@ -12,7 +12,7 @@ export type SelfTestOptions = Omit<ComparisonOptions, "sides" | "seed" | "noiseO
   runs: number;
   /** Identifies the code, the machine and the options. Only a test with the same key is resumed. */
   key: string;
-  /** The maximum number of parts to run in this call. */
+  /** The maximum number of parts to run in this call. A part is one comparison, of identical or slowed code. */
   take: number;
   /** Called after each part. */
   onPart?(part: SelfTestPart): void;
@@ -109,7 +109,10 @@ function resultOf(parts: readonly SelfTestPart[], of: number): SelfTestResult {
 
 type PairOptions = Omit<SelfTestOptions, "runs" | "key" | "take" | "onPart">;
 
-/** Uses the minimum equivalence margin, because one widened by earlier parts would hide false alarms. */
+/**
+ * Compares this checkout with itself. Recorded noise is ignored, because it would widen the margin within which a
+ * change counts as none, and so hide false alarms.
+ */
 function sameCode(options: PairOptions): Promise<Judgement[]> {
   return compare({ ...options, noiseOf: () => 0, sides: [thisTree(), thisTree()] });
 }

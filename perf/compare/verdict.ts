@@ -21,19 +21,22 @@ export interface Judgement {
   /** The equivalence margin: a smaller change counts as none. */
   margin: number;
   /**
-   * The smallest change detected with 90% power (80% including the confirmation), if no other probe has changed. Null
-   * if there are too few pairs to detect any change.
+   * The smallest true change that this comparison would detect 90% of the time (80% including the confirmation run),
+   * assuming that no other probe has changed. Null if there are too few pairs to detect any change.
    */
   detectable: number | null;
   pairs: number;
-  /** Median nanoseconds, with the 95% confidence interval of the second side. */
+  /**
+   * The median ns per repetition: `baseNs` for the base, and `ns` for the other side. `nsLow` and `nsHigh` are the 95%
+   * confidence interval of `ns`.
+   */
   baseNs: number;
   ns: number;
   nsLow: number;
   nsHigh: number;
 }
 
-/** The minimum equivalence margin. */
+/** Changes smaller than this fraction always count as no change. */
 export const MIN_MARGIN = 0.03;
 
 /** With fewer pairs, the confidence interval is unreliable. */
@@ -45,7 +48,7 @@ export function minPairs(alpha: number, probes: number): number {
 }
 
 export interface JudgeOptions {
-  /** The significance threshold for q. */
+  /** The significance level: a change is significant if its adjusted p-value (`q`) is within it. */
   alpha: number;
   /** A probe's run-to-run noise, as a fraction. */
   noiseOf(probe: string): number;
@@ -61,7 +64,7 @@ export function judge(evidence: ReadonlyMap<string, readonly Pair[]>, { alpha, n
     const interval = medianInterval(ratios);
     const times = medianInterval(pairs.map(pair => pair.ns));
     const margin = Math.max(MIN_MARGIN, noiseOf(probe));
-    // The false discovery adjustment compares the smallest p-value with this alpha.
+    // If only this probe has changed, the multiple-testing adjustment divides its alpha by the number of probes.
     const detectable = smallestDetectable(ratios, { alpha: alpha / entries.length, margin: Math.log1p(margin) });
     const found = {
       change: Math.expm1(median(ratios)),

@@ -16,7 +16,7 @@ export interface WindowRequest {
   task: Task;
   threads: readonly number[];
   ms: number;
-  /** Whether there is a core for every thread. If so, only time in which all of them were running counts. */
+  /** Whether each thread can have its own core. If so, only the time when all threads were running is measured. */
   together: boolean;
 }
 
@@ -90,12 +90,12 @@ export class Contender {
       this.#log.add(end + offset, wait);
       if (end - at > LONG_NS) {
         const later = scheduled().delayNs;
-        // Count only run queue delay. Time asleep was spent waiting for the store's lock, which is part of the
-        // workload.
+        // Record a preemption only if the thread spent most of the step waiting for a core. Time asleep was spent
+        // waiting for the store's lock, which is part of the workload.
         if (later - delayNs > (end - at) / 2)
           this.#preemptions.add(this.#thread, { from: at + offset, to: end + offset });
         delayNs = later;
-        // Reading schedstat takes about 50 µs. Exclude it, or the next step would look long too.
+        // Reading schedstat takes about 50 µs. Restart the clock so that this time is not added to the next step.
         at = now();
       } else {
         at = end;

@@ -46,7 +46,10 @@ export class ContenderPool implements AsyncDisposable {
   readonly #barrier: Barrier;
   readonly #processes: Child[] = [];
   #host: Child | undefined;
-  /** The first process of the next window. It rotates, because some processes end up with faster JIT code. */
+  /**
+   * The index of the first process to use in the next window. It rotates so that all processes are used equally,
+   * because some end up with faster JIT code than others.
+   */
   #first = 0;
 
   private constructor(barrier: Barrier) {

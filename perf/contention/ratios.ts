@@ -1,6 +1,6 @@
 import { exactly, type Sample, sampleOf } from "../stats/sample.ts";
 
-/** The rates of a team and of one process, for each round. */
+/** Calls per second in each round, for a team of concurrent threads and for a single process. */
 export interface Rates {
   team: readonly number[];
   one: readonly number[];
@@ -15,7 +15,10 @@ export function besideOne(work: Rates, arithmetic: Rates, coresUsed: number): nu
   return relativeToMedian(work.team, work.one).map(ratio => (ratio / gain) * coresUsed);
 }
 
-/** Divides each round's value by the median of `others`, whose windows did not run at the same moment. */
+/**
+ * Divides each round's value by the median of `others`. The two were not measured at the same moment, so dividing round
+ * by round would only add noise.
+ */
 export function relativeToMedian(rounds: readonly number[], others: readonly number[]): number[] {
   const { median } = sampleOfKnown(others);
   return rounds.map(value => value / median);

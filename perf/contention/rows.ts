@@ -104,7 +104,7 @@ export class ContentionRows {
     };
   }
 
-  /** A team's speed-up on plain arithmetic, per round. */
+  /** Returns a team's speed-up over one process on the arithmetic baseline, per round. */
   #gains(team: Team): number[] {
     const { team: mine, one } = this.#rates("arithmetic", team);
     return relativeToMedian(mine, one);
@@ -115,8 +115,9 @@ export class ContentionRows {
   }
 
   /**
-   * A team's calls per second, per round. Teams that fit on the cores already exclude preempted time. Larger teams are
-   * corrected by the background load seen in the arithmetic windows.
+   * Returns a team's calls per second in each round, corrected for background load. If every thread had its own core,
+   * preempted time is already excluded. Otherwise the rates are divided by the share of the cores that the team got
+   * while running the arithmetic baseline.
    */
   #totals(task: Task, team: Team): number[] {
     const { totals } = this.#windows.of(task, team);

@@ -5,7 +5,7 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 16 * 2 ** 20;
 const CAPACITY = "24MiB";
-/** The number of writes after the second one. Their median is the warm-page speed. */
+/** How many more writes follow the second one. Their median is the speed of writing to already mapped pages. */
 const WARM = 5;
 const GOAL = 0.5;
 
@@ -15,7 +15,10 @@ export interface Writes {
   warm: number;
 }
 
-/** Repeatedly puts an array into the same pages. The first put writes through the file, so the second one maps them. */
+/**
+ * Times repeated puts of an array into the same pages. The first put writes through the file, so it is the second put
+ * that pays for mapping the pages.
+ */
 export function measureWrites(
   newStore: (options: { capacity: string }) => Store,
   destroyStore: (store: Store) => void,

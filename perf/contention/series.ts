@@ -16,7 +16,7 @@ export interface Series {
   waits: Histogram;
 }
 
-/** The minimum counted time for a meaningful rate. */
+/** A window with less undisturbed time than this is too short to give a meaningful rate. */
 const MIN_NS = 5e5;
 
 /** Collects the windows of all tasks and teams. */

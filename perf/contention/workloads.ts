@@ -46,7 +46,7 @@ function fillPinned(store: Store): void {
   for (const name of pinned) store.put(VALUE, { name, pin: true });
 }
 
-/** Reads a value. @throws if it is missing, because misses would make the benchmark look fast */
+/** Reads a value. @throws if it is missing, because misses are fast and would inflate the result */
 function read(store: Store, target: string | ObjectRef): void {
   const value = store.peek(target);
   if (value === undefined) throw new Error(`${target} is not in the store`);
@@ -151,7 +151,7 @@ export const WORKLOADS = {
 
 export type WorkloadName = keyof typeof WORKLOADS;
 
-/** The one single-process row, which rewrites the same pages. */
+/** The name of the only single-process measurement, which times repeated writes to the same pages. */
 export const SECOND_WRITE = "second-write";
 
 /** The names accepted by `--only`. */

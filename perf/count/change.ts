@@ -1,7 +1,10 @@
 import { median } from "../stats/median.ts";
 import type { Count } from "./counting.ts";
 
-/** Smaller changes are ignored. The core's threshold is lower, because its count varies less than a whole process's. */
+/**
+ * Relative changes in instruction count below these thresholds are ignored. The C core's threshold is lower, because
+ * its count varies less than the whole process's.
+ */
 export const CORE_BOUND = 0.005;
 export const TOTAL_BOUND = 0.01;
 
@@ -15,7 +18,10 @@ export interface CountChange {
   verdict: "more" | "fewer" | "same";
 }
 
-/** Judges a change against the thresholds for the process and for the core. If they disagree, the process decides. */
+/**
+ * Judges the change in instructions of the whole process and of the C core. If both exceed their thresholds, the whole
+ * process determines the verdict.
+ */
 export function changeOf(base: Count, count: Count): CountChange {
   const relativeChange = (before: number, after: number) => (before === after ? 0 : after / before - 1);
   const total = relativeChange(base.total, count.total);
@@ -25,12 +31,12 @@ export function changeOf(base: Count, count: Count): CountChange {
   return { probe: count.probe, base, count, total, core, verdict: beyond > 0 ? "more" : beyond < 0 ? "fewer" : "same" };
 }
 
-/** Extra counts of both sides needed to confirm a change. */
+/** How many more times both checkouts are counted to confirm a change. */
 const CONFIRMATIONS = 2;
 
 /**
- * Compares the two sides that `both` counts. A change above a threshold is confirmed with the median of three counts,
- * because the JIT does not always compile the same code identically.
+ * Compares the instruction counts of two checkouts, which `both` measures. A change above a threshold is confirmed with
+ * the median of three counts, because the JIT does not always compile the same code identically.
  */
 export async function counting(both: () => Promise<[base: Count, count: Count]>): Promise<CountChange> {
   const rounds = [await both()];
@@ -40,7 +46,7 @@ export async function counting(both: () => Promise<[base: Count, count: Count]>)
   return changeOf(middle(rounds.map(([base]) => base)), middle(rounds.map(([, count]) => count)));
 }
 
-/** The count with the median total, with `core` replaced by its own median. */
+/** Combines repeated counts: returns the one with the median `total`, with `core` set to the median of all `core`s. */
 function middle(counts: readonly Count[]): Count {
   const one = counts.toSorted((a, b) => a.total - b.total)[counts.length >> 1]!;
   return { ...one, core: median(counts.map(({ core }) => core)) };

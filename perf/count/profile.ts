@@ -23,7 +23,7 @@ export function parseProfile(text: string, object: string): Profile {
     const key = at > 0 ? line.slice(0, at) : "";
     if (key === "ob") inside = named(names, "ob", line.slice(at + 1)).endsWith(object);
     else if (key === "fn") name = named(names, "fn", line.slice(at + 1));
-    // Callees share the same name table.
+    // Lines that name a callee can also define name numbers, which later lines refer to.
     else if (key === "cob" || key === "cfn") named(names, key.slice(1), line.slice(at + 1));
     else if (key === "calls") isCall = true;
     else if (line.startsWith("totals:")) total = Number(line.slice(7));

@@ -5,7 +5,7 @@ import type { Trend } from "../history/trend.ts";
 
 /** The data of the page. Missing results are absent, and the page names the command that measures them. */
 export interface DashboardData {
-  /** ISO 8601. */
+  /** When the page was generated, in ISO 8601. */
   madeAt: string;
   recording?: Recording | undefined;
   comparison?: SavedComparison | undefined;

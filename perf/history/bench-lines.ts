@@ -4,14 +4,17 @@ import { type HistoryLine, SCHEMA } from "./line.ts";
 import type { Environment, RecordedRow } from "./recording.ts";
 import { round } from "./round.ts";
 
-/** Benchmarks that use several processes or a disk. They can't be probes, so they can't be compared with an anchor. */
+/**
+ * Benchmarks that use several processes or a disk. They can't run against the anchor revision as probes do, so the
+ * history records them relative to their own baselines.
+ */
 export const UNANCHORED: readonly string[] = ["contention", "two-processes", "wake", "spill", "recovery"];
 
 const NS: Readonly<Record<string, number>> = { ns: 1, µs: 1e3, ms: 1e6, s: 1e9 };
 
 /**
- * Builds history lines from benchmark runs: one per row with a limit or peer, holding the ratio of their times in the
- * same run. Each run counts as one measurement.
+ * Builds history lines from benchmark runs, one for each row that has a baseline. A line holds the row's time divided
+ * by the baseline's time in the same run. Each run counts as one measurement.
  */
 export function benchLines(environment: Environment, artifact: string, runs: readonly RecordedRow[][]): HistoryLine[] {
   const { at, revision, dirty, machine, bun, compiler } = environment;
@@ -40,7 +43,7 @@ export function benchLines(environment: Environment, artifact: string, runs: rea
     });
 }
 
-/** A row's time relative to its limit's. Undefined if either was not measured or is not a time. */
+/** Returns a row's time divided by its baseline's. Undefined if either was not measured or is not a time. */
 function relativeTime({ measured, limit, unit }: RecordedRow): number | undefined {
   if (limit === undefined || !(measured.median > 0) || !(limit.measured.median > 0)) return undefined;
   const [mine, theirs] = [nsOf(measured.median, unit), nsOf(limit.measured.median, unit)];

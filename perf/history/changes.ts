@@ -13,13 +13,13 @@ export interface RowChange {
 
 /** Two runs of the same code usually differ by less than this factor. */
 const MIN_FACTOR = 1.2;
-/** Fewer measurements have no spread, so noise looks like a change. */
+/** With fewer measurements than this, a row's spread is unknown, so noise could be mistaken for a change. */
 const MIN_MEASUREMENTS = 3;
 
 /**
- * Finds the rows that are clearly better or worse than in an earlier run, largest change first. It compares ratios to
- * the limit or peer, because background load slows both. A row with several peers must differ against all of them;
- * otherwise it is a peer that changed.
+ * Finds the rows that are clearly better or worse than in an earlier run, largest change first. Each result is taken
+ * relative to its baseline, because background load slows both. A row with several baselines must have changed against
+ * all of them; otherwise it is a baseline that changed.
  */
 export function changesOf(before: Recording, after: Recording): RowChange[] {
   const earlier = new Map(before.rows.map(row => [keyOf(row), row]));
@@ -37,7 +37,10 @@ function keyOf({ bench, what, limit }: RecordedRow): string {
   return JSON.stringify([bench, what, limit?.what]);
 }
 
-/** A row's improvement factor. It is 1 if the spreads overlap or either row has no spread. */
+/**
+ * Returns the factor by which a row has improved. Returns 1 (no change) if the two runs' ranges of measurements
+ * overlap, or if either run has too few measurements.
+ */
 function timesOf(before: RecordedRow | undefined, after: RecordedRow): number {
   if (before === undefined) return 1;
   const isRatio = hasSpread(before.ratio) && hasSpread(after.ratio);

@@ -5,16 +5,16 @@ import type { RecordedRow, Recording } from "./recording.ts";
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
 export const END = "<!-- end of the figures -->";
 
-/** The codec peers shown in the table. */
+/** The competing serializers shown in the codec's table. */
 const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 
-/** The peers whose versions are listed. */
+/** The competitors whose versions are listed with the results. */
 const WITH_VERSION = ["msgpackr", "lmdb", "Redis"];
 
-/** Benchmarks whose rows are shown even without a goal, for their peers. */
+/** Benchmarks whose rows are shown even without a goal, because they compare Plasmid with alternatives. */
 const SHOWN_FOR_PEERS = ["sizes", "names", "eviction", "peers", "tasks-calls"];
 
-/** Formats the published results: the environment, the rows with a goal or peer, and the codec against its peers. */
+/** Formats the results for docs/performance.md: the environment, the benchmarks' table and the codec's table. */
 export function figuresOf(recording: Recording): string {
   const { at, revision, dirty, machine, bun, compiler, rows, load, versions = {} } = recording;
   const others = WITH_VERSION.flatMap(name => (versions[name] === undefined ? [] : [`${name} ${versions[name]}`]));
@@ -43,7 +43,7 @@ export function benchesNamed(readme: string): string[] {
   return [...part.matchAll(/^\| `([^`]+)` \|/gm)].map(([, bench]) => bench!);
 }
 
-/** Whether the tables use a row. */
+/** Whether a row appears in the published tables. */
 export function isPublished(row: RecordedRow): boolean {
   return isShown(row) || (row.bench.startsWith("codec:") && CODEC_PEERS.includes(row.limit?.what ?? ""));
 }

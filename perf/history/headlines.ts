@@ -8,7 +8,7 @@ interface Headline {
   bench: string;
   /** A prefix of the row's name. */
   what: string;
-  /** The limits or peers to show: maps each label to a prefix of the peer's name. */
+  /** The baselines to show next to the result. Maps each label to a prefix of the baseline's name. */
   baselines?: Readonly<Record<string, string>>;
 }
 
@@ -49,7 +49,7 @@ const HEADLINES: readonly Headline[] = [
   },
 ];
 
-/** Formats the README's table. @throws if the run lacks one of its rows or peers */
+/** Formats the README's table. @throws if the run lacks a row or baseline that the table shows */
 export function headlinesOf({ rows, at, machine, bun }: Recording): string {
   const cells = HEADLINES.map(({ label, bench, what, baselines = {} }) => {
     const found = rows.filter(row => row.bench === bench && row.what.trim().startsWith(what));

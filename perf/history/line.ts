@@ -7,8 +7,8 @@ import type { Environment } from "./recording.ts";
 export const SCHEMA = 1;
 
 /**
- * A line of perf/history.jsonl: a probe compared with the anchor revision, or a benchmark row compared with its limit.
- * docs/performance.md describes the fields.
+ * A line of perf/history.jsonl: a probe compared with the anchor revision, or a benchmark row compared with its
+ * baseline. docs/performance.md describes the fields.
  */
 export interface HistoryLine extends Omit<Environment, "load"> {
   schema: number;
@@ -20,7 +20,8 @@ export interface HistoryLine extends Omit<Environment, "load"> {
   nsLow: number;
   nsHigh: number;
   /**
-   * The anchor revision, or the name of a benchmark's limit. `ratio` is the time relative to it, with its 95% interval.
+   * What the time was compared with: the anchor revision, or the name of a benchmark's baseline. `ratio` is the time
+   * divided by the anchor's time, and `ratioLow` to `ratioHigh` is its 95% interval.
    */
   anchor: string;
   ratio: number;

@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 
-/** Explains a known level shift, which is then no longer reported as new. */
+/** Explains a known, lasting change in a probe's speed, so that the change is no longer reported as new. */
 export interface Mark {
   probe: string;
-  /** The first revision of the new level. */
+  /** The first revision with the new speed. */
   revision: string;
   why: string;
 }

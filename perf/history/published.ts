@@ -21,7 +21,7 @@ export function publishedRun(tree = root): Recording {
 /** Returns why a run may not be published, or undefined if it may. */
 export function publishBlocker({ partial, earlier = [] }: Recording): string | undefined {
   if (partial !== undefined) return `the run is partial: ${partial.join(", ")} did not complete`;
-  // Repeating single benchmarks until they look good would publish the best of several runs.
+  // Reject merged runs: repeating single benchmarks would allow publishing only their best results.
   if (earlier.length > 0) return "some benchmarks were measured again with --keep, so the rows are from several runs";
   return undefined;
 }

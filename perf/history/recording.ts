@@ -7,7 +7,7 @@ export interface RecordedRow extends Row {
 
 /** The code and the machine of a measurement. */
 export interface Environment {
-  /** ISO 8601. */
+  /** When the measurement ran, in ISO 8601. */
   at: string;
   revision: string;
   /** Whether the checkout had uncommitted changes. */
@@ -32,7 +32,7 @@ export interface Recording extends Environment {
   settings?: Record<string, Environment>;
   /** Benchmarks that did not complete. Their rows are from an earlier run, if there is one. */
   partial?: string[];
-  /** The installed versions of the peers. */
+  /** The installed versions of the libraries and servers that Plasmid was compared with. */
   versions?: Record<string, string>;
 }
 
@@ -53,8 +53,8 @@ export function newer(full: Recording | undefined, quick: Recording | undefined)
 }
 
 /**
- * Merges two runs. The later run provides the environment, and the rows of benchmarks that it completed or that the
- * earlier run lacks. `earlier` and `settings` describe the rows that were carried over.
+ * Merges a run into an earlier one. The result has the environment of `after`. A benchmark's rows come from `after` if
+ * it completed there or is missing from `before`; otherwise they are carried over and listed in `earlier`.
  */
 export function mergeRuns(before: Recording | undefined, after: Recording): Recording {
   const { partial: incomplete = [] } = after;

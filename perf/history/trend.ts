@@ -5,13 +5,13 @@ import type { HistoryLine } from "./line.ts";
 import type { Mark } from "./marks.ts";
 
 /**
- * The minimum number of lines for detecting a level shift. A clean step with at least 4 lines on each side is then
- * found 95% of the time. With 8 lines, 2 of 70 permutations split as well as the best, and with 9 lines 2 of 126: both
- * exceed the test's 1% significance level.
+ * The minimum number of history lines for detecting a lasting change in speed. With 12, a clean step with at least 4
+ * lines on each side is found 95% of the time. With 8 or 9, the permutation test can't reach its 1% significance level:
+ * the smallest p-values are 2/70 and 2/126.
  */
 export const MIN_TREND_LINES = 12;
 
-/** A shift of the level. */
+/** A lasting change in a probe's speed, found in its history. */
 export interface Shift {
   /** The index of the new level's first line, within the probe's lines. */
   at: number;
@@ -19,11 +19,11 @@ export interface Shift {
   p: number;
   /** The relative change in time; negative if the new level is faster. */
   change: number;
-  /** The reason, if it is marked. */
+  /** The explanation from the matching `Mark`, if there is one. */
   why?: string;
 }
 
-/** Abbreviates a revision hash. A limit's name is returned unchanged. */
+/** Formats an anchor for display: a revision hash is abbreviated, and a baseline's name is unchanged. */
 export function anchorText(anchor: string): string {
   return /^[0-9a-f]{40}$/.test(anchor) ? anchor.slice(0, 10) : anchor;
 }

@@ -68,7 +68,7 @@ API double ping_pong(uint32_t turns) {
 	if (pthread_create(&one, NULL, play, &here) != 0)
 		return -1;
 	if (pthread_create(&other, NULL, play, &there) != 0) {
-		/* The first thread is waiting for the second: release it with nothing to do. */
+		/* The second thread did not start. Let the first one, which is waiting for it, finish without any work. */
 		table.turns = 0;
 		atomic_store(&table.ready, 2);
 		pthread_join(one, NULL);

@@ -12,14 +12,14 @@ const PACKAGES = [
   "bullmq",
 ];
 
-/** The versions of the installed peers, by their names. */
+/** Returns the versions of the installed libraries and servers that Plasmid is compared with, by name. */
 export async function installedVersions(): Promise<Record<string, string>> {
   const versions: Record<string, string> = {};
   for (const name of PACKAGES) {
     try {
       versions[name] = (await Bun.file(Bun.resolveSync(`${name}/package.json`, import.meta.dir)).json()).version;
     } catch {
-      // The peer is not installed, which its rows report.
+      // The package is not installed. Its benchmark rows already report that.
     }
   }
   const redis = await run(["redis-server", "--version"]).catch(() => undefined);

@@ -1,11 +1,11 @@
-/** A peer's package is missing. Its rows report that, and the other peers are still measured. */
+/** A library that Plasmid is compared with is missing. Its rows report that, and the others are still measured. */
 export class NotInstalled extends Error {
   constructor(name: string) {
     super(`${name} is not installed`);
   }
 }
 
-/** Imports the package of a peer. @throws NotInstalled if it is missing */
+/** Imports a library that Plasmid is compared with. @throws NotInstalled if it is missing */
 export async function installed<T>(name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();

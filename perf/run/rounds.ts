@@ -5,7 +5,10 @@ import { type Batch, slice } from "./slice.ts";
 /** The target duration of a batch, long enough to make clock and loop overhead negligible. */
 const BATCH_NS = 5e6;
 const ROUNDS = 200;
-/** Warm-up ends once no slice has beaten the best time by the factor FASTER for STEADY_NS, or after MAX_WARM_UP_NS. */
+/**
+ * Warm-up ends when the code has stopped getting faster for STEADY_NS, or at the latest after MAX_WARM_UP_NS. A slice
+ * counts as faster if it takes less than FASTER times the best time so far.
+ */
 const STEADY_NS = 120e6;
 const FASTER = 0.97;
 const MAX_WARM_UP_NS = quick ? 350e6 : 600e6;

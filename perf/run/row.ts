@@ -15,10 +15,10 @@ export interface Row {
   better?: "more" | "less";
   /** The bytes that one repetition transfers, if the unit is one of time. */
   bytes?: number;
-  /** The limit or peer, measured in the same run. */
+  /** The baseline, measured in the same run: a hardware limit such as memcpy, or a competing library. */
   limit?: { what: string; measured: Sample };
   /**
-   * The speed-up over the limit: measured / limit for rates, limit / measured for times and sizes. Computed from the
+   * The speed-up over the baseline: measured / limit for rates, limit / measured for times and sizes. Computed from the
    * same rounds where possible.
    */
   ratio?: Sample;
@@ -45,7 +45,10 @@ export interface ScalingResult {
    * cores. With more threads than cores, the core count is the reference.
    */
   besideOne?: Sample;
-  /** The slowest thread relative to the fastest, normalized so that 1 is as even as plain arithmetic. */
+  /**
+   * How fairly the threads progressed: the slowest one's rate divided by the fastest one's. It is normalized so that 1
+   * is as even as plain arithmetic.
+   */
   evenness?: Sample;
   /** Call latency in ns: the median, the 99.9th percentile and the maximum. */
   waits: { p50: number; p999: number; max: number };

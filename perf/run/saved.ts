@@ -20,7 +20,7 @@ export function save(name: string, document: unknown): void {
 
 /**
  * Reads a saved document. Returns undefined if there is none.
- * @throws KeptFileError
+ * @throws SavedFileError if it is unreadable or not JSON
  */
 export function readSaved<T>(name: string): T | undefined {
   const file = savedPath(name);

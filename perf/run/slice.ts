@@ -20,9 +20,8 @@ let running = false;
 let isWarm = false;
 
 /**
- * Times `count` repetitions, and returns the ns per repetition. Each slice is one mitata sample. mitata fetches the
- * batch as a parameter outside of the timed section, so slices of different batches can run in any order, one at a
- * time.
+ * Times `count` repetitions as one mitata sample (a slice), and returns the ns per repetition. Slices run one at a
+ * time. Different batches can be mixed in any order, because mitata fetches each slice's batch before it starts timing.
  */
 export function slice(batch: Batch, count: number): Promise<number> {
   if (!running) start();
@@ -68,7 +67,10 @@ async function runSlice(queued: QueuedSlice | undefined): Promise<void> {
   if (pending !== undefined) await pending;
 }
 
-/** mitata reads this clock before and after each sample. Slices are resolved here because mitata sorts its samples. */
+/**
+ * The clock that mitata reads before and after each sample. It also reports each slice's time, because mitata's own
+ * results are sorted and can't be matched to slices.
+ */
 function clock(): number {
   const at = now();
   if (startNs === undefined) startNs = at;

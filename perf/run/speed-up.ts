@@ -1,6 +1,6 @@
 import type { Row } from "./row.ts";
 
-/** A row's speed-up over its limit or peer: the reported ratio, or else one derived from the medians. */
+/** Returns a row's speed-up over its baseline: its `ratio` if it has one, otherwise the ratio of the medians. */
 export function speedUp(row: Row): number | undefined {
   const { measured, limit, ratio: reported } = row;
   if (limit === undefined || !(measured.median > 0) || !(limit.measured.median > 0)) return undefined;

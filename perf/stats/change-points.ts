@@ -71,7 +71,10 @@ export function bestSplit(values: readonly number[], minLength: number): Split |
   return best;
 }
 
-/** The energy distance between m and n values, from their distance sums, weighted so that all splits are comparable. */
+/**
+ * Returns the energy distance between two groups of `m` and `n` values. `withinM`, `withinN` and `across` are sums of
+ * pairwise distances. The result is weighted by the group sizes, so that all splits are comparable.
+ */
 function energy(withinM: number, withinN: number, across: number, m: number, n: number): number {
   const mean = (sum: number, count: number) => (count > 1 ? (2 * sum) / (count * (count - 1)) : 0);
   return ((m * n) / (m + n)) * ((2 * across) / (m * n) - mean(withinM, m) - mean(withinN, n));

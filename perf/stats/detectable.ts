@@ -5,13 +5,16 @@ import { type Random, randomFrom } from "./random.ts";
 import { quantile } from "./sample.ts";
 import { criticalRankSum } from "./signed-rank.ts";
 
-/** How many samples of pairs are simulated. */
+/** The number of random samples simulated to estimate the statistical power. */
 const DRAWS = 1_000;
 
-/** The maximum size of a simulated sample. For more pairs, the spread is scaled by the square root of the ratio. */
+/**
+ * The maximum size of a simulated sample. A larger sample of n pairs is approximated by multiplying the standard
+ * deviation by sqrt(MAX_SAMPLE_SIZE / n).
+ */
 const MAX_SAMPLE_SIZE = 64;
 
-/** The statistical power of one analysis. With the confirmation (interim-analyses.ts) it is about 0.8. */
+/** The required probability that one analysis detects a change. Including the confirmation run, it is about 0.8. */
 const POWER = 0.9;
 
 export interface DetectableOptions {
@@ -22,10 +25,10 @@ export interface DetectableOptions {
 }
 
 /**
- * The smallest true change that such pairs detect with 90% power, as a fraction: 0.04 is 4%. To be detected, a change
- * must pass the signed-rank test, its 95% interval must exclude 0, and its median must exceed the equivalence margin.
- * Assumes normally distributed log ratios. The result is never below the margin, and is infinite if there are too few
- * pairs.
+ * Returns the smallest true change that a sample of this size and spread detects 90% of the time, as a fraction: 0.04
+ * is 4%. To be detected, a change must pass the signed-rank test, its 95% interval must exclude 0, and its median must
+ * exceed `margin`. Assumes normally distributed log ratios. The result is never below the margin, and is infinite if
+ * there are too few pairs.
  */
 export function smallestDetectable(ratios: readonly number[], { alpha, margin = 0 }: DetectableOptions): number {
   assertFinite(ratios, "the smallest detectable change");
@@ -40,8 +43,8 @@ export function smallestDetectable(ratios: readonly number[], { alpha, margin = 
 }
 
 /**
- * The robust spread, with a small-sample correction (Croux and Rousseeuw 1992). Falls back to the standard deviation if
- * it is 0, which happens when more than half of the values are equal.
+ * Estimates the standard deviation robustly, with a small-sample correction (Croux and Rousseeuw 1992). If more than
+ * half of the values are equal, that estimate is 0, so the ordinary standard deviation is returned instead.
  */
 function spreadOf(ratios: readonly number[]): number {
   const n = ratios.length;
@@ -52,8 +55,9 @@ function spreadOf(ratios: readonly number[]): number {
 }
 
 /**
- * The shift, in standard deviations, that a simulated sample needs for the test to detect a change, for its interval to
- * exclude 0, and for its median to reach 0.
+ * How far one simulated sample must be shifted, in standard deviations, to meet each condition for detecting a change:
+ * the signed-rank test is significant (`toTest`), the confidence interval excludes 0 (`toInterval`), and the median
+ * reaches 0 (`toMedian`).
  */
 interface Draw {
   toTest: number;
@@ -82,7 +86,10 @@ function drawsOf(pairs: number, critical: number): readonly Draw[] {
   return draws;
 }
 
-/** The sorted means of all pairs of values. The sum of the negative ranks is the number of negative means (Tukey). */
+/**
+ * Returns the sorted means of all pairs of values. The number of negative means equals the signed-rank test's sum of
+ * negative ranks (Tukey).
+ */
 function walshAverages(values: readonly number[]): Float64Array {
   const averages = values.flatMap((value, i) => values.slice(i).map(other => (value + other) / 2));
   return Float64Array.from(averages).sort();

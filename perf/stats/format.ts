@@ -2,7 +2,7 @@ import type { Sample } from "./sample.ts";
 
 /** Formats the median and the spread. */
 export function textOf(sample: Sample, unit = ""): string {
-  // JSON turns NaN into null.
+  // A missing median is NaN, or null after a round trip through JSON.
   if (!Number.isFinite(sample.median)) return "-";
   const spread = sample.count > 1 ? ` (${formatNumber(sample.low)}..${formatNumber(sample.high)})` : "";
   const parted = unit.startsWith("/") || unit === "" ? unit : ` ${unit}`;

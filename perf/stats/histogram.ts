@@ -1,4 +1,4 @@
-/** Buckets per power of two, which gives a relative precision of 1/128. */
+/** Each power of two is divided into 2^7 buckets, which gives a relative precision of 1/128. */
 const PARTS_BITS = 7;
 const PARTS = 1 << PARTS_BITS;
 const POWERS = 46;
@@ -36,7 +36,7 @@ export class Histogram {
     return this.#max;
   }
 
-  /** The quantile `q`. It is never too low, and at most 1/128 (or 1) too high. */
+  /** Returns the quantile `q`, rounded up by at most 1/128 of its value, or by 1 for values below 128. */
   quantile(q: number): number {
     let left = Math.max(1, Math.ceil(q * this.#count));
     for (let bucket = 0; bucket < this.#counts.length; bucket++) {

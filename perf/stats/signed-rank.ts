@@ -1,7 +1,7 @@
 import { assertFinite } from "./finite.ts";
 import { normalCdf } from "./normal.ts";
 
-/** With more values, the normal approximation is as good as the exact distribution. */
+/** Above this sample size, the normal approximation is as good as the exact distribution. */
 const MAX_EXACT = 300;
 
 /**
@@ -24,7 +24,7 @@ export function signedRank(differences: readonly number[]): number {
   );
 }
 
-/** The minimum number of pairs that can reach `alpha`, if all have the same sign. */
+/** Returns the smallest sample size for which the test can be significant at `alpha`. */
 export function minPairsForSignedRank(alpha: number): number {
   return Math.max(1, Math.ceil(1 - Math.log2(alpha)));
 }

@@ -30,8 +30,8 @@ export const same = task(import.meta, "same", (values: Float64Array) => values);
 export const findLateAirports = task(import.meta, "findLateAirports", (flights: Flights) => lateAirports(flights));
 
 /**
- * Appends its pid to a file. The first attempt then hangs until it is killed; the retry returns its start time
- * (`nowNs`).
+ * A task for measuring recovery from a worker's death. Each attempt appends its pid to a file. The first attempt then
+ * hangs until it is killed; the retry returns its start time (`nowNs`).
  */
 export const surviveDeath = task(
   import.meta,

@@ -17,7 +17,7 @@ export interface Caller extends AsyncDisposable {
   callMany?(count: number): Promise<unknown>;
 }
 
-/** Starts the peers. Those that are not installed are reported on stderr. */
+/** Starts the pools and queues that Plasmid is compared with. Those that are not installed are reported on stderr. */
 export async function startPeers(): Promise<Caller[]> {
   const peers: Caller[] = [new MessageWorkers("Bun's Worker, postMessage", WORKERS)];
   for (const start of [piscina, tinypool, bullmq]) {
@@ -53,7 +53,7 @@ async function tinypool(): Promise<Caller> {
   };
 }
 
-/** Two processes consume one queue, as BullMQ's documentation recommends. */
+/** Starts a BullMQ queue with two worker processes, as its documentation recommends. */
 async function bullmq(): Promise<Caller> {
   const { Queue, QueueEvents } = await installed("bullmq", () => import("bullmq"));
   const server = await RedisServer.start(directory);
@@ -69,7 +69,7 @@ async function bullmq(): Promise<Caller> {
   const queue = new Queue(name, options);
   const events = new QueueEvents(name, options);
   await events.waitUntilReady();
-  // Every awaited job adds a listener to both.
+  // Lift the listener limit, because every awaited job adds a listener to both emitters.
   for (const emitter of [queue, events]) emitter.setMaxListeners(0);
   const jobs = { removeOnComplete: 10_000 };
   return {

@@ -49,5 +49,5 @@ for await (const request of requests<WindowRequest>()) {
   if (results.includes(undefined)) break;
   respond(results);
 }
-// The Workers would keep the process alive.
+// Exit explicitly, because the Workers would keep the process alive.
 process.exit();

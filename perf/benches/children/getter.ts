@@ -1,6 +1,7 @@
 /**
  * Repeatedly gets an array that this process holds no view of, and responds with each get's time in µs. Arguments:
- * mode, store, name, count. Mode `get` uses the store; `bare` awaits a view of an FFI ArrayBuffer over the same bytes.
+ * mode, store, name, count. Mode `get` calls `store.get`. Mode `bare` is the baseline, which only wraps the same bytes
+ * in an ArrayBuffer through FFI.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { writeSync } from "node:fs";

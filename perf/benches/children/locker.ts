@@ -4,7 +4,10 @@ import { openStore } from "../../run/bench.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
-/** Either acquire and release in a tight loop for `ms`, starting at `from` (`nowNs`), or acquire once and hold. */
+/**
+ * A request to this process. With `hold`, it acquires the lock and keeps it. Otherwise it acquires and releases the
+ * lock in a loop for `ms` milliseconds, starting when `nowNs()` reaches `from`.
+ */
 export type LockWork = { from: number; ms: number } | { hold: true };
 
 if (import.meta.main) {

@@ -55,7 +55,7 @@ times = {what: [] for what in WORKLOADS}
 for iteration in range(rounds + 3):
     for what, work in WORKLOADS.items():
         repeats = 1_000 if what.startswith("small") else 1
-        time.sleep(0.02)  # the scheduler tends to preempt a thread right after a large copy
+        time.sleep(0.02)  # pause, since the scheduler tends to preempt after a large copy
         start = time.perf_counter_ns()
         for _ in range(repeats):
             work()

@@ -67,7 +67,7 @@ const receive: Record<Transport, () => Promise<void>> = {
   ipc: () => onNotice(({ bytes }) => bytes!),
 };
 
-/** Releases the lease before responding, so that the next put reuses the same pages. */
+/** Waits for an object and reads it. The lease ends on return, so that the sender's next put reuses the same pages. */
 async function readFromStore(store: Store, name: string): Promise<Arrival> {
   await store.wait([name]);
   using lease = store.lease<{ startNs: number; bytes: Uint8Array }>(name);

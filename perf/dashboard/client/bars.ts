@@ -9,12 +9,12 @@ export interface Bar {
   from: number;
   to: number;
   color: string;
-  /** A marker line across the bar, in the limit's colour by default. */
+  /** The position of a marker line across the bar. By default it has the baseline's colour. */
   mark?: number;
   markColor?: string;
   /** The confidence interval of the end of the bar. */
   span?: [number, number];
-  /** The equivalence margin, in both directions. */
+  /** The range around zero in which a change counts as none. */
   margin?: [number, number];
   valueClass?: string;
 }

@@ -108,7 +108,7 @@ function optionsOf(trend: Trend, tip: HTMLElement): Omit<uPlot.Options, "width" 
   };
 }
 
-/** Draws the reference line at ratio 1. */
+/** Draws a horizontal line at ratio 1, which means as fast as the anchor. */
 function drawAnchor(chart: uPlot): void {
   const { ctx, bbox } = chart;
   ctx.save();

@@ -9,7 +9,7 @@ import type { View } from "../view.ts";
 
 const TITLE = "Latency";
 const COLORS = ["faint", "mine", "third", "fourth", "limit", "good", "unsure"];
-/** The number of nines in the percentile, from p0 to p99.999. */
+/** The x-axis values: percentiles expressed as a number of nines, from 0 (p0) to 5 (p99.999). */
 const NINES = Array.from({ length: 51 }, (_, i) => i / 10);
 
 export const latency: View = {

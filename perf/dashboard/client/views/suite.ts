@@ -7,7 +7,7 @@ import { threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "The suite against peers and limits";
-/** The log scale runs from 1/100 to 100 times the limit, which is in the middle. */
+/** Half the width of the log scale, which runs from 1/100 to 100 times the baseline's speed. */
 const RANGE = Math.log(100);
 
 export const suite: View = {
@@ -44,7 +44,7 @@ function groups(recording: Recording, rows: RecordedRow[]): [string, RecordedRow
     .filter(([, group]) => group.length > 0);
 }
 
-/** Lists a benchmark's peers that could not be measured, and why. */
+/** Lists the competitors that a benchmark could not measure, and why. */
 function missingIn({ rows }: Recording, bench: string): HTMLElement[] {
   const without = rows.filter(row => row.bench === bench && row.limit !== undefined && speedUp(row) === undefined);
   const names = [...new Set(without.map(({ limit }) => limit!.what))];
