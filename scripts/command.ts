@@ -14,7 +14,9 @@ interface RunOptions {
   env?: Record<string, string>;
   /** Kills the process and its descendants after this time. */
   timeoutMs?: number;
-  /** Kills the process on abort. With a signal the caller handles Ctrl-C; without one, Ctrl-C exits this process. */
+  /**
+   * Kills the process on abort. If this is given, the caller must handle Ctrl-C; otherwise Ctrl-C exits this process.
+   */
   signal?: AbortSignal;
 }
 
@@ -76,8 +78,8 @@ export async function runInForeground(script: string, args: string[]): Promise<n
     cwd: root,
     stdio: ["inherit", "inherit", "inherit"],
   });
-  // Forward these signals and wait for the child to clean up. A terminal already sends SIGINT to both processes, and a
-  // second one would interrupt the cleanup.
+  // Forward termination signals to the child, and wait for it to clean up. SIGINT is forwarded only without a terminal:
+  // a terminal already sends it to both processes, and a second one would interrupt the cleanup.
   process.on("SIGINT", () => {
     if (!process.stdin.isTTY) child.kill("SIGINT");
   });

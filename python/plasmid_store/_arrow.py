@@ -42,14 +42,14 @@ def pyarrow() -> Any:
 
 @functools.lru_cache(256)
 def is_table(kind: type) -> bool:
-    # pandas before 2.2 lacks the method.
+    # pandas before 2.2 has no `__arrow_c_stream__`, so its types are recognized by name.
     return hasattr(kind, "__arrow_c_stream__") or _is_of(kind, "pandas", "DataFrame", "Series")
 
 
 def stream_of(value: Any) -> Stream:
     pa = pyarrow()
     written: list[Any] = []
-    # Anything without a shape may produce its batches on demand, and reuse their memory.
+    # A source without a `shape` may produce its batches on demand and reuse their memory.
     is_lazy = not hasattr(type(value), "shape")
     try:
         reader = _reader(pa, value)
@@ -68,7 +68,7 @@ def stream_of(value: Any) -> Stream:
 def _reader(pa: Any, value: Any) -> Any:
     if isinstance(value, pa.RecordBatchReader):
         return value  # the C interface would turn its generator's exceptions into strings
-    # The stream of a Series would lack its name and its index.
+    # Convert a Series to a DataFrame, because its own stream would lack its name and index.
     if _is_of(type(value), "pandas", "Series") or _is_of(type(value), "polars", "Series"):
         value = value.to_frame("value" if value.name is None or value.name == "" else value.name)
     if _is_of(type(value), "pandas", "DataFrame"):

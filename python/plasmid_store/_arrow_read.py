@@ -58,7 +58,8 @@ def _checked(build: Callable[[Any], Any]) -> Any:
         for field, column in zip(table.schema, table.columns):
             _validate(pa, field.type, column)
     except (pa.ArrowException, OSError) as error:
-        # pyarrow reports corruption as a plain OSError. A subclass comes from a signal handler.
+        # pyarrow reports corruption as an ArrowException or a plain OSError. Anything else, such as
+        # a TimeoutError from a signal handler, is not about the data.
         if not isinstance(error, pa.ArrowException) and type(error) is not OSError:
             raise
         raise Fault(f"corrupt Arrow table: {error}") from None
@@ -72,13 +73,14 @@ def _validate(pa: Any, kind: Any, column: Any) -> None:
     try:
         column.validate(full=True)
     except pa.ArrowInvalid:
-        # Some libraries write values that pyarrow rejects, such as a date64 with a time of day.
+        # Validate only the buffer layout. Some libraries write values that pyarrow rejects, such as
+        # a date64 with a time of day.
         for chunk in getattr(column, "chunks", [column]):
             chunk.view(_layout_of(pa, kind)).validate(full=True)
 
 
 def _validate_dictionaries(pa: Any, chunks: list[Any]) -> None:
-    """Checks a dictionary only once, however many batches share it."""
+    """Validates a dictionary column. A dictionary that batches share is checked only once."""
     last = None
     for chunk in chunks:
         values = chunk.dictionary
@@ -138,7 +140,7 @@ class _Builder:
         return pa.Table.from_batches(built, schema)
 
     def _field(self, stored: _Stored) -> Any:
-        if id(stored) in self._seen:  # back references could describe an exponential schema
+        if id(stored) in self._seen:  # shared fields could make the schema exponentially large
             raise Fault("corrupt Arrow table: a field occurs twice")
         self._seen.add(id(stored))
         kind = self._type(stored)

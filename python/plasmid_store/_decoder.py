@@ -98,7 +98,8 @@ class Decoder:
         except RecursionError:
             raise DecodeError("the value is nested too deeply for Python", "$") from None
         except _CORRUPTION_ERRORS as error:
-            # Corrupt data fails where it is used, for example a string in place of a length.
+            # The message is not validated up front. Corrupt data, such as a string in place of a
+            # length, raises a built-in error where it is used.
             raise DecodeError(f"corrupt message: {error!r}", "$") from error
 
     def _message(self) -> Any:
@@ -216,7 +217,10 @@ class Decoder:
         return value if isinstance(value, str) else self._fail("corrupt message: expected a string")
 
     def _container_length(self, fix: int, lead16: int) -> int:
-        """Reads an array (0x90, 0xdc) or map (0x80, 0xde) header without registering it."""
+        """Reads an array or map header and returns its item count.
+
+        `fix` is 0x90 for an array and 0x80 for a map. The container gets no back-reference index.
+        """
         lead = self._uint(1)
         if fix <= lead < fix + 16:
             return lead - fix
@@ -275,7 +279,10 @@ class Decoder:
         return self._refs[self._uint(size)]
 
     def _extras(self, _: int) -> Any:
-        """Reads an object with extra state. Only flags such as frozen can be ignored."""
+        """Reads an object with extra JavaScript state.
+
+        Flags such as "frozen" are ignored. Any other state is an error.
+        """
         count = self._container_length(0x90, 0xDC)
         value = self._value()
         if self._data[self._at] != 0xC0:
@@ -371,7 +378,7 @@ class Decoder:
     # ---- arrays and buffers -------------------------------------------------------------------
 
     def _own_view(self, kind: int, data: bytes) -> Any:
-        """Returns a view that spans a buffer of its own, and numbers both."""
+        """Returns a view of all of `data`, and registers it and its buffer for back references."""
         buffer = _Buffer(np.frombuffer(data, np.uint8))
         value = self._register(_view(buffer, kind, 0, len(data) // _DTYPES[kind].itemsize))
         self._register(buffer)
@@ -398,7 +405,7 @@ class Decoder:
         return buffer if isinstance(buffer, _Buffer) else self._fail("corrupt message")
 
     def _buffer_view(self, tracks_length: bool) -> Any:
-        """Reads a view. Its number is reserved first, because it precedes its buffer's number."""
+        """Reads a view, reserving its back-reference index before its buffer takes the next one."""
         index = len(self._objects)
         self._register(None)
         kind, offset = self._uint(1), self._value()
@@ -409,7 +416,10 @@ class Decoder:
         return value
 
     def _reduced(self, _: int) -> Any:
-        """Reads a Tensor or a table. Any other reduced object needs a JavaScript class."""
+        """Reads an object that Bun rebuilds by calling a named class or function.
+
+        Only Tensors and Arrow tables are supported; the others need JavaScript code.
+        """
         index = len(self._objects)
         self._register(None)
         self._container_length(0x90, 0xDC)

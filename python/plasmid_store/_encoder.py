@@ -17,11 +17,11 @@ from .errors import EncodeError
 from .types import BigInt, Map, Undefined
 
 BUFFER_BYTES = 32768
-"""Arrays of at low this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
+"""Arrays of at least this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
 
 MIN_PACKED_LENGTH = 64
 MAX_PACKED_DEPTH = 120
-"""A list of numbers is packed if it has at low this length and at most this nesting depth."""
+"""A list of numbers is packed if it has at least this length and at most this nesting depth."""
 
 MAX_SAFE_INTEGER = 2**53 - 1
 _TOO_LONG = "the value takes 4 GiB or more without its arrays: store long strings as bytes"
@@ -208,7 +208,10 @@ class Encoder:
     # ---- objects, numbered for back references ------------------------------------------------
 
     def _write_if_seen(self, value: object, numbers: int = 1) -> bool:
-        """Writes a back reference and returns True for a repeated object; numbers a new one."""
+        """Writes a back reference and returns True if `value` was already written.
+
+        Otherwise reserves `numbers` back-reference indexes for it and returns False.
+        """
         number = self._numbers.get(id(value))
         if number is not None:
             self._is_graph = True
@@ -330,8 +333,8 @@ class Encoder:
             self._tensor(array)
 
     def _bytes(self, value: bytes | bytearray) -> None:
-        # CPython shares short bytes constants. Don't preserve that identity: in JavaScript they
-        # become mutable arrays.
+        # Never write short bytes as back references. CPython shares equal constants, which would
+        # become a single mutable array in JavaScript.
         if isinstance(value, bytes) and len(value) < 256:
             self._next += 2
         elif self._write_if_seen(value, 2):
@@ -339,7 +342,10 @@ class Encoder:
         self._view(np.frombuffer(value, np.uint8))
 
     def _view(self, array: np.ndarray) -> None:
-        """Writes a contiguous 1-D array. The caller has already numbered it and its buffer."""
+        """Writes a contiguous 1-D array.
+
+        The caller has already reserved back-reference indexes for the array and its buffer.
+        """
         kind = KINDS[array.dtype.str[1:]]
         data = array.view(np.uint8)
         if data.size >= BUFFER_BYTES:
@@ -359,7 +365,10 @@ class Encoder:
         self.buffers.append(data)
 
     def _begin_reduced(self, builder: str, module: str, arguments: int) -> int:
-        """Begins an object that Bun rebuilds with `builder`. Arguments and `_end` must follow."""
+        """Begins an object that Bun rebuilds by calling `builder`.
+
+        The caller must then write the arguments and call `_end`.
+        """
         begin = self._begin(53)
         self.out.append(0x92)
         name = self._begin(40)
@@ -370,7 +379,7 @@ class Encoder:
         return begin
 
     def _table(self, value: object) -> None:
-        if self._write_if_seen(value, 5):  # plus name, arguments, stream and buffer
+        if self._write_if_seen(value, 5):  # 5 indexes: table, name, arguments, stream, buffer
             return
         stream = _arrow.stream_of(value)
         begin = self._begin_reduced("tableOfStream", _arrow.MODULE, 1)
@@ -387,7 +396,7 @@ class Encoder:
         flat = array.reshape(-1, order="F" if is_fortran else "C")
         strides = _strides(array.shape[::-1])[::-1] if is_fortran else _strides(array.shape)
         begin = self._begin_reduced("Tensor", "plasmid-store/tensor", 4)
-        self._next += 4  # the name, the arguments, the elements and their buffer
+        self._next += 4  # back-reference indexes for the name, arguments, elements and their buffer
         self._view(flat.view(np.uint8) if array.dtype == np.bool_ else flat)
         for numbers in (array.shape, strides):
             self._next += 1

@@ -22,7 +22,8 @@ class Finalizer(functools.partial):  # type: ignore[type-arg]
 hide_from_collector: Any = ctypes.PYFUNCTYPE(None, ctypes.py_object)(
     ("PyObject_GC_UnTrack", ctypes.pythonapi)
 )
-"""Untracks a Finalizer, so that it runs only when its owner is deallocated. The cycle collector
-finalizes garbage in arbitrary order, so an application's `__del__` could otherwise use a ref or
-store that was already released.
+"""Hides a Finalizer from the cycle collector, so that it runs only when its owner is freed.
+
+The collector finalizes garbage in arbitrary order. An application's `__del__` could otherwise use a
+ref or store that was already released.
 """

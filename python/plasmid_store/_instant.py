@@ -14,7 +14,7 @@ from ._fault import Fault
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MICROSECOND = datetime.timedelta(microseconds=1)
 _MAX_NANOSECONDS = 8_640_000_000_000 * 10**9
-"""The range of a Date and of a Temporal.Instant."""
+"""The maximum distance from 1970 that a Date or Temporal.Instant can represent."""
 
 _ATTOSECONDS = {
     "W": 604_800 * 10**18,
@@ -28,7 +28,7 @@ _TEXT = re.compile(r"([+-]?\d{4,6}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?Z", 
 
 
 def nanoseconds_of(value: Any) -> int | None:
-    """Accepts a datetime, a pandas.Timestamp or a datetime64. Returns None for NaT."""
+    """Converts a datetime, pandas.Timestamp or datetime64 to ns since 1970, or NaT to None."""
     if value != value:
         return None
     if isinstance(value, np.datetime64):
@@ -47,7 +47,7 @@ def nanoseconds_of(value: Any) -> int | None:
 
 
 def _of_datetime64(value: np.datetime64) -> int:
-    """Computes with Python's integers, because numpy's conversions between units wrap around."""
+    """Returns ns since 1970. Uses Python integers, because numpy's unit conversions overflow."""
     unit, step = np.datetime_data(value.dtype)
     count = int(value.astype(np.int64)) * step
     if unit in ("Y", "M") and abs(count) < 2**32:
@@ -65,9 +65,10 @@ def _check_range(nanoseconds: int) -> None:
 
 
 def value_of(nanoseconds: int | None) -> Any:
-    """Returns a UTC datetime, or a pandas.Timestamp if there are nanoseconds.
+    """Converts ns since 1970 to a UTC datetime, or None to NaT.
 
-    Falls back to a datetime64 if pandas is missing or the value is out of range.
+    A time that is not a whole number of microseconds becomes a pandas.Timestamp. Falls back to a
+    datetime64 if pandas is missing or the time is outside the range of datetime.
     """
     if nanoseconds is None:
         return np.datetime64("NaT", "us")

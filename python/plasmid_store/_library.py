@@ -17,7 +17,7 @@ from typing import Any
 from .errors import PlatformError
 
 REF = [c_uint32] * 5
-"""A ref as arguments: its slot, then the four words of its id."""
+"""The C argument types of a ref: its table slot, then the four words of its id."""
 
 
 class Options(ctypes.Structure):
@@ -164,7 +164,7 @@ def _host() -> str:
 
 
 def _is_glibc() -> bool:
-    """Checks the C library of this process. musl does not support this confstr name."""
+    """Whether this process uses glibc. On musl, the confstr name does not exist."""
     try:
         return (os.confstr("CS_GNU_LIBC_VERSION") or "").startswith("glibc")
     except (OSError, ValueError):
@@ -221,9 +221,12 @@ class _Thread(threading.local):
 
 
 details: Iterator[bytes] = map(attrgetter("detail.value"), repeat(_Thread()))
-"""Each `next()` returns this thread's last error detail, without running Python bytecode."""
+"""An endless iterator over this thread's latest error message from the core.
+
+Unlike a Python function, `next()` runs no bytecode, so a signal handler cannot interrupt it.
+"""
 
 bytes_at = ctypes.PYFUNCTYPE(ctypes.py_object, c_void_p, ctypes.c_ssize_t)(
     ("PyBytes_FromStringAndSize", ctypes.pythonapi)
 )
-"""Copies memory. `ctypes.string_at` truncates the size to 32 bits."""
+"""Copies memory into a bytes object. Unlike `ctypes.string_at`, it handles sizes over 32 bits."""

@@ -21,8 +21,9 @@ T = TypeVar("T")
 class Pool:
     """Lends each call a session of its own, and opens another one when all are in use.
 
-    A signal handler or finalizer can call the Store in the middle of another call. With a lock it
-    would deadlock or overwrite that call's exchange, and an interrupt could leave the lock held.
+    A signal handler or finalizer can call the Store in the middle of another call. If they shared
+    one locked session, the nested call would deadlock or overwrite the outer call's exchange
+    buffer. An interrupt could also leave the lock held.
     """
 
     def __init__(self, first: Session, directory: str) -> None:
@@ -38,7 +39,7 @@ class Pool:
         self._loans = map(Finalizer, repeat(self._idle.append), sessions)
 
     def run(self, work: Callable[..., T], *arguments: object) -> T:
-        """Returns `work(session, *arguments)`."""
+        """Borrows a session, and returns the result of `work(session, *arguments)`."""
         if self._forks != _forks:
             raise ForkedError("a forked child cannot use the store of its parent", self._name)
         loan = None
@@ -85,12 +86,12 @@ class Pool:
             return None
 
     def _grow(self) -> None:
-        """Adds an idle session, unless another call takes it first."""
+        """Opens another session and adds it to the idle ones. A concurrent call may take it."""
         if self.closed:
             raise self._closed_error()
-        # Opening can take longer than a fast timer's interval. The timer's signal handler must be
-        # able to reuse the result, or each handler would start another open and be interrupted by
-        # the next.
+        # Reuse a session that an interrupted call has already opened. Opening can take longer than
+        # a fast timer's interval, so otherwise each of the timer's signal handlers would start
+        # another open and be interrupted by the next.
         if not self._openings:
             options = Options(flags=OPEN_EXISTING)
             in_persistent_thread(
@@ -102,7 +103,7 @@ class Pool:
             return
         except StoreNotFoundError:
             session = None
-        # The name may belong to a new store by now.
+        # The store may have been destroyed, and another one created under the same name.
         if session is None or session.client != self._client:
             raise StoreDestroyedError("the store was destroyed", self._name)
         self._idle.append(session)
@@ -141,9 +142,13 @@ def _serve() -> None:
 
 
 def in_persistent_thread(work: Callable[[], T]) -> T:
-    """Runs `work` on a thread that never exits, because a session is closed with its thread."""
+    """Runs `work` on a thread that never exits, and returns its result.
+
+    Sessions are opened this way, because the core closes them when the opening thread exits.
+    """
     is_main = _thread.get_native_id() == os.getpid()
-    # Started early, because Python 3.12 starts no threads once the main script has finished.
+    # Start the helper thread before it is needed, because Python 3.12 starts no threads once the
+    # main script has finished.
     if not _opener_threads:
         try:
             _opener_threads.add(_thread.start_new_thread(_serve, ()))

@@ -63,7 +63,7 @@ def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | 
             code = _restore(session, words, code)
             if code == SPILLED:
                 continue
-            if code in (NO_VIEW, *OUT_OF_SPACE):  # cannot restore it, or map its view
+            if code in (NO_VIEW, *OUT_OF_SPACE):  # no room to restore or map it: read a copy
                 code = session.acquire(leased.contexts, core.lease_private, *words)
         if code >= 0:
             return leased.parts(session, store)
@@ -78,7 +78,7 @@ class _Leased:
     __slots__ = ("_header", "_buffers", "_references")
 
     def contexts(self, session: Session, _: int) -> list[int]:
-        """A `Contexts` function: the contexts of the buffers, the refs, and the in-band part."""
+        """Returns the release contexts of the leased buffers, refs and message; see `Contexts`."""
         self._header = session.header()
         buffers, references, token, _, _, rows, reference_rows = self._header[6:]
         self._buffers = _rows(BUFFER_ROW, rows, buffers)
@@ -87,7 +87,7 @@ class _Leased:
         return [*contexts, *session.token(token)] if token else contexts
 
     def parts(self, session: Session, store: RefOwner) -> Parts:
-        """Each returned array owns its lease, and each ref owns its handle."""
+        """Returns the message, arrays and refs. Each array owns its lease, each ref its handle."""
         inband, inband_at = self._header[5], self._header[10]
         data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
         holds = iter(session.holds)
@@ -103,7 +103,7 @@ class _Leased:
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
         if inband_at:
             session.settle()
-            core.drain(session.at)  # release the copied part now, in case this process goes idle
+            core.drain(session.at)  # release the copied message now; this process may go idle
         return data, arrays, refs
 
 

@@ -52,20 +52,22 @@ OUT_OF_SPACE = (STORE_FULL, TABLE_FULL, NO_SPACE, SPILL_LIMIT)
 SLICE_MS = 100
 """Maximum wait per native call, because Python cannot run signal handlers during one."""
 
-# The core sets no detail for these codes, so the current detail would be a stale one.
+# The core sets no error message for these codes, so the thread's last message would be stale.
 _WITHOUT_DETAIL = {NOT_FOUND, TIMED_OUT, NOT_SEALED, FREED, LOST}
 
 
 _RELEASE, _NULL = repeat(release), repeat(None)
 
 Contexts = Callable[["Session", int], Iterable[int]]
-"""Given a call's result, returns the release contexts of the leases, handles or drafts it took."""
+"""A function that lists the leases, handles or drafts that a native call acquired, given the call's
+result. Each is a release context: the number that plasmid_release takes to release it.
+"""
 
 
 def failure(
     code: int, store: str | None = None, object: str | None = None, cause: str | None = None
 ) -> errors.StoreError:
-    """Builds the exception for an error code. `cause` defaults to this thread's last detail."""
+    """Builds the exception for an error code. `cause` defaults to the core's last message."""
     what = cause or _cause(code, next(details))
     name = core.error_name(code).decode()
     return errors.BY_CODE.get(f"ERR_PLASMID_{name}", errors.SystemError)(what, store, object)
@@ -81,7 +83,7 @@ Opening = tuple[int, bytes, ctypes.c_void_p, Finalizer]
 
 
 def open_into(openings: list[Opening], directory: str, name: str, options: Options) -> None:
-    """Opens a store and appends the outcome atomically with respect to signal handlers."""
+    """Opens a store and appends the outcome to `openings`, with no signal handler in between."""
     at = ctypes.c_void_p()
     # plasmid_drop closes and frees the store. `filter` skips it if the open failed.
     dropper = Finalizer(list, map(drop, [None], filter(None, [at])))
@@ -97,7 +99,10 @@ def open_session(directory: str, name: str, options: Options) -> Session:
 
 
 class Session:
-    """Handles one call at a time. The core closes it when the thread that opened it exits."""
+    """A native handle to a store, which serves one call at a time.
+
+    The core closes the handle when the thread that opened it exits.
+    """
 
     def __init__(self, name: str, opening: Opening) -> None:
         code, detail, at, self._dropper = opening
@@ -115,7 +120,9 @@ class Session:
         self.at = self._as_parameter_ = at.value
         self.name = name
         self.client: int = core.context(at, 0)
-        """Base of the release contexts; shared by this process's sessions on one segment.
+        """Added to a token to form its release context.
+
+        It also identifies the store: all of this process's sessions on one store share the value.
         """
         self.holds: list[Finalizer] = []
         """The leases, handles and drafts that the current call has acquired, in order."""
@@ -131,14 +138,17 @@ class Session:
         """Calls the core, adds the resources it acquired to `holds`, and returns its result."""
         self.is_unsettled = True
         self._contexts_of = contexts_of
-        # A single C-level step, so an interrupt cannot lose the result, and a nested call cannot
-        # overwrite the detail.
+        # Make the call and record its result and error message in a single C-level step. An
+        # interrupt then cannot lose the result, and a nested call cannot overwrite the message.
         self._results.extend(zip(starmap(function, ((self.at, *arguments),)), details))
         self._claim(contexts_of)
         return self._last[0]
 
     def _claim(self, contexts_of: Contexts) -> None:
-        """Creates each hold exactly once, even if this method is interrupted and called again."""
+        """Adds a finalizer to `holds` for each resource that the last call acquired.
+
+        Each is added exactly once, even if this method is interrupted and called again.
+        """
         if self._results:
             code, _ = self._last = self._results[0]
             self._unclaimed = iter(contexts_of(self, code) if code >= 0 else ())

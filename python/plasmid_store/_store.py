@@ -96,7 +96,7 @@ class Store:
         if lifetime not in ("explicit", "last-close"):
             raise InvalidArgumentError(f'lifetime is {lifetime!r}, not "explicit" or "last-close"')
         size = 0 if capacity is None else parse_size(capacity)
-        # ctypes would silently drop the higher bits.
+        # Check the ranges here, because ctypes would silently truncate values that are too large.
         limits = (
             ("capacity", size, 64),
             ("max_objects", max_objects, 32),
@@ -309,7 +309,7 @@ class Store:
         return self._change(target, core.free, NOT_FOUND, FREED, LOST)
 
     def _change(self, target: Target, call: Callable[..., int], *ignored: int) -> bool:
-        """Returns False if the call fails with one of the `ignored` codes."""
+        """Applies `call` to the target. Returns False if it fails with an `ignored` code."""
 
         def change(session: Session) -> bool:
             code = _call(session, _parsed(target, self), call, Session.nothing)
@@ -358,7 +358,10 @@ def _deadline(timeout: float | None) -> float:
 
 
 def _open_any(directory: str, name: str, options: Options) -> Session:
-    """Opens a store of any capacity or creates one, retrying if other processes interfere."""
+    """Opens the existing store whatever its capacity, or creates one with the default capacity.
+
+    Retries if another process creates the store in between.
+    """
     existing = Options(flags=options.flags | OPEN_EXISTING)
     while True:
         try:

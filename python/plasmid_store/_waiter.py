@@ -16,11 +16,14 @@ from ._library import EVENT_COLLECT, OPEN_EXISTING, Options, core
 from ._session import open_session
 
 _SLICE_S = 1.0
-"""Maximum sleep. The core wakes waiters, so this only bounds the time to notice a closed Store."""
+"""The longest single sleep. The core wakes a waiter when an object is ready, so this limit only
+determines how soon a waiter notices that its Store was closed.
+"""
 
 _NESTED_SLICE_S = 0.005
-"""Poll interval of a nested wait, in a signal handler or finalizer. It cannot be woken, because the
-thread's only wake-up socket belongs to the outermost waiter.
+"""The poll interval for a wait that a signal handler or finalizer starts during another wait.
+
+Such a wait must poll, because the thread's only wake-up socket belongs to the outermost waiter.
 """
 
 
@@ -32,13 +35,17 @@ _thread = _Thread()
 
 
 class Waiter:
-    """Waits on a session of its own. Objects that woke it are retained until it is closed."""
+    """Waits for objects and names, using a session of its own.
+
+    An object that wakes the waiter stays in the store until the waiter is closed.
+    """
 
     def __init__(self, directory: str, name: str) -> None:
         session = self._session = open_session(directory, name, Options(flags=OPEN_EXISTING))
         self._poll = select.poll()
         sockets: list[int] = []
-        # The iterators are lazy and run once: in `__exit__`, or else when the waiter is dropped.
+        # The cleanup steps, as lazy iterators. They run once: in `__exit__`, or else when the
+        # waiter is dropped.
         steps = chain(
             map(core.lookup_done, [session]),
             map(core.wake_fd_close, filter((0).__le__, sockets)),

@@ -28,19 +28,22 @@ from ._session import (
 from .errors import StoreFullError
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
-"""Maps a put's error code to the `plasmid_shortage` values for which it releases weak pins."""
+"""For each out-of-space error, the `plasmid_shortage` values to pass when releasing weak pins."""
 
 _CONCURRENT_PUT_WAIT_S = 5.0
 """How long a put waits for space that the unfinished puts of other threads may be using."""
 
 _writers: dict[int, int] = {}
-"""Maps the id of each thread that is copying buffers to the client it is writing to."""
+"""The puts in progress: maps each writing thread's id to its store's `Session.client`."""
 
 
 def put(
     session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
 ) -> tuple[int, ...]:
-    """Returns the new object's ref words. Its handle is the last item of `session.holds`."""
+    """Stores an encoded value, and returns the words of its ref.
+
+    The handle that keeps the object alive is the last item of `session.holds`.
+    """
     is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
     if is_plain and session.fits(len(message)):
         session.write_data(message)
@@ -59,7 +62,8 @@ def _retry(
 ) -> tuple[int, tuple[int, ...]]:
     size = len(message) + sum(data.size for data in encoder.buffers)
     stats = session.stats()
-    # Finalizers and other threads run from here on, and may change the caller's arrays.
+    # Copy the caller's arrays, because finalizers and other threads may change them while this put
+    # waits for space.
     if size <= stats.capacity or stats.spill_folders:
         encoder.buffers = [data.copy() for data in encoder.buffers]
     words: tuple[int, ...] = ()
@@ -104,7 +108,7 @@ def _put_item(
 
 
 def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream]) -> int:
-    """Writes through a draft, because put_many cannot take a stream that is in pieces."""
+    """Puts an object by writing into a draft, because put_many cannot copy a chunked Stream."""
     item.flags |= ITEM_RAW
     try:
         draft = session.acquire(Session.token, core.create, item)
@@ -127,7 +131,10 @@ def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream])
 
 
 def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: float) -> int:
-    """Frees space: collects garbage, spills, privatizes views, then asks other processes."""
+    """Frees space and retries a put through `attempt`. Returns the last attempt's result.
+
+    It collects garbage, spills, moves views to private memory, and finally asks other processes.
+    """
     at = session.at
     gc.collect()
     core.drain(at)
@@ -140,7 +147,7 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         if waited < timeout and core.others(at) > 0:
             if core.collection_due(at) == 1:
                 core.request_collection(at)
-                core.collection_asked(at)  # discard the request that this process got itself
+                core.collection_asked(at)  # the request also reaches this process: discard it
             core.wait_space(at, math.ceil(min((timeout - waited) * 1000, SLICE_MS)))
         elif waited < _CONCURRENT_PUT_WAIT_S and (had_other_writers or _has_other_writers(session)):
             time.sleep(0.001)
@@ -170,5 +177,5 @@ def _spill(session: Session, attempt: Callable[[], int], code: int, size: int) -
 
 
 def _address(data: np.ndarray | Stream) -> int:
-    """Returns 0 for a stream, so that the core reserves its space without copying."""
+    """Returns an array's address, or 0 for a Stream, whose space the core then only reserves."""
     return 0 if isinstance(data, Stream) or not data.size else data.__array_interface__["data"][0]

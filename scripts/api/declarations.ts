@@ -6,7 +6,7 @@ import { type EntryApi, type PublicApi, statementOf } from "./model.ts";
 const GLOBALS: [name: RegExp, reference: string][] = [
   [/\b(Async)?Disposable\b/, '/// <reference lib="esnext.disposable" />'],
   [/\bFloat16Array\b/, '/// <reference lib="esnext.float16" />'],
-  // Merges with the full declaration from Bun, Node.js or the DOM.
+  // This empty interface merges with the full declaration from Bun, Node.js or the DOM.
   [/\bAbortSignal\b/, "declare global { interface AbortSignal {} }"],
 ];
 
@@ -39,9 +39,9 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
 }
 
 /**
- * Returns the stub module that is resolved for an entry without the `bun` export condition: in other runtimes, and in
- * tools such as Vite, which may run on Bun. It exports the entry's value `names`, because consumers would otherwise
- * fail with a missing-export error instead of a helpful one.
+ * Returns the stub module that replaces an entry when the `bun` export condition is not set. That happens in other
+ * runtimes, and in tools such as Vite, which may run on Bun. The stub exports `names`, so that consumers get a helpful
+ * error instead of one about a missing export.
  */
 export function substituteOf({ source }: Entry, names: readonly string[]): string {
   const values = names.length === 0 ? "" : `export const { ${names.join(", ")} } = `;

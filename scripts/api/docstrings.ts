@@ -1,6 +1,6 @@
 import ts from "typescript-5.9";
 
-/** The docstring of the declarations that share a name. Among overloads, only the first has one. */
+/** The parsed docstring of a symbol or member. Of several overloads, only the first has one. */
 export interface Docstring {
   /** The description, as written in the source. */
   text: string;

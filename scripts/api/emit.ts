@@ -61,7 +61,7 @@ export async function emitDeclarations(entries: readonly Entry[]): Promise<Decla
   }
 }
 
-// TypeScript 7 emits ten times faster, but has no API yet. Version 5.9 reads the result.
+// Loads the emitted declarations with TypeScript 5.9. Version 7 emits them ten times faster, but has no API yet.
 function read(directory: string, entries: readonly Entry[]): Declarations {
   const pathOf = (source: string) => join(directory, source.replace(/\.ts$/, ".d.ts"));
   const options: ts.CompilerOptions = { noLib: true, types: [], target: ts.ScriptTarget.ESNext };

@@ -129,7 +129,7 @@ class ApiReader {
   }
 }
 
-/** Returns the statement that contains a declaration. Only variables are nested in one. */
+/** Returns the statement that contains a variable declaration. Any other declaration is itself a statement. */
 export function statementOf(declaration: ts.Node): ts.Node {
   return ts.isVariableDeclaration(declaration) ? declaration.parent.parent : declaration;
 }
@@ -147,7 +147,7 @@ export function isInternal(node: ts.Node): boolean {
 function isHiddenMember(node: ts.Node): boolean {
   if (!ts.isClassElement(node) && !ts.isTypeElement(node)) return false;
   if (isInternal(node)) return true;
-  // Keep a private constructor, since it tells consumers that they cannot call it.
+  // Keep a private constructor in the declarations, so that TypeScript forbids calling it.
   if (ts.isConstructorDeclaration(node)) return false;
   const { name } = node;
   if (name !== undefined && ts.isPrivateIdentifier(name)) return true;

@@ -7,7 +7,7 @@ import { root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
 import { compileWithWasmClang } from "./wasm-clang.ts";
 
-/** The path is the same in a checkout and in the package. */
+/** The path of the WebAssembly core, which is the same in a checkout and in the package. */
 export const MEMORY_CORE = join(root, "prebuilds", "memory", "plasmid.wasm");
 
 const FLAGS = ["-Oz", "-std=c11", "-D_GNU_SOURCE", "-fvisibility=hidden"];

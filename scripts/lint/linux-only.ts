@@ -10,7 +10,7 @@ const ALLOWED = [
   "src/native/{elf,library,platform,private-directory,symbols}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
   "src/base/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
-  "src/capture/start.ts", // no directory counts as private without user ids
+  "src/capture/start.ts", // on systems without user ids, it treats no directory as private
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link,process}/**",
   "src/tasks/protocol/worker-state.ts",

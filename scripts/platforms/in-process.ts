@@ -114,7 +114,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/channel/channel.spec.ts": [[DISK, "on disk are restored", "while a message is restored"]],
 };
 
-/** The specs of tasks that also run without workers. */
+/** The task specs that also run without worker processes. */
 const TASKS = ["spec/tasks/actors.spec.ts", "spec/tasks/pool.spec.ts", "spec/tasks/results.spec.ts"];
 
 /** The specs that run on both kinds of stores. */

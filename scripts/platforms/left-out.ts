@@ -84,7 +84,7 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-/** Tests that wrap functions through link options in CMakeLists.txt. */
+/** Lists the C tests that intercept libc functions through link options in CMakeLists.txt. */
 function wrapped(): LeftOut[] {
   const text = readFileSync(join(root, "CMakeLists.txt"), "utf8");
   const because = "it wraps C library functions at link time, which zig's linker cannot do";

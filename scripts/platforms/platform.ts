@@ -40,7 +40,7 @@ export async function preparePlatform(name: TargetName): Promise<Platform> {
     await findMuslLoader();
     await linkLibstdcxx(compiler, directory);
     const bun = [await installBun("@oven/bun-linux-x64-musl", OLDEST_BUN)];
-    // Only for Bun, because glibc executables would also load this libstdc++ and fail.
+    // Set the library path only for Bun, because glibc executables would also load this libstdc++ and fail.
     const bunEnv = { LD_LIBRARY_PATH: directory };
     return { name, directory, compiler, env, bunEnv, startCore: [], bun, isEmulated: false };
   }
@@ -68,13 +68,14 @@ export async function buildCoreTests(platform: Platform, directory: string, targ
       `-DCMAKE_SYSTEM_PROCESSOR=${isArm ? "aarch64" : "x86_64"}`,
       `-DCMAKE_C_COMPILER=${platform.compiler}`,
       `-DCMAKE_CROSSCOMPILING_EMULATOR=${platform.startCore.join(";")}`,
-      // zig links programs for musl statically by default. Only Debian's musl can load a library at run time.
+      // Link dynamically for x64 musl, where zig's default is static: a static executable cannot load a library at run
+      // time.
       `-DCMAKE_EXE_LINKER_FLAGS=${platform.name === "linux-x64-musl" ? "-dynamic" : ""}`,
     ],
     ["--build", directory, "-j", String(availableParallelism()), "--target", ...targets],
   ];
   for (const step of steps) {
-    // ccache does not know this compiler, which has a cache of its own.
+    // Disable ccache: it does not recognize zig, which has its own cache anyway.
     const { code, output } = await run(["cmake", ...step], { env: { CMAKE_C_COMPILER_LAUNCHER: "" } });
     if (code !== 0) throw new Error(`cmake failed for ${platform.name}:\n${tail(output, 30)}`);
   }

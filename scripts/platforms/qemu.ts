@@ -7,14 +7,14 @@ import { installDebianPackages } from "../tools/debian.ts";
 import { MissingError } from "./missing.ts";
 
 /**
- * QEMU for Bun, with an arm64 C library. Versions before 8 reject the zero-length `mprotect` that Bun uses for
- * resizable buffers.
+ * The QEMU package for running Bun, which includes an arm64 C library. QEMU before version 8 rejects the zero-length
+ * `mprotect` that Bun uses for resizable buffers.
  */
 const PACKAGE = "qemu-execve-aarch64=10.2.2";
 const PREFIX = join(root, "build", "qemu");
 const QEMU_FOR_BUN = join(PREFIX, "bin", "qemu-execve-aarch64");
 
-/** QEMU for the C tests. Version 10 kills a forked process that starts a thread. */
+/** The C tests use Debian's QEMU instead, because version 10 kills a forked process that starts a thread. */
 const QEMU_FOR_CORE = "/usr/bin/qemu-aarch64-static";
 
 export interface Emulator {

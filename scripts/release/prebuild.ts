@@ -44,9 +44,9 @@ export async function prebuild(zig: string, core: CoreName, library: string = pr
   };
   mkdirSync(dirname(library), { recursive: true });
   try {
-    // On x64, thread-local variables need __tls_get_addr from the dynamic loader. Linking normally would add a
-    // dependency on glibc's loader, which musl lacks. So link against a stub named libm, which both have; at run time,
-    // both resolve the symbol regardless of which library defines it.
+    // Keep the library loadable on both glibc and musl. On x64, thread-local variables need __tls_get_addr, and linking
+    // it normally would add a dependency on glibc's loader, which musl lacks. So link against a stub named libm, a
+    // library that both have. At run time, both loaders find the symbol whichever library defines it.
     await link("-nostdlib", "-fno-stack-protector", "-Wl,-soname,libm.so.6", "-o", loader, "scripts/release/tls.c");
     await link(
       ...["-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", temporary],

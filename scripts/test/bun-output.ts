@@ -5,9 +5,9 @@ export interface TestResult {
   output: string;
 }
 
-/** A line with `^`, such as the one for a timeout, explains the result above it. */
+/** Matches a test's result line, and the optional `^` line below it that explains a failure such as a timeout. */
 const RESULT = /\((pass|fail|skip|todo)\) (.*?)(?: \[[\d.]+m?s\])?\n((?: +\^ .*\n)?)/g;
-/** Bun repeats some results at the end. */
+/** Matches the start of the summary in which Bun repeats the failed and skipped tests. */
 const RECAP = /^\d+ tests? (?:failed|skipped|todo):$/m;
 
 /** Splits the output of `bun test` by test. Unlike the JUnit report, the output survives a crash. */

@@ -7,7 +7,7 @@ import { lintSteps, runCommand } from "./steps.ts";
 import { tierOf } from "./tiers.ts";
 import { choose } from "./times.ts";
 
-/** Budgets in CPU seconds, as recorded in spec/times.json. */
+/** How many CPU seconds of C tests and of specs to select, based on the times in spec/times.json. */
 const CORE_LIMIT_S = 15;
 const SPEC_LIMIT_S = 15;
 

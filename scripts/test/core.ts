@@ -60,7 +60,7 @@ export async function runCTest(
   } = await machine.run(ALL_CORES, async () => {
     await build();
     const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(ALL_CORES)];
-    // By default ctest keeps only the start of a long output, but a failed check prints at its end.
+    // Raise the output limit: ctest keeps only the start of a long output, but a failed check prints at the end.
     return withJUnitReport(file =>
       run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
     );

@@ -5,10 +5,10 @@ import type { CommandResult } from "../command.ts";
 
 /** A test in the JUnit report of `bun test` or `ctest`. */
 export interface TestCase {
-  /** With the enclosing `describe` blocks, as Bun prints it: `outer > inner > test`. */
+  /** The name with its enclosing `describe` blocks, as Bun prints it: `outer > inner > test`. */
   name: string;
   status: "passed" | "failed" | "skipped";
-  /** Only ctest records it. */
+  /** The test's output. Only ctest records it. */
   output: string;
 }
 

@@ -15,7 +15,7 @@ const MAX_S = 120;
 
 const rounded = (seconds: number): number => Math.max(0.1, Math.round(seconds * 10) / 10);
 
-/** Records a test's duration, unless it fails, since it may then have stopped early. */
+/** Records a test's duration. A failed test is not recorded, because it may have stopped early. */
 async function measure(path: string, times: Times): Promise<Outcome> {
   const isC = path.endsWith(".c");
   const command = isC ? [join(root, "build", "release", "spec", coreTestTarget(path))] : specCommand(path);

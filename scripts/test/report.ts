@@ -79,7 +79,7 @@ export class Report {
 
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
-/** `3 passed, 1 FAILED`. */
+/** Formats an outcome's counts, such as `3 passed, 1 FAILED`. */
 export function tally({ passed, failures, skipped = 0 }: Outcome): string {
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);

@@ -39,5 +39,8 @@ export class Slots {
 /** The load of a job that uses every core. */
 export const ALL_CORES = availableParallelism();
 
-/** Shared by all steps of a command. It is oversubscribed, because most tests also wait for processes, timers and disks. */
+/**
+ * The CPU slots that all steps of a command share. There are more slots than cores, because most tests also wait for
+ * processes, timers and disks.
+ */
 export const machine = new Slots(ALL_CORES * 1.5);

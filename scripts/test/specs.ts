@@ -58,7 +58,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
 /** Most benchmark specs measure time, so they need an idle machine. */
 const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
 
-/** Even a spec that mostly waits needs some CPU, so at most three share a core. */
+/** The minimum load of a spec, even one that mostly waits. It limits concurrency to three specs per core. */
 const MIN_LOAD = 0.5;
 
 function loadOf(spec: string, [wallS, cpuS]: Time = [1, 1]): number {
@@ -106,7 +106,8 @@ async function firstUnfinished(
 }
 
 function bunTest(command: readonly string[], env: Environment, timeoutMs: number): Promise<JUnitResult> {
-  // One pipe for both streams keeps a test's output next to its result. Colors and AGENT would change the result lines.
+  // Merge stderr into stdout to keep each test's output next to its result. Turn off FORCE_COLOR and AGENT, which would
+  // change the format of the result lines.
   const shell = ["sh", "-c", 'unset FORCE_COLOR; export AGENT=0; exec "$@" 2>&1', "sh"];
   return withJUnitReport(file =>
     run([...shell, ...command, "--reporter=junit", `--reporter-outfile=${file}`], { env, timeoutMs }),

@@ -19,7 +19,7 @@ interface Stage {
   run: (report: Report) => Promise<unknown>;
 }
 
-/** With all their repetitions, some spec files take minutes. */
+/** Runs specs with all their repetitions. The timeouts are longer, because some files then take minutes. */
 const runLong = (specs: readonly string[]): Promise<Outcome> => runSpecs(specs, { env: long, slowness: 3 });
 
 /** A stage that runs its own specs, after building the targets that they load. */

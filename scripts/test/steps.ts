@@ -23,9 +23,9 @@ export async function runCommand(
   ]);
   if (!report.hasFailed) {
     const shared = new SharedFolder(`plasmid-${command}-${process.pid}`);
-    // An exit handler, so that it also runs after Ctrl-C.
+    // Clean up in an exit handler, so that it also happens after Ctrl-C.
     process.once("exit", () => shared[Symbol.dispose]());
-    // Each running child process adds signal and exit listeners.
+    // Lift the listener limit, because each running child process adds signal and exit listeners.
     process.setMaxListeners(0);
     Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path });
     await steps(report);
@@ -34,7 +34,7 @@ export async function runCommand(
       return left.length === 0 ? done : failed(left.join("\n"));
     });
   }
-  // Awaited, because exiting would cut off a long summary in a pipe.
+  // Await the write: if stdout is a pipe, exiting early would truncate a long summary.
   await Bun.write(Bun.stdout, `\n${report.summary()}\n`);
   process.exit(report.hasFailed ? 1 : 0);
 }

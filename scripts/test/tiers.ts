@@ -1,7 +1,7 @@
 /** Which specs belong to `verify`, and which to a stage of `verify:full`. Every spec is in exactly one of these groups. */
 import { specsBelow } from "./specs.ts";
 
-/** The first matching stage wins. */
+/** The spec patterns of each stage. A spec belongs to the first stage that matches it. */
 const STAGE_SPECS = {
   browser: ["spec/server/page.spec.ts", "spec/perf/dashboard/browser.spec.ts"],
   harness: ["spec/perf/**"],

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
 
-/** pyarrow-core lacks the query engine and Parquet, which the tests don't need. */
+/** The conda packages for the Arrow tests. pyarrow-core suffices, because they need no query engine or Parquet. */
 const ARROW_PACKAGES = [
   "python=3.12",
   "numpy=2.5.4",
@@ -13,12 +13,12 @@ const ARROW_PACKAGES = [
   "python-duckdb=1.5.1",
 ];
 const ARROW_PREFIX = join(root, "build", "python");
-/** Written last, so that an interrupted or outdated installation is repeated. */
+/** Lists the installed packages. It is written last, so that an interrupted or outdated installation is repeated. */
 const ARROW_STAMP = join(ARROW_PREFIX, "packages.txt");
 
 /**
- * Returns the path of a Python interpreter that can import `module`, if any. The `python3` on the PATH may lack the
- * module, and is often a version manager's shim that starts more slowly than Python itself.
+ * Returns the path of a Python interpreter that can import `module`, if any. It does not just return the `python3` on
+ * the PATH, which may lack the module or be a version manager's slow-starting shim.
  */
 export function findPython(module = "sys"): string | undefined {
   for (const command of ["python3", "/usr/bin/python3"]) {
