@@ -7,7 +7,7 @@ import { Failure, UsageError } from "./shared/command.ts";
 import { Interrupted } from "./shared/interrupt.ts";
 import { isClosedPipe, report, sanitized } from "./shared/output.ts";
 
-// Runs before the runtime's listener, which prints the warning.
+// Sanitize each warning before the runtime's own listener prints it.
 process.prependListener("warning", warning => {
   warning.message = sanitized(warning.message);
 });
@@ -15,7 +15,7 @@ process.exitCode = await run(process.argv.slice(2));
 
 /** Runs a command line. Returns the exit code. */
 async function run(line: string[]): Promise<number> {
-  // People also type `plasmid help get`.
+  // Treat `plasmid help get` as `plasmid get --help`.
   const args = line[0] === "help" ? [...line.slice(1, 2), "--help"] : commandFirst(line);
   const name = args[0] ?? "";
   const isKnown = Object.hasOwn(COMMANDS, name);

@@ -158,7 +158,7 @@ export class NodeConnection implements Disposable {
     this.close();
   }
 
-  // `deadline` is on the clock of `now()`.
+  // Waits for a name to be published and returns its ref. `deadline` is on the clock of `now()`.
   async #find<T>(name: string, deadline: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
     const closing = this.#closing.signal;
     const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
@@ -182,7 +182,8 @@ function timeUntil(deadline: number): number {
 }
 
 /**
- * The server's path for a published name. `.` and `..` go in the query, as `fetch` strips them. @throws BadNameError
+ * Returns the URL path for a published name. `.` and `..` go in the query, because `fetch` strips them from paths.
+ * @throws BadNameError
  */
 function pathOf(name: string, query: Record<string, string> = {}): string {
   const isDots = [".", ".."].includes(checkObjectName(name));

@@ -39,7 +39,7 @@ export interface RequestOptions {
   /** Sent as JSON. */
   body?: unknown;
   signal?: AbortSignal;
-  /** Extra time for a request on which the server itself waits. Default: 0. */
+  /** Added to the timeout, for a request that asks the server to wait for something. Default: 0. */
   waitMs?: number;
 }
 

@@ -52,7 +52,7 @@ export interface ClusterSettings {
 /** A node as shown in status output. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
   readonly isSelf: boolean;
-  /** Number of local objects that the node references or has copies of. */
+  /** Number of this server's objects that the described node references or has copies of. */
   readonly references: number;
 }
 
@@ -176,7 +176,7 @@ export class NodeService {
     return this.#exported.neededBy(ref);
   }
 
-  /** Asks local processes to collect garbage, since their unreachable refs may hold objects on a peer that is full. */
+  /** Asks local processes to collect garbage. Their unreachable refs may be keeping objects alive on a full peer. */
   collect(): void {
     this.#collectedAt = now();
     this.#store.internals.node.collectAll();
@@ -187,7 +187,7 @@ export class NodeService {
     return this.#names.get(node) ?? node;
   }
 
-  /** Sets a hook that may fill a lost object with a descriptive error. It returns false if it has none. */
+  /** Sets a hook that stores a descriptive error in place of a lost object, and returns whether it did. */
   explainLosses(explain: (words: ArrayLike<number>) => boolean): void {
     this.#fetcher.explainLoss = explain;
   }
@@ -271,7 +271,7 @@ export class NodeService {
   /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
     const { refs, at } = checkObjectsRequest(body);
-    // The peer sends a slot only for objects whose home is this node.
+    // Record the peer's references, but only to objects that originated here. It sends a slot only for those.
     const own = this.#ownRefs(refs);
     this.#exported.add(peer, at, own);
     const answers = await this.#reader.describe(refs);
@@ -366,7 +366,7 @@ export class NodeService {
     this.#timer = startInterval(() => void this.#update(), REFERENCE_UPDATE_INTERVAL_MS);
   }
 
-  // Called when the store is full: unreachable refs on peers may be holding objects in it.
+  // Asks peers to collect garbage when this store is full. Their unreachable refs may be keeping objects alive here.
   #askForCollections(): void {
     if (now() - this.#collectedAt < COLLECTION_REQUEST_INTERVAL_MS) return;
     this.#collectedAt = now();
@@ -389,8 +389,8 @@ export class NodeService {
     startTimeout(forget, timeouts.nodeGoneMs);
   }
 
-  // A node cut off from the directory can still request objects after it has left, and no second leave event follows.
-  // Forget such nodes once they go silent.
+  // Drops the state of silent nodes that the directory does not list. A node cut off from the directory can request
+  // objects after its leave event, and no second event would clean up after it.
   #forgetUnlisted(): void {
     for (const [node, messageAt] of this.#lastMessageAt)
       if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, messageAt)) this.#forget(node);

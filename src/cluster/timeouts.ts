@@ -7,16 +7,16 @@ import { timeouts } from "../base/timeouts.ts";
 /** Timeout of a directory command. Bun's Redis client would wait forever. */
 export const DIRECTORY_REPLY_TIMEOUT_MS = 2000;
 
-/** A reply timeout that fires this late shows that the process was busy, and is extended once by as much. */
+/** If a reply timeout fires this late, the process was busy, so it gets this much more time to read the reply. */
 export const DIRECTORY_REPLY_GRACE_MS = 100;
 
 /** Interval between two attempts to reach the directory. */
 export const DIRECTORY_RETRY_MS = 200;
 
-/** After a longer outage, the entries of live nodes may have expired. */
+/** A directory outage longer than this may have let the entries of live nodes expire. */
 export const DIRECTORY_OUTAGE_MS = timeouts.nodeLifeMs - 1.2 * timeouts.renewalMs;
 
-/** After the directory lost entries, names cannot be published or reported missing until nodes have restored theirs. */
+/** How long nodes get to restore entries that the directory lost. Meanwhile, publishes and failed lookups wait. */
 export const DIRECTORY_SETTLE_MS = timeouts.renewalMs + 2 * DIRECTORY_RETRY_MS;
 
 /** Interval between two attempts of a command while the directory settles. */
@@ -25,7 +25,7 @@ export const SETTLING_RETRY_MS = 50;
 /** How often a wait for a name polls the directory, because a notification can be lost. */
 export const NAME_POLL_MS = 1000;
 
-/** A subscription that is silent for this long reconnects, because a cut link looks like silence. */
+/** A subscription reconnects after this long without data, because its connection may have died unnoticed. */
 export const SUBSCRIPTION_IDLE_TIMEOUT_MS = 30_000;
 
 /** Minimum interval between two renewals, however many callers need a fresh node list. */
@@ -39,7 +39,7 @@ export const LEAVE_TIMEOUT_MS = 500;
 /** Time allowed for a response on top of the requested wait. A stopped server process never responds. */
 export const LOCAL_SERVER_TIMEOUT_MS = 10_000;
 
-/** A wait for a name is split into requests of this length, because `fetch` and the server both limit a request. */
+/** A wait for a name is split into requests of this duration, because `fetch` and the server time out longer ones. */
 export const NAME_WAIT_ROUND_MS = 60_000;
 
 // Links between nodes
@@ -50,7 +50,7 @@ export const PEER_REQUEST_TIMEOUT_MS = 10_000;
 /** A session expires after this long without a request. */
 export const SESSION_IDLE_TIMEOUT_MS = 3_600_000;
 
-/** A new session expires this soon without a first request, because anyone can replay a hello. */
+/** A new session expires if it gets no request within this time. Anyone can create one by replaying a login. */
 export const FIRST_REQUEST_TIMEOUT_MS = 10_000;
 
 /** A client logs in again after this long without a request, well before its session expires. */
@@ -59,7 +59,7 @@ export const SESSION_REUSE_MS = 1_800_000;
 /** Timeout for opening a channel to another node. */
 export const CHANNEL_CONNECT_TIMEOUT_MS = 5000;
 
-/** Delay before another attempt to open a channel. Nodes of earlier releases have none. */
+/** Delay before another attempt to open a channel. Nodes of earlier releases don't support channels. */
 export const CHANNEL_RETRY_MS = 1000;
 
 /** A channel is closed when its oldest request has gone unanswered for this long. */
@@ -117,16 +117,16 @@ export const REFERENCE_BACKOFF_MS = { initial: 100, max: 1000 };
 /** Timeout for notifying a node that objects were freed. */
 export const FREED_NOTICE_TIMEOUT_MS = 5000;
 
-/** Lifetime of an exported object's pin: enough for a killed server's successor to learn what other nodes need. */
+/** Lifetime of a pin held for other nodes. After a crash, it must last until a new server has learned their refs. */
 export const EXPORT_PIN_TTL_MS = 30_000;
 
-/** Age at which such a pin is renewed. */
+/** Age at which a pin held for other nodes is renewed. */
 export const EXPORT_PIN_RENEWAL_MS = 10_000;
 
-/** How often pins are checked even if no object was freed. */
+/** How often the pins held for other nodes are checked, even if no object was freed. */
 export const EXPORT_PIN_POLL_MS = 5000;
 
-/** Delay before a published object that only other nodes have is looked up again. */
+/** How often to check that some node still has a copy of a published object that was evicted here. */
 export const PUBLISHED_OBJECT_POLL_MS = 1000;
 
 // Tasks on other nodes
@@ -134,31 +134,31 @@ export const PUBLISHED_OBJECT_POLL_MS = 1000;
 /** How often task placement checks which nodes are alive, and retries messages. */
 export const NODE_POLL_MS = 500;
 
-/** Jobs that have waited this long may move to another node whose workers have been idle as long. */
+/** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
 export const OFFER_DELAY_MS = 10;
 
-/** Delay before another node is asked again. */
+/** Delay before a request to another node is repeated. */
 export const PEER_RETRY_MS = 50;
 
-/** After this long without a free worker, jobs join their node's queue and take turns with its own jobs. */
+/** If a node has no free worker for this long, jobs that prefer it are sent anyway and wait in its queue. */
 export const FREE_WORKER_TIMEOUT_MS = 200;
 
-/** How long a node that refused a module is not asked again. By then it may have the module, or other options. */
+/** How long a module is not offered to a node that refused it. The node's files or options may change meanwhile. */
 export const MODULE_REFUSAL_TTL_MS = 10_000;
 
-/** How long a bundle waits for space in the store; the same as for a result. */
+/** How long a module bundle waits for space in the store. Task results wait equally long. */
 export const BUNDLE_SPACE_TIMEOUT_MS = 30_000;
 
-/** How long a worker is reserved for a call whose arguments have not arrived; their producers may need it first. */
+/** How long a worker is reserved for a call that awaits its arguments. Other tasks may need it to produce them. */
 export const ARGUMENT_ARRIVAL_MS = 1000;
 
 /** How long results are held after the calling node has learned of them, so that it can register its refs. */
 export const RESULT_HOLD_MS = 3000;
 
-/** How often the executing node checks whether those refs are registered. */
+/** How often a node that holds results checks whether the calling node has registered its refs to them. */
 export const RESULT_HOLD_POLL_MS = 200;
 
-/** A node requests an awaited result within this time after learning of it. */
+/** Time allowed for the calling node to request a result after learning that it is ready. */
 export const RESULT_FETCH_WINDOW_MS = 500;
 
 /** How long a finished call is remembered, in case its message is delivered again. */

@@ -9,14 +9,14 @@ const upgrades = new WeakSet<IncomingMessage>();
  * get the same error responses. The protocol switches only when a route calls `accept`.
  */
 export function routeUpgrades(server: Server): void {
-  // Offers of other protocols, such as curl's h2c, are ignored, as are those with a body.
+  // Upgrade only to our own protocol (not curl's h2c, for example), and only if the request has no body.
   const shouldUpgradeCallback = ({ method, headers }: IncomingMessage) =>
     method === "POST" &&
     headers.upgrade === UPGRADE_PROTOCOL &&
     (headers["content-length"] ?? "0") === "0" &&
     headers["transfer-encoding"] === undefined;
   Object.assign(server, { shouldUpgradeCallback }).on("upgrade", (request, socket: Socket, head) => {
-    // An HTTP server's sockets stay half open after the peer has hung up.
+    // Close the socket when the peer hangs up. An HTTP server would leave it half open.
     socket.on("end", () => socket.destroy()).on("error", () => socket.destroy());
     const response = new ServerResponse(request);
     try {

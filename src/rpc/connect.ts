@@ -35,9 +35,9 @@ export async function connect(endpoint: Endpoint, signal: AbortSignal): Promise<
       });
       request.on("response", response => {
         if (response.statusCode !== 200) return void errorOf(response).then(reject, reject).finally(abort);
-        // Writes bypass `request`, which defers them to the next tick: the caller may block its thread before that.
+        // Write directly to the socket. `request` defers writes to the next tick, and the caller may block before then.
         if (handshake === LEGACY_HEADERS) return resolve(new Connection(response, socket, signal));
-        // A released server ignores Upgrade, and has taken the request for one with an empty body.
+        // An older server ignored the Upgrade header and handled an empty request. Retry with the legacy handshake.
         response.on("error", () => undefined);
         socket.destroy();
         resolve(undefined);

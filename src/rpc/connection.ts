@@ -4,8 +4,8 @@ import type { Readable, Writable } from "node:stream";
 export const UPGRADE_PROTOCOL = "plasmid-rpc";
 
 /**
- * Released peers do not support Upgrade. They use the request and response bodies as the two directions of the
- * connection, and declare a length that is never reached.
+ * Handshake headers for older peers, which do not support Upgrade. The request and response bodies then serve as the
+ * two directions of the connection, so each declares a length that is never reached.
  */
 export const LEGACY_HEADERS = { "content-length": String(Number.MAX_SAFE_INTEGER) } as const;
 
@@ -44,7 +44,7 @@ export class Connection {
     });
   }
 
-  /** No-op once the connection is closed. */
+  /** Sends data to the peer. No-op once the connection is closed. */
   write(data: Uint8Array | string): void {
     if (!this.#output.destroyed) this.#output.write(data);
   }

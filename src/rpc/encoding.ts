@@ -8,7 +8,7 @@ const LIMITS = { maxDepth: 32, maxElements: 4_000_000, code: false } as const;
 
 const EMPTY = new Uint8Array(0);
 
-/** @throws EncodeError; RangeError if the message is too large */
+/** Encodes a message for another node. @throws EncodeError; RangeError if the message is too large */
 export function encodeMessage(message: unknown): Uint8Array {
   return message === undefined ? EMPTY : checkSize(encode(message));
 }
@@ -16,7 +16,7 @@ export function encodeMessage(message: unknown): Uint8Array {
 const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
 const scratch = new Uint8Array(4096);
 
-/** Like `encodeMessage`, but the bytes are valid only until the next call. Allocating costs more than encoding. */
+/** Like `encodeMessage`, but faster because it reuses a buffer. The bytes are valid only until the next call. */
 export function encodeToScratch(message: unknown): Uint8Array {
   if (message === undefined) return EMPTY;
   const encoded = encoder.encodeIntoOwn(message, scratch);

@@ -3,7 +3,7 @@ import { lookUpTag, type Message, type MessageTable } from "./dispatch.ts";
 
 export type Schema<T> = (value: unknown) => value is T;
 
-/** One schema per key, so the compiler rejects a set that misses a field or a message. */
+/** Maps each key of `T` to its schema. All keys are required, so the compiler catches a missing schema. */
 export type Schemas<T> = { readonly [Key in keyof T]-?: Schema<T[Key]> };
 
 /** The type that a schema accepts. */
@@ -52,18 +52,18 @@ export function array<T>(item: Schema<T>, minLength = 0, maxLength = Number.POSI
     Array.isArray(value) && value.length >= minLength && value.length <= maxLength && value.every(item);
 }
 
-/** An object with arbitrary keys. */
+/** Returns a schema for an object with arbitrary keys, whose values all match `item`. */
 export function record<T>(item: Schema<T>): Schema<Record<string, T>> {
   return (value): value is Record<string, T> => isObject(value) && Object.values(value).every(item);
 }
 
-/** Unknown fields are allowed, because a later release may add some. */
+/** Returns a schema for an object with these fields. Unknown fields are allowed: a later release may add some. */
 export function object<T>(fields: Schemas<T>): Schema<T> {
   const entries = Object.entries<Schema<unknown>>(fields);
   return (value): value is T => isObject(value) && entries.every(([key, schema]) => schema(value[key]));
 }
 
-/** Any message of a table. Finds the tag in the same way as `dispatcher`. */
+/** Returns a schema that accepts any message of a table. It finds the tag in the same way as `dispatcher`. */
 export function tagged<Table extends MessageTable<Table>>(schemas: Schemas<Table>): Schema<Message<Table>> {
   const byTag = new Map(Object.entries<Schema<unknown>>(schemas));
   return (value): value is Message<Table> => isObject(value) && lookUpTag(byTag, value)?.(value) === true;

@@ -2,7 +2,7 @@ import { timingSafeEqual } from "node:crypto";
 import { MAX_MESSAGE_BYTES } from "./encoding.ts";
 import { LinkError } from "./link-error.ts";
 
-/** The signature covers the kind, so a frame cannot be reflected back to its sender. */
+/** Frame types. The type is signed, so an attacker cannot send a request back to its sender as a reply. */
 export const FrameKind = { REQUEST: 1, ANSWER: 2, ERROR: 3 } as const;
 
 export interface Frame {
@@ -22,7 +22,6 @@ function sign(key: string, head: Uint8Array, body: Uint8Array): Uint8Array {
   return new Bun.CryptoHasher("sha256", key).update(head).update(body).digest();
 }
 
-/** Returns a signed frame. */
 export function frameOf(key: string, { kind, number, body }: Frame): Uint8Array {
   const frame = new Uint8Array(HEAD_BYTES + body.length);
   const head = frame.subarray(0, SIGNED_BYTES);

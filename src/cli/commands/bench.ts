@@ -12,7 +12,7 @@ interface Options {
 
 /** Duration of each of the five measurements. */
 const MEASURE_MS = 400;
-/** Calls per clock reading. */
+/** Calls timed together as one batch, to amortize the cost of reading the clock. */
 const BATCH_SIZE = 100;
 
 export const bench = command("bench", {
@@ -72,7 +72,7 @@ function timePerCall(call: () => unknown, calls = BATCH_SIZE): number {
   return Math.round((median / calls) * 1e6);
 }
 
-/** Returns half the round-trip time, in ns, of a put that another process answers with a put. */
+/** Measures how long a put takes to wake another process, in ns: half the time of a round trip. */
 async function wakeLatency(store: Store, directory: string | undefined): Promise<number> {
   const self = Bun.main.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, Bun.main];
   const args = ["bench", "--answer", store.name, ...(directory === undefined ? [] : ["--directory", directory])];

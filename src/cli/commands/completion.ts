@@ -26,7 +26,7 @@ export const completion = command("completion", {
 const names = (commands: readonly Command[]) => commands.map(command => command.name()).join(" ");
 const long = (options: readonly Option[]) => options.map(option => option.long).join(" ");
 
-/** Options are completed after a dash, and files everywhere else. */
+/** Returns the bash completion script. It completes options after a dash, and file names everywhere else. */
 function bash(commands: readonly Command[]): string {
   const cases = commands.map(command => `    ${command.name()}) options="${long(command.options)} --help" ;;`);
   return `_plasmid() {

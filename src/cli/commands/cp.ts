@@ -62,14 +62,14 @@ export const cp = command("cp", {
           return target.putAsync({ inband, buffers, references: contained }, binding);
         });
         const copy = await copier.copy(ref, false);
-        // With --replace, copies survive an interrupt, because the objects they replaced cannot be restored.
+        // Record the copy for removal on interrupt. Not with --replace: the object it replaced cannot be restored.
         if (!replace) created.push(ObjectRef.parse(copy.toString()));
         if (options.json) printJson({ name: newName, ref: copy.toString() });
       }
     });
   });
 
-/** @throws ObjectNotFoundError */
+/** Returns the ref of a named object. @throws ObjectNotFoundError */
 function refOf(store: Store, name: string): ObjectRef {
   // For a missing object, the lease below throws an error with the reason.
   return store.find(name) ?? (store.lease(name).use(() => store.find(name)) as ObjectRef);

@@ -71,7 +71,7 @@ function damageText({ ref, name, recovered }: DamagedObject, isCheck: boolean): 
   return `${damage} It is quarantined: put it again`;
 }
 
-// After a check finds a fault, the core rebuilds the derived tables on the next call.
+// Runs a check and returns the fault that it found, or null. After a fault, the next core call rebuilds the tables.
 function faultOf(check: () => void): string | null {
   try {
     check();

@@ -56,7 +56,7 @@ get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
   using store = openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
   const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
-  // No Ctrl-C handler from here on: formatting a large value blocks the event loop, so it could not run.
+  // Leave Ctrl-C to its default action: a handler could not run while a large value is being formatted.
   await lease.use(async message => {
     const value = await decodeObject(message as EncodedValue);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
@@ -86,12 +86,12 @@ async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promi
   }
 }
 
-/** @throws Failure if the value contains itself, or is too large for JSON */
+/** Formats a value as JSON, approximating types that JSON lacks. @throws Failure if it is cyclic or too large */
 function nearestJson(value: unknown, options: JsonOptions): string {
   return asJson(() => printableLines(toJson(value, options)));
 }
 
-/** @throws Failure if `write` fails */
+/** Returns the JSON that `write` produces. @throws Failure if `write` throws */
 function asJson(write: () => string): string {
   try {
     return write();
@@ -100,7 +100,7 @@ function asJson(write: () => string): string {
   }
 }
 
-/** @throws Failure if the value cannot be written in the requested format, or has no default format */
+/** Serializes a value for output. @throws Failure if the format cannot hold it, or it has no default format */
 function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8Array | Promise<Uint8Array> {
   // Feather is Arrow, but its readers accept only the file format, not a stream.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";

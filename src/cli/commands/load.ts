@@ -83,8 +83,8 @@ function openTarget(
       onLoaded: ref => loaded.push(ref.toString()),
       undo() {
         if (existing.closed) return;
-        // Evicted objects are already gone. With --replace, keep everything: a replacement is the only version left,
-        // and may contain other loaded objects.
+        // Free the loaded objects that have not been evicted. With --replace, free none: the objects they replaced are
+        // gone, and a replacement may contain other loaded objects.
         if (!replace) for (const text of loaded) existing.free(ObjectRef.parse(text));
         existing.close();
       },

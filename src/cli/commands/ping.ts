@@ -82,7 +82,7 @@ function readToken(file: string): string {
   for (const line of decodeText(readFileSync(file)).split("\n")) {
     const match = /^\s*(?:(?:read|write)\s+)?([^\s#]\S*)\s*$/.exec(line);
     if (match === null) continue;
-    // Check here, because fetch's error would leak the token.
+    // Validate the token here, because fetch's error for an invalid header would print it.
     if (/[^!-\xff]/.test(match[1]!)) throw new Failure(`the token in ${file} has a character that HTTP does not allow`);
     return match[1]!;
   }

@@ -114,7 +114,7 @@ async function putBytes(
     await store.putAsync(await readAll(reader), options);
     return;
   }
-  // The bytes go straight into the object.
+  // Read the file directly into the object's memory, without an intermediate buffer.
   using draft = await store.internals.drafts.allocateBytes(size, options);
   const length = await reader.fill(draft.view);
   if (length < size || (await reader.take(1)).length > 0)

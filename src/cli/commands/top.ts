@@ -76,7 +76,7 @@ async function follow(names: string[], options: Options): Promise<void> {
     await interruptible(async signal => {
       while (!signal.aborted) {
         const text = await textOf(names, options);
-        // Lines beyond the screen would scroll it.
+        // Truncate the output to the terminal's height, so that the screen does not scroll.
         const shown = isScreen
           ? text
               .split("\n")

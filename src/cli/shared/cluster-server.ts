@@ -60,7 +60,7 @@ export async function reportOf(options: TaskOptions): Promise<HostReport> {
   return await server.ask<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
 }
 
-// The user may expect to see an application's own pool, which the server knows nothing about.
+// Adds a hint to a "server unavailable" error: the user may be expecting to see an application's own pool.
 function explain(error: unknown): never {
   if (!(error instanceof NodeUnavailableError)) throw error;
   const advice =

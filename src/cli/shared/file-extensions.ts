@@ -65,7 +65,7 @@ export function plainBytes(value: unknown): Buffer | undefined {
   return isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined;
 }
 
-/** Converts bytes (as an array of numbers) only if they cannot already be a file in that format. */
+/** Returns the format to convert bytes to, as an array of numbers, or undefined to write them unchanged. */
 function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: Extension): FileFormat | undefined {
   const head = bytes.toString("latin1", 0, 1024);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they distinguish binary data from text

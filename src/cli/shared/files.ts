@@ -56,9 +56,7 @@ export async function writingFile<T>(
   }
 }
 
-/**
- * Returns the descriptor for a path such as /dev/stdout. Other processes may write to it, so it must not be replaced.
- */
+/** Returns the descriptor for a path such as /dev/stdout, which must be written in place rather than replaced. */
 function descriptorOf(file: string): number | undefined {
   if (file === "-" || file === "/dev/stdout") return 1;
   if (file === "/dev/stderr") return 2;
@@ -81,7 +79,7 @@ async function writeAndFlush<T>(fd: number, work: (writer: ByteWriter) => Promis
   return result;
 }
 
-/** The option of `plasmid put` for a format. */
+/** Returns the command-line flag that makes `plasmid put` read `format`. */
 export function optionOf(format: Exclude<OwnFormat, "save">): string {
   return format === "jsonLines" ? "--json-lines" : `--${format}`;
 }

@@ -19,12 +19,11 @@ export function write(bytes: Uint8Array): void {
   }
 }
 
-/** Prints a line. Names and values in it must be `printable`. */
+/** Prints a line. The caller must escape any names and values in it with `printable`. */
 export function print(line: string): void {
   write(Buffer.from(`${line}\n`));
 }
 
-/** Prints a line of JSON. */
 export function printJson(value: unknown): void {
   print(jsonText(value));
 }
@@ -35,7 +34,7 @@ export function isClosedPipe(error: unknown): boolean {
   return code === "EPIPE" && syscall === "write";
 }
 
-/** A heading: bold on a terminal, unless NO_COLOR is set. */
+/** Styles a heading: bold on a terminal, unless NO_COLOR is set. */
 export function heading(text: string): string {
   return styleText("bold", text, { stream: process.stdout });
 }

@@ -20,7 +20,7 @@ export function readable(value: unknown, depth: number): string {
 function textOf(value: unknown, depth: number): string {
   if (typeof value === "string") return value;
   if (isRows(value)) return objectsText(value);
-  // Tables, tensors and so on can be anywhere in the value, and `inspect` only has a hook on the objects that it visits.
+  // Install the `inspect` hook on all objects, because tables and tensors can be nested anywhere in the value.
   Object.defineProperty(Object.prototype, inspect.custom, { value: inspectPart, configurable: true });
   try {
     // Bun.inspect would drop properties named "constructor", and the sign of -0 in typed arrays.

@@ -26,7 +26,7 @@ export function noStores(directory: string | undefined): string {
   return `There are no stores in ${directoryOf({ directory })}. Each user has a separate directory.`;
 }
 
-/** @throws UsageError if no store is named */
+/** Returns the store name from `--store` or PLASMID_STORE. @throws UsageError if neither is set */
 export function storeNameOf({ store, directory }: StoreOptions): string {
   const name = store ?? process.env.PLASMID_STORE;
   if (name) return name;

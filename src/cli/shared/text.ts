@@ -10,7 +10,7 @@ export function formatAge(ms: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
 }
 
-/** `1 object`, `2 objects`. */
+/** Formats a count as `1 object` or `2 objects`. */
 export function formatObjectCount(objects: number): string {
   return `${objects} ${objects === 1 ? "object" : "objects"}`;
 }

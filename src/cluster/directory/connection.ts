@@ -62,7 +62,7 @@ export class Connection {
   static async open(address: DirectoryAddress, idleMs = 0): Promise<Connection> {
     const connection = new Connection(address, idleMs);
     try {
-      // Bun reports why authentication failed to a queued command, but not to connect().
+      // Connect by sending PING: Bun reports the reason for an authentication failure only to a queued command.
       await connection.#withTimeout(connection.#client.send("PING", []), DIRECTORY_REPLY_TIMEOUT_MS);
     } catch (error) {
       connection.close();
@@ -101,7 +101,7 @@ export class Connection {
     try {
       return await this.#withTimeout(send(), timeoutMs);
     } catch (error) {
-      // Reconnect: after a failover, the address may resolve to the new primary.
+      // The server has become a replica. Close, so that the next connection can reach the new primary.
       if (replyCode(error) === "READONLY") this.close();
       throw directoryError(error, this.#displayAddress);
     }
@@ -120,7 +120,7 @@ export class Connection {
     this.#client.close();
   }
 
-  /** @throws DirectoryUnavailableError if there is no reply in time */
+  /** Awaits a reply from the directory. @throws DirectoryUnavailableError after `timeoutMs` */
   async #withTimeout<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
     const fail = () => {
       throw new DirectoryUnavailableError(`the directory at ${this.#displayAddress} does not reply`);

@@ -14,9 +14,9 @@ import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
 export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
   /** Cluster name. All keys have the prefix `plasmid:NAME:`. */
   readonly cluster: string;
-  /** This node. */
+  /** This node's own record, as it is published in the directory. */
   readonly node: ClusterNode;
-  /** Called when another node takes over one of this node's names, with `replace` or while this one was unreachable. */
+  /** Called when another node takes a name from this node, by using `replace` or while this node was unreachable. */
   readonly onNameLost?: ((name: string) => void) | undefined;
   /** Called when another node has claimed one of this node's actor names while this node was unreachable. */
   readonly onActorLost?: ((name: string) => void) | undefined;
@@ -111,7 +111,7 @@ export class Directory {
     }
   }
 
-  /** Releases this node's claim on an actor name. If the directory is down, it is updated when it returns. */
+  /** Releases this node's claim on an actor name. During a directory outage, the write is deferred. */
   async releaseActor(name: string): Promise<void> {
     if (this.#entries.unpublish(actorField(name))) await this.#registration.settle();
   }
@@ -132,10 +132,7 @@ export class Directory {
     });
   }
 
-  /**
-   * Removes a name, or returns false if this node has not published it. If the directory is down, it is updated when it
-   * returns.
-   */
+  /** Removes a name, or returns false if this node has not published it. During an outage, the write is deferred. */
   async unpublish(name: string): Promise<boolean> {
     const wasHere = this.#entries.unpublish(objectField(name));
     await this.#registration.settle();
@@ -172,7 +169,7 @@ export class Directory {
     }
   }
 
-  /** Records that this node holds copies of these objects. Written in the background, and again after data loss. */
+  /** Records that this node has copies of these objects. The directory is updated in the background. */
   addCopies(ids: Iterable<string>): void {
     this.#entries.setCopies(ids, true);
     void this.#registration.settle();
@@ -199,7 +196,7 @@ export class Directory {
     await this.close();
   }
 
-  /** Retries `call` while the directory is settling, that is, while nodes are rewriting the data it lost. */
+  /** Runs `call`, and retries it while nodes are still rewriting data that the directory has lost. */
   async #settled(call: () => Promise<unknown>): Promise<unknown> {
     for (;;) {
       const reply = await call();

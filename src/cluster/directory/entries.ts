@@ -48,7 +48,7 @@ export class Entries {
     this.#onLost = onLost;
   }
 
-  /** Publishes a name by running `work`. If that fails, the write may still have happened; a later sync undoes it. */
+  /** Publishes a name by running `work`. If `work` fails after its write took effect, a later sync undoes it. */
   async publish(name: string, ref: string, work: () => Promise<number>): Promise<void> {
     this.#busy.set(name, (this.#busy.get(name) ?? 0) + 1);
     try {
@@ -63,7 +63,7 @@ export class Entries {
     }
   }
 
-  /** Returns whether this node had published the name. */
+  /** Marks a name for removal from the directory. Returns whether this node had published it. */
   unpublish(name: string): boolean {
     this.#dirty.add(name);
     return this.#names.delete(name);
@@ -72,7 +72,7 @@ export class Entries {
   /** Drops names that other nodes have taken over. Each entry is "VERSION NAME", with the version this node had. */
   async lose(entries: readonly string[]): Promise<void> {
     if (entries.length === 0) return;
-    // A reply to publish() may have arrived at the same time. Let it and its caller run first.
+    // The reply to a publish of the same name may have arrived too. Wait a turn, so that it is processed first.
     await nextTurn();
     for (const entry of entries) {
       const space = entry.indexOf(" ");
@@ -80,7 +80,7 @@ export class Entries {
       const own = this.#names.get(name);
       if (own === undefined || own.version > Number(entry.slice(0, space))) continue;
       this.#names.delete(name);
-      // A concurrent sync may have written the name back.
+      // Sync the name again, because a concurrent sync may have restored it in the directory.
       this.#dirty.add(name);
       queueMicrotask(() => this.#onLost(name));
     }

@@ -12,7 +12,7 @@ export interface MemberEvents {
   onReturned?: (() => void) | undefined;
 }
 
-/** Tracks the other nodes. A missing node counts as gone only once the directory has been reachable for `LIFE_MS`. */
+/** Tracks the other nodes. After a directory outage, an unlisted node has `LIFE_MS` to return before it is dropped. */
 export class Members {
   readonly #nodes = new Map<string, ClusterNode>();
   readonly #events: MemberEvents;

@@ -32,7 +32,7 @@ function invalidField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof 
   return undefined;
 }
 
-/** Addresses must be bare origins, so that a node cannot direct its peers to a path or supply credentials. */
+/** Whether an address is a bare HTTP(S) origin. A node must not direct its peers to a path or supply credentials. */
 function isOrigin(address: string): boolean {
   if (address.length > 300 || !/^https?:/.test(address) || !URL.canParse(address)) return false;
   const { href, origin } = new URL(address);

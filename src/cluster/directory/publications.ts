@@ -34,7 +34,7 @@ export class Publications {
     for (const waiting of this.#waiting.values()) for (const wake of waiting) wake();
   }
 
-  /** Returns undefined if the directory is unreachable; the next waiter retries. */
+  /** Subscribes to published names. Returns undefined if the directory is unreachable; the next waiter retries. */
   async #subscribe(): Promise<Connection | undefined> {
     let connection: Connection | undefined;
     const forget = () => {
@@ -51,7 +51,7 @@ export class Publications {
       return undefined;
     }
     void connection.ended.then(forget);
-    // Notifications sent before the subscription were missed.
+    // Wake all waiters to recheck, because their names may have been published before the subscription began.
     this.#wakeAll();
     return connection;
   }

@@ -31,9 +31,9 @@ export class Registration {
   #repliedAt = now();
   /** When the current node list was requested. */
   #listedAt = Number.NEGATIVE_INFINITY;
-  /** Length of the `lost` list in the last reply. */
+  /** Number of names that the directory's last reply reported as taken over by other nodes. */
   #lostNames = 0;
-  /** `origin` and `version` from the last reply. A lower version later means the directory restarted from old data. */
+  /** The directory's last reported `origin` and `version` keys, used to detect that it restarted from old data. */
   #origin = "";
   #version = 0;
   /** Set, with the reason, once this node has left the cluster. */
@@ -122,7 +122,7 @@ export class Registration {
     const fence = `${this.node.epoch}/${this.#session}`;
     const own = [this.#prefix, this.node.id, fence];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // Every numeric reply is a version.
+    // Track the directory's change counter, which every script with a numeric reply returns.
     if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
     return reply;
   }
@@ -207,7 +207,7 @@ export class Registration {
     if (first === "0") this.#members.returned();
   }
 
-  /** Bypasses the retries of `run`, because the local state may change between two attempts. */
+  /** Writes pending changes to the directory. Avoids `run`, whose retries could resend outdated state. */
   #write(): Promise<void> {
     return this.#entries.settle(async (script, args) => {
       const reply = await this.#send(script, args);

@@ -137,7 +137,7 @@ if redis.call('EXISTS', nodes) == 0 then redis.call('DEL', versions, settling, o
 return 'OK'
 `);
 
-/** Arguments: name, ref, TTL, 1 to replace. Returns the version, or the holder and its ref if the name is taken. */
+/** Publishes a name. Arguments: name, ref, TTL, 1 to replace. Returns the version, or the holder and ref if taken. */
 export const PUBLISH = script(`
 local name, ref, life, replace = ARGV[4], ARGV[5], ARGV[6], ARGV[7]
 if not is_current() then return 'STALE' end
@@ -180,7 +180,7 @@ end
 return refused
 `);
 
-/** Argument: name. Returns the ref in a list, or nil if no live node has published the name. */
+/** Looks up a name, the only argument. Returns its ref in a list, or nil if no live node has published it. */
 export const LOOK_UP = script(`
 if not is_current() then return 'STALE' end
 local holder, _, ref = holder_of(living(), ARGV[4])
@@ -189,21 +189,21 @@ if redis.call('EXISTS', settling) == 1 then return 'SETTLING' end
 return false
 `);
 
-/** Arguments: the fields to set in the node's hash. */
+/** Adds fields to the node's hash. The arguments are the field names. */
 export const ADD = script(`
 if not is_current() then return 'STALE' end
 for i = 4, #ARGV do redis.call('HSET', own, ARGV[i], '1') end
 return 'OK'
 `);
 
-/** Arguments: TTL, then the fields to delete from the node's hash. Returns the version. */
+/** Deletes fields from the node's hash. Arguments: TTL, then the field names. Returns the new change counter. */
 export const REMOVE = script(`
 if not is_current() then return 'STALE' end
 for i = 5, #ARGV do redis.call('HDEL', own, ARGV[i]) end
 return count_change(ARGV[4])
 `);
 
-/** Argument: object id. Returns the records of the live nodes that hold a copy. */
+/** Returns the records of the live nodes that hold a copy of an object. The only argument is the object id. */
 export const HOLDERS = script(`
 if not is_current() then return 'STALE' end
 local records = {}

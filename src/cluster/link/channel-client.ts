@@ -15,7 +15,7 @@ interface Pending {
   reject(error: Error): void;
 }
 
-/** A persistent connection to another node. Most messages are so short that HTTP headers would dominate their cost. */
+/** A persistent connection to another node. It avoids HTTP headers, which would dominate the cost of short messages. */
 export class ChannelClient {
   readonly #connection: Connection;
   readonly #key: string;

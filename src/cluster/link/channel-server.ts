@@ -5,13 +5,13 @@ import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/enc
 import { LinkError } from "../../rpc/link-error.ts";
 import { FrameKind, FrameReader, frameOf } from "../../rpc/signed-frames.ts";
 
-/** The channel closes if the peer leaves more than this unread. */
+/** The channel is closed if more than this many bytes are waiting for the peer to read them. */
 const MAX_BUFFERED_BYTES = 4 * MAX_MESSAGE_BYTES;
 
 export interface ServedChannel {
-  /** Signs the frames. */
+  /** The HMAC key that signs the frames. */
   readonly key: string;
-  /** Closes the channel. */
+  /** Aborting this signal closes the channel. */
   readonly stopping: AbortSignal;
   /** Returns the reply to a message. */
   answer(path: string, message: unknown): unknown;
@@ -37,7 +37,7 @@ export function serveChannel(response: ServerResponse, { key, stopping, answer }
   };
   connection.read(chunk => {
     for (const { kind, number, body } of reader.read(chunk)) {
-      // Consecutive numbers prevent replays.
+      // Require consecutive frame numbers, so that a captured frame cannot be replayed.
       if (kind !== FrameKind.REQUEST || number !== ++last) throw new LinkError("ERR_PLASMID_LINK", "out of order");
       void reply(number, body);
     }

@@ -1,7 +1,7 @@
-/** How far requests may arrive out of order. */
+/** Number of recent request counters remembered, which limits how far out of order a request may arrive. */
 const SIZE = 1024;
 
-/** Replay protection: accepts each counter of a session once, and rejects any more than 1,023 below the highest. */
+/** Prevents replays: accepts each request counter once, and rejects those more than 1,023 below the highest seen. */
 export class CounterWindow {
   readonly #seen = new Uint8Array(SIZE);
   #highest = 0;

@@ -82,7 +82,6 @@ export class LinkClient implements Disposable {
     this.#options = options;
   }
 
-  /** Whether the connection uses TLS. */
   get isEncrypted(): boolean {
     return this.#url.protocol === "https:";
   }
@@ -126,7 +125,6 @@ export class LinkClient implements Disposable {
     return answer;
   }
 
-  /** Closes the channel. */
   close(): void {
     this.#isClosed = true;
     this.#channel?.close();
@@ -233,7 +231,7 @@ export class LinkClient implements Disposable {
       redirect: "error",
       // Cluster traffic ignores proxy settings, as the core's download threads do.
       proxy: false,
-      // Decompression would defeat the limit on the size of a reply.
+      // Refuse to decompress: a small compressed reply could expand beyond the message size limit.
       decompress: false,
       ...(body.length > 0 && { body: body as Uint8Array<ArrayBuffer> }),
       ...(authority !== undefined && { tls: { ca: authority } }),

@@ -52,7 +52,7 @@ const transcript = (hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">
 export const proveWelcome = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
   sign(secret, "welcome", ...transcript(hello, welcome));
 
-/** The key of a session, which both sides compute and neither sends. */
+/** Derives a session's key. Both sides compute it, so it is never sent. */
 export const sessionKey = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
   sign(secret, "session", ...transcript(hello, welcome));
 
@@ -61,7 +61,7 @@ export const channelKey = (key: string, counter: number) => sign(key, "channel",
 
 const digest = (body: Uint8Array) => new Bun.CryptoHasher("sha256").update(body).digest("hex");
 
-/** `path` includes the query. */
+/** Returns the signature of a request. `path` includes the query string. */
 export const signRequest = (key: string, method: string, path: string, counter: number, body: Uint8Array) =>
   sign(key, "request", method, path, counter, digest(body));
 

@@ -54,7 +54,7 @@ export class Sessions {
   readonly #new = new SessionList(MAX_NEW, FIRST_REQUEST_TIMEOUT_MS);
   readonly #now: () => number;
 
-  /** `now`: a monotonic clock, in milliseconds. */
+  /** `readClock` returns monotonic time in milliseconds. */
   constructor(readClock = () => now()) {
     this.#now = readClock;
   }

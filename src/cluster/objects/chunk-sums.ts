@@ -22,11 +22,11 @@ export class ObjectSums {
   }
 }
 
-/** LRU cache of checksums. Several nodes often fetch the same object at once, and its bytes never change. */
+/** LRU cache of chunk checksums, so that they are computed once when several nodes fetch the same object. */
 export class ChunkSums {
   readonly #objects = new Map<string, ObjectSums>();
 
-  /** `bytes`: the size of the object's payload. */
+  /** Returns an object's cached checksums, or an empty set for a payload of size `bytes`. */
   of(id: string, bytes: number): ObjectSums {
     const sums = this.#objects.get(id) ?? new ObjectSums(bytes);
     this.#objects.delete(id);

@@ -23,7 +23,7 @@ export class Copies {
     this.#list = list;
   }
 
-  /** `words` holds the local slot and the id. Small objects are ignored. */
+  /** Lists a copy in the directory, unless it is small. `words` holds the object's local slot and its id. */
   add(words: Uint32Array, bytes: number): void {
     if (bytes < MIN_LISTED_BYTES) return;
     const id = idText({ a: words[1]!, b: words[2]!, c: words[3]!, d: words[4]! });
@@ -35,7 +35,7 @@ export class Copies {
     return this.#copies.has(id);
   }
 
-  /** Unlists copies that are no longer in the store. */
+  /** Removes copies from the directory once they are no longer in the store. */
   update(): void {
     if (this.#copies.size === 0) return;
     const ids = [...this.#copies.keys()];

@@ -12,10 +12,10 @@ const SCAN_BATCH = 50_000;
 
 type PinName = readonly [number, number, number];
 
-/** A peer's interest in a local object. */
+/** Records that a peer references or caches a local object. */
 interface Interest {
   readonly node: string;
-  /** Sequence number of the request that declared it. */
+  /** Sequence number of the peer's request that reported this interest. */
   readonly at: number;
   /** True if the peer needs the object. False if it only caches a copy and wants to know when the object is freed. */
   readonly keeps: boolean;
@@ -30,17 +30,17 @@ interface Exported {
   pinnedAt: number;
 }
 
-/** Local objects that peers know about. Each one that a peer needs is held by a single pin. */
+/** Tracks the local objects that peers know about. An object that peers need has one pin for all of them. */
 export class ExportedObjects {
   readonly #access: NodeAccess;
   readonly #objects = new Map<string, Exported>();
   readonly #restoring = new Set<string>();
   /** Whether the next `update` starts a new scan. */
   #isStart = true;
-  /** Time and `freedTotal` at the start of the last scan. */
+  /** When the last scan started, and the store's count of freed objects at that time. */
   #startedAt = 0;
   #freedTotal = -1;
-  /** Sequence number of each peer's last full list. References from older requests are obsolete. */
+  /** For each peer, the sequence number of its last full list of references. Older requests are obsolete. */
   readonly #fullListAt = new Map<string, number>();
   /** Position of the scan in progress. */
   #entries = this.#objects.entries();
@@ -88,7 +88,7 @@ export class ExportedObjects {
       const code = this.#pinIfNeeded(object);
       if (code !== Code.LOST) this.#objects.set(key, object);
       else this.#objects.delete(key);
-      // Force a scan, which retries the pin or tells the peer that the object was freed.
+      // Pinning failed. Force a scan, which retries the pin or notifies the peer that the object was freed.
       if (code !== 0) this.#freedTotal = -1;
     }
   }
@@ -148,11 +148,12 @@ export class ExportedObjects {
     for (const [i, [key, object]] of objects.entries()) {
       if (this.#objects.get(key) !== object) continue;
       if (states[i] === Code.LOST && this.#restoring.has(key)) {
-        // Check it again in the next scan.
+        // The restore may have failed. Force another scan, and decide once the restore has finished.
         this.#freedTotal = -1;
       } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);
-        // Eviction is local, so copies on peers stay valid. But a pinned object cannot be evicted: it was freed.
+        // Notify peers of a free, but not of an eviction, which leaves their copies valid. Pinned objects are never
+        // evicted, so a pinned object that is gone was freed.
         const isPinned = object.pin !== undefined && now() - object.pinnedAt < EXPORT_PIN_TTL_MS;
         if (states[i] === Code.FREED || isPinned)
           for (const { node } of object.interests) freed.getOrInsert(node, []).push(object.words);
@@ -166,7 +167,7 @@ export class ExportedObjects {
     return new Map([...freed].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
   }
 
-  // Returns 0, or the error code if pinning failed.
+  // Pins or unpins an object, depending on whether any peer needs it. Returns 0, or the error code of a failed pin.
   #pinIfNeeded(object: Exported): number {
     const isNeeded = object.interests.some(({ keeps }) => keeps);
     if (isNeeded && object.pin === undefined) return this.#renew(object);

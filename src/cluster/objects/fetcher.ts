@@ -44,15 +44,13 @@ const BATCH = 256;
 /** Maximum unanswered messages per peer. */
 const MAX_MESSAGES = 4;
 
-/**
- * Limit on inline payloads that are received but not yet stored. No more objects are requested while it is exceeded.
- */
+/** Limit on payload bytes received in replies but not yet stored. Above it, no more objects are requested. */
 const MAX_PAYLOAD_BYTES = 32 << 20;
 
-/** Limit on ready notices remembered for objects whose replies are still in flight. */
+/** Maximum entries in `#ready`, the set of objects reported as ready while a request for them was in flight. */
 const MAX_READY_NOTICES = 10_000;
 
-/** Codes meaning that the object is no longer wanted, or is already here. */
+/** Result codes which mean that a fetch is no longer needed: the object is gone, or is already in the store. */
 const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_SEALED]);
 
 /** Objects of at least this size are downloaded from a random holder, to spread the load. */
@@ -64,7 +62,7 @@ interface PendingFetch extends FetchRequest {
   readonly home: string;
   /** Number of times the request has been postponed. */
   retries: number;
-  /** Since when none of the object's holders has responded. */
+  /** The time since which no node that holds the object has responded. */
   silentSince?: number | undefined;
   /** The error from the last failed request to the home node. */
   silence?: NodeUnavailableError;
@@ -106,7 +104,7 @@ export class Fetcher {
 
   readonly #log: ErrorLog;
 
-  /** Hook that may fill a lost object with a descriptive error. Returns false if it has none. */
+  /** Hook that stores a descriptive error in place of a lost object, and returns whether it did. */
   explainLoss: (words: ArrayLike<number>) => boolean = () => false;
 
   /** `capacity` is a function because the store can grow. */
@@ -140,7 +138,7 @@ export class Fetcher {
     };
   }
 
-  /** Serves requests until `stop`. */
+  /** Serves the fetch requests of local processes until `stop` is called. */
   async run(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
@@ -156,7 +154,7 @@ export class Fetcher {
       }
       let home = "";
       for (const [i, { words, remote, priority }] of requests.entries()) {
-        // Consecutive objects usually share a home node.
+        // Reuse the previous request's node id if possible: consecutive objects usually come from the same node.
         const before = requests[i - 1]?.remote;
         if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = nodeText(remote[5]!, remote[6]!);
         this.#enqueue({ words, remote, priority, home, retries: 0 });
@@ -184,7 +182,7 @@ export class Fetcher {
   #enqueue(wanted: PendingFetch): void {
     const queue = this.#queues.get(wanted.home);
     if (queue !== undefined) {
-      // An existing queue is already scheduled: in this tick, or when a reply arrives or space is freed.
+      // No need to schedule a send: a node's queue exists only while one is already pending.
       queue.push(wanted);
       return;
     }
@@ -252,7 +250,7 @@ export class Fetcher {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
       if (isHome) this.#held.markReported(home, at, refs);
-      // The replying node has recorded our references to its objects that these values contain.
+      // The reply implies that the node now counts us as referencing those of its objects that these values contain.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
           this.#held.markReported(node, at, refsOf(node, answer.references));
@@ -266,8 +264,8 @@ export class Fetcher {
     }
   }
 
-  // Fast path that stores small objects directly, without admission. Returns the indexes of those that need the general
-  // path.
+  // Stores a reply's small objects directly, bypassing the limit on concurrent transfers. Returns the indexes of the
+  // objects that still need to be handled one by one.
   #fillSmall(home: string, batch: readonly PendingFetch[], { small, payload }: PackedAnswers): number[] {
     const refs = joinWords(
       batch.map(({ words }) => words),
@@ -299,7 +297,7 @@ export class Fetcher {
 
   // Reports the failure to the processes waiting for the object.
   #fail(wanted: PendingFetch, error: unknown): void {
-    // On shutdown, leave the request for the next server.
+    // On shutdown, leave the fetch request in the store, so that the next server handles it.
     if (this.#stop.signal.aborted) return;
     this.#failed++;
     const code = codeOf(error);
@@ -308,7 +306,7 @@ export class Fetcher {
       if (wanted.priority < 2) return;
       this.#log("fetching an object failed", error);
     }
-    // Another request may have fetched the object. In that case only a free on its home node applies.
+    // If another request has already fetched the object, keep it, unless its home node has freed it.
     if (code !== Code.FREED && !this.#access.isPromised(wanted.words)) return;
     if (code !== Code.LOST || !this.explainLoss(wanted.words)) this.#access.fail(wanted.words, code);
   }
@@ -337,7 +335,7 @@ export class Fetcher {
     else this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
   }
 
-  // Waits for space in short turns, so that a large object does not block small ones.
+  // Allocates space for an object and fills it. Waits for space in short slices, so that small objects can go first.
   async #receive(wanted: PendingFetch, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
     const { inband, buffers } = answer;
     const bytes = buffers.reduce((sum, length) => sum + length, inband);
@@ -354,8 +352,8 @@ export class Fetcher {
       } catch (error) {
         // The object is no longer wanted, or is already here.
         if (!this.#access.isPromised(wanted.words)) return;
-        // Either an earlier request still has a draft, which may yet fail, or a contained object is gone since the
-        // reply.
+        // Retry later. Either an earlier fetch of this object is unfinished and may still fail, or an object that it
+        // contains has disappeared since the reply.
         if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
           return this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
         if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
@@ -386,7 +384,7 @@ export class Fetcher {
     try {
       object.seal();
     } catch {
-      // The object, or one it contains, is gone. Remaining waiters will request it again.
+      // The object, or an object that it contains, is gone. Any process still waiting will request it again.
       object.abort();
       return;
     }
@@ -395,7 +393,7 @@ export class Fetcher {
     this.#copies.add(wanted.words, bytes);
   }
 
-  // Downloads the payload. If a holder fails, resumes from the next; after trying all, pauses and starts over.
+  // Downloads the payload. If a source node fails, resumes from the next one. After all fail, pauses and starts over.
   async #fill(object: ArrivingObject, wanted: PendingFetch, bytes: number, source: string): Promise<void> {
     const { signal } = this.#stop;
     const id = idOf(wanted);
@@ -475,7 +473,7 @@ function idOf({ remote }: PendingFetch): string {
   return idText({ a: a!, b: b!, c: c!, d: d! });
 }
 
-/** Zeroes the slots, which are only meaningful on the home node. */
+/** Returns a copy of `refs` with the slot numbers zeroed, because a slot is valid only on the object's home node. */
 function withoutSlots(refs: Uint32Array): Uint32Array {
   const found = refs.slice();
   for (let i = 0; i < found.length; i += REF_WORDS) found[i] = 0;

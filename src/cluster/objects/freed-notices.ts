@@ -11,7 +11,7 @@ export class FreedNotices {
     this.#peers = peers;
   }
 
-  /** `refs`: five words each. */
+  /** Queues a notice for `node` that these objects were freed. `refs` has five words per object. */
   add(node: string, refs: Uint32Array): void {
     this.#waiting.getOrInsert(node, []).push(refs);
   }

@@ -13,9 +13,9 @@ const NONE = new Uint32Array(0);
 
 /** A local reference to a remote object. */
 interface Held {
-  /** The slot on the home node, and the id. */
+  /** The object's slot on its home node, followed by the four words of its id. */
   readonly words: Uint32Array;
-  /** Sequence number of the request that reported it to the home node. */
+  /** Sequence number of the request that reported this reference to the object's home node. */
   readonly at: number;
   /** True if something here needs the object; false if it is only a cached copy. */
   readonly kept: boolean;
@@ -23,7 +23,7 @@ interface Held {
 
 type HeldByKey = Map<string, Held>;
 
-/** Per-home state during a scan of the store's remote refs. */
+/** The refs to one node's objects, collected during a scan of the store's remote refs. */
 interface ListedHome {
   readonly low: number;
   readonly high: number;
@@ -32,14 +32,14 @@ interface ListedHome {
   readonly known: HeldByKey | undefined;
 }
 
-/** What this node has reported to a home node. */
+/** The references that this node has reported to one other node, and the state of its updates to that node. */
 interface Home {
   readonly refs: HeldByKey;
   /** Sequence number of the last full list. The home node ignores older requests. */
   wholeAt: number;
   /** A request is in flight. */
   isBusy: boolean;
-  /** An update skipped this home node because it was busy. */
+  /** An update was skipped because a request was in flight, so another one is due afterwards. */
   isLate: boolean;
   /** The earliest time of the next attempt after a failure. */
   retryAt: number;
@@ -52,9 +52,9 @@ export class HeldReferences {
   readonly #access: NodeAccess;
   readonly #peers: Peers;
   readonly #homes = new Map<string, Home>();
-  /** Home nodes that must be sent the full list. */
+  /** The nodes whose next update must list all references instead of only the changes. */
   readonly #resets = new Set<string>();
-  /** Refs about to be added to the store, seven words each. */
+  /** Refs to remote objects that are about to be added to the local store. Each ref is seven words. */
   readonly #arriving = new Set<Uint32Array>();
   #requests = firstRequest();
   #changes = -1;
@@ -83,8 +83,8 @@ export class HeldReferences {
   }
 
   /**
-   * Tells the home nodes of `remotes` (seven words each) that this node needs them, then runs `work` to add them to the
-   * store. An unreachable home is told later; until then, the containing object keeps them alive.
+   * Runs `work`, which adds the refs in `remotes` (seven words each) to the store. Their home nodes are notified first.
+   * An unreachable node is notified later; until then, the object that contains the refs keeps them alive.
    */
   async during<R>(remotes: Uint32Array, work: () => Promise<R>): Promise<R> {
     if (remotes.length === 0) return await work();
@@ -98,7 +98,7 @@ export class HeldReferences {
     }
   }
 
-  /** Schedules a full list for a home node that may have lost its state or missed a request. */
+  /** Makes the next update to `home` list all references, because it may have lost its state or missed a request. */
   reset(home: string): void {
     this.#resets.add(home);
   }
@@ -170,7 +170,7 @@ export class HeldReferences {
     if (!isWhole && changed.length === 0 && gone.length === 0) return;
     const states = this.#access.states(new Int32Array(wordsOf(gone)));
     const isFreed = (_: unknown, i: number) => states[i] === Code.FREED;
-    // Record drops before sending, so that nothing relies on a reference that the home node is about to release.
+    // Forget dropped refs before sending, so that no code relies on a reference that the peer is about to release.
     for (const [key] of gone) refs.delete(key);
     for (const [key, ref] of changed) if (!ref.kept) refs.set(key, ref);
     known.isBusy = true;
@@ -186,7 +186,7 @@ export class HeldReferences {
       for (const [key, ref] of changed) if ((refs.get(key)?.at ?? 0) < at) refs.set(key, ref);
       known.failures = 0;
     } catch {
-      // The request may or may not have arrived. Restore the freed refs, since a full list would not repeat the frees.
+      // The request may not have arrived. Put the freed refs back, so that the next update reports the frees again.
       for (const [key, ref] of gone.filter(isFreed)) if (!refs.has(key)) refs.set(key, ref);
       this.#resets.add(home);
       known.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, known.failures++);
@@ -244,7 +244,7 @@ export class HeldReferences {
   }
 }
 
-/** Starts sequence numbers at the machine's uptime, so they exceed a previous server's regardless of the wall clock. */
+/** Returns the first sequence number: the uptime in µs, which exceeds the numbers that any previous server used. */
 function firstRequest(): number {
   return Math.round(Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]) * 1e6);
 }

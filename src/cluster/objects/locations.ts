@@ -9,8 +9,8 @@ import { ClusterProtocolError } from "./protocol-error.ts";
 export const PRESENCE_PATH = "/v1/cluster/presence";
 
 /**
- * An object's state on a node. "unlisted": held, but not listed in the directory. "ended": freed or lost. "other": a
- * promise, a listed copy, or no reply.
+ * An object's state on a node. "unlisted": the node has it, but the directory does not list the copy. "ended": freed or
+ * lost. "other": not yet sealed, already listed in the directory, or the node did not reply.
  */
 export type Presence = "unlisted" | "ended" | "other";
 
@@ -23,7 +23,7 @@ export function presenceOf(access: NodeAccess, copies: Copies, body: unknown): P
   return state === 0 && !copies.has(idText(access.refOf(refs))) ? "unlisted" : "other";
 }
 
-/** Asks a node directly, because the directory lists only large copies, to keep small fetches cheap. */
+/** Asks a node whether it has an object. The directory cannot answer that, because it lists only large copies. */
 export function askPresence(peers: Peers, node: string, refs: Uint32Array): Promise<unknown> {
   return peers.send(node, PRESENCE_PATH, { refs }).catch((): Presence => "other");
 }

@@ -44,7 +44,7 @@ const isObjectAnswer = is.union<ObjectAnswer>(
   is.object({ state: is.oneOf("failed"), reason: is.string }),
 );
 
-/** Replies for many refs. Small objects without buffers or refs are packed: records would outweigh their bytes. */
+/** Replies for many refs. To save overhead, small objects without buffers or refs are concatenated in `payload`. */
 export type PackedAnswers = is.Shape<typeof isPackedAnswers>;
 const isPackedAnswers = is.object({
   /** For each ref, the length of its encoded value in `payload`, or -1 if its reply is the next entry of `objects`. */
@@ -63,7 +63,7 @@ const isReferencesRequest = is.object({
   whole: is.boolean,
   /** Objects that the sender needs. */
   add: refs,
-  /** Objects of which the sender has only evictable copies. It wants to be notified when they are freed. */
+  /** Objects of which the sender has only evictable copies. The sender wants a notice when they are freed. */
   cache: refs,
   drop: refs,
   /** Objects that the sender has freed cluster-wide. */
@@ -71,10 +71,10 @@ const isReferencesRequest = is.object({
 });
 export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
 
-/** `POST /v1/cluster/objects`: the sender holds references to these objects from now on. `at` is a sequence number. */
+/** Validates `POST /v1/cluster/objects`, which requests and references objects. `at` is a sequence number. */
 export const checkObjectsRequest = validator("a request for objects", is.object({ refs, at: is.count }));
 
-/** `POST /v1/cluster/freed` and `.../ready`: the sender's objects that were freed or sealed, five words each. */
+/** Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. */
 export const checkRefsMessage = validator("a list of refs", is.object({ refs }));
 
 /** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */

@@ -9,13 +9,13 @@ import { SPILL_VERIFICATION_TTL_MS, SPILLED_DESCRIBE_TIMEOUT_MS } from "../timeo
 import type { ExportedObjects } from "./exported-objects.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
 
-/** Maximum bytes of packed objects per reply. Further objects get a record each. */
+/** Maximum bytes of small objects concatenated into one reply. Any further objects are described individually. */
 const PACKED_BYTES = 1 << 20;
 
-/** Maximum refs and buffers per reply. Millions would block both servers long enough to be considered dead. */
+/** Maximum refs and buffers per reply. Millions would block both servers until the cluster considered them dead. */
 const MAX_PARTS = 32_768;
 
-/** Objects with more refs are refused. Each ref blocks both servers for about 5 µs, delaying directory renewals. */
+/** Objects that contain more refs are not sent. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
 const MAX_REFERENCES = 262_144;
 
 /** An object's encoded value and buffers: in memory, or in a file that has been verified. */
@@ -26,7 +26,7 @@ export class ObjectReader {
   readonly #store: Store;
   readonly #exported: ExportedObjects;
   readonly #gathered = new Uint8Array(PACKED_BYTES);
-  /** Cached verification results, by object id and file position. */
+  /** Whether a spill file is intact, cached by object id and file position. */
   readonly #verified = new Map<string, Promise<boolean>>();
 
   /** `store` must have been opened with `openMessages`. */
@@ -60,9 +60,7 @@ export class ObjectReader {
     return { small, payload, objects };
   }
 
-  /**
-   * Calls `work` with an object's payload, which stays valid until `work` settles. @throws FreedError, ObjectLostError
-   */
+  /** Calls `work` with an object's payload, which is valid until `work` settles. @throws FreedError, ObjectLostError */
   async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>): Promise<void> {
     const isOnDisk = this.#store.internals.server.objectInfo(ref)?.state === "spilled";
     const file = isOnDisk ? await this.#openOrRestore(ref) : undefined;
@@ -112,8 +110,8 @@ export class ObjectReader {
     }
   }
 
-  // Opens the spill file, or else restores the object and returns undefined. Restoring a damaged object marks it as
-  // lost and throws.
+  // Returns an object's spill file if it is intact. Otherwise restores the object to memory and returns undefined. If
+  // the file is damaged, the restore marks the object as lost and throws.
   async #openOrRestore(ref: ObjectRef): Promise<SpilledFile | undefined> {
     const file = await this.#store.internals.node.openSpilled(ref);
     if (file !== undefined && (await this.#isIntact(ref, file))) return file;

@@ -31,7 +31,7 @@ export class PayloadSender {
     this.#traffic = traffic;
   }
 
-  /** Resolves once the kernel no longer references the object's memory. @throws FreedError, ObjectLostError */
+  /** Sends a payload. Resolves once the kernel no longer uses its memory. @throws FreedError, ObjectLostError */
   send(node: string, response: ServerResponse, ref: ObjectRef, from: number): Promise<void> {
     return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async payload => {
       const isInMemory = Array.isArray(payload);
@@ -48,12 +48,12 @@ export class PayloadSender {
       const { socket } = response.req;
       const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, payload, from, sums));
       if (!isSent) await this.#write(node, response, chunksOf(payload, from), from, sums);
-      // The socket's queues still reference the object's pages, so wait for it to close, at the latest on idle timeout.
+      // A zero-copy send leaves the socket using the object's pages. Hold the object until the socket closes.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     });
   }
 
-  // Returns false if the core cannot use this socket, in which case the caller must write the payload.
+  // Sends the payload from a thread in the core. Returns false if that thread cannot use this socket.
   async #sendByThread(
     node: string,
     response: ServerResponse,
@@ -74,14 +74,14 @@ export class PayloadSender {
       if (!(await this.#access.upload(transfer, closing.signal, progress))) return false;
       response.end(new Uint8Array(sums.slice(-1).buffer));
     } catch {
-      // The peer resumes from another holder.
+      // The send failed. Close the connection, so that the peer resumes the download from another node.
       response.destroy();
     }
     await closed;
     return true;
   }
 
-  // Resolves when the response has closed.
+  // Writes the chunks and their checksums from this thread. Resolves when the response has closed.
   async #write(node: string, response: ServerResponse, chunks: Chunks, from: number, sums: ObjectSums): Promise<void> {
     let isClosed = response.destroyed;
     let isFull = false;
@@ -114,7 +114,7 @@ export class PayloadSender {
       }
       response.end();
     } catch {
-      // The peer resumes from another holder.
+      // The send failed. Close the connection, so that the peer resumes the download from another node.
       response.destroy();
     }
     while (!isClosed) await change();

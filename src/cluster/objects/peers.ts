@@ -90,7 +90,7 @@ export class Peers {
     return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
   }
 
-  /** Downloads a payload into its destinations. Returns the verified length, which falls short if the node failed. */
+  /** Downloads a payload into its destinations. Returns the bytes verified, which are too few if the node failed. */
   async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
     const path = pathOf(download);
     try {
@@ -108,7 +108,7 @@ export class Peers {
     }
   }
 
-  /** The live nodes, other than its home, that hold a copy of an object. */
+  /** Returns the live nodes that hold a copy of an object, excluding the object's home node. */
   async holders(id: string): Promise<string[]> {
     try {
       // If the directory is slow, report no copies and let the caller use the home node.

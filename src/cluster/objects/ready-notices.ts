@@ -5,7 +5,7 @@ import { REF_WORDS } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
-/** Maximum objects watched per peer. For the rest, the peer relies on its retries. */
+/** Maximum pending objects watched per peer. The peer gets no notice for further ones, and has to poll. */
 const MAX_WAITING = 10_000;
 
 /** Notifies peers when objects that they requested too early become available. */
@@ -20,7 +20,7 @@ export class ReadyNotices {
     this.#peers = peers;
   }
 
-  /** `refs`: five words each. */
+  /** Watches objects, and notifies `node` when they are ready. Each ref is five words. */
   add(node: string, refs: readonly Uint32Array[]): void {
     const waiting = this.#waiting.getOrInsert(node, new Set());
     const added = refs.filter(words => waiting.size < MAX_WAITING && !waiting.has(refKey(words)));

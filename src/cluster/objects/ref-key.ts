@@ -4,7 +4,7 @@ export function refKey(words: ArrayLike<number>, at = 0): string {
   return String.fromCharCode(a & 0xffff, a >>> 16, b & 0xffff, b >>> 16, c & 0xffff, c >>> 16, d & 0xffff, d >>> 16);
 }
 
-/** Joins the first `size` words of each part. */
+/** Concatenates the first `size` words of each part into one array. */
 export function joinWords(parts: readonly ArrayLike<number>[], size: number): Uint32Array {
   const words = new Uint32Array(parts.length * size);
   let at = 0;

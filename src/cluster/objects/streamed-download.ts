@@ -83,7 +83,7 @@ export async function streamedDownload(
       }
     }
   } catch {
-    // The caller resumes from another holder.
+    // Ignore the error: the caller sees a short byte count and resumes from another node.
   } finally {
     timer.cancel();
   }

@@ -4,26 +4,26 @@ import type { NodeService } from "../node-service.ts";
 import { ASK_LOAD, checkLoad, TaskPath } from "./task-messages.ts";
 
 /**
- * Tracks peers that temporarily accept no tasks, because they or this node cannot reach the directory, and the jobs
- * that only they can run.
+ * Tracks peers that temporarily accept no tasks, and holds the jobs that only those peers can run. A peer is absent
+ * while either it or this node cannot reach the cluster directory.
  */
 export class AbsentNodes {
   readonly #node: NodeService;
   readonly #absent = new Set<string>();
-  /** In submission order. */
+  /** Jobs that wait for an absent peer, in submission order. */
   #postponed: Job[] = [];
 
   constructor(node: NodeService) {
     this.#node = node;
   }
 
-  /** Records that a peer has replied "absent". */
+  /** Records that a peer has replied "absent", meaning that it accepts no tasks for now. */
   add(node: string): void {
     this.#absent.add(node);
   }
 
   has(node: string): boolean {
-    // Without the directory, peers will soon consider this node dead and cancel its tasks.
+    // While this node cannot reach the directory, treat all peers as absent: they would soon cancel its tasks.
     if (!this.#node.isDirectoryAvailable) this.#absent.add(node);
     return this.#absent.has(node);
   }

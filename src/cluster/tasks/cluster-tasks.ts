@@ -34,7 +34,7 @@ export class ClusterTasks implements Placement {
   readonly #offers: Offers;
   /** Keeps each client's jobs in order while they await placement, which may need a reply from a peer. */
   readonly #sequencers = new Map<number, Sequencer>();
-  /** Round-robin counter for jobs that this node cannot run. */
+  /** Round-robin counter that spreads the jobs this node cannot run over the other nodes. */
   #turn = 0;
   #isStopped = false;
 
@@ -52,7 +52,7 @@ export class ClusterTasks implements Placement {
       this.#executor.removeOthers(live);
       this.#offers.update(live);
       this.#dispatcher.absent.update(live, job => void this.#place(job, node.number));
-      // A peer that does not reply is polled again next time.
+      // Ignore errors: a peer that did not reply is polled again in the next interval.
       this.#dispatcher.update(live).catch(() => undefined);
     }, NODE_POLL_MS);
   }
@@ -87,7 +87,7 @@ export class ClusterTasks implements Placement {
         const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]));
         return number === undefined ? undefined : { number, node };
       }
-      // The node has just joined; its address arrives with the next directory renewal.
+      // The node has only just joined. Wait for the next directory renewal to provide its address.
       await sleep(PEER_RETRY_MS);
     }
   }
@@ -127,7 +127,7 @@ export class ClusterTasks implements Placement {
     void this.#openGate(node, gate, goesOn);
   }
 
-  // Retries, because the generator would wait forever if this message were lost.
+  // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
   async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
     while (!this.#isStopped && this.#node.others.includes(node)) {
       const isOpen = await this.#node.ask(node, TaskPath.GATE, { gate, goesOn }).then(
@@ -186,7 +186,7 @@ export class ClusterTasks implements Placement {
     inOrder(() => void this.#place(job, best));
   }
 
-  // Tries the best node, and the others only if this node lacks the resources for the job.
+  // Assigns a job to the node `best`. Other nodes are tried only if the local node lacks the job's resources.
   async #place(job: Job, best: string): Promise<void> {
     const { scheduler } = this.#host;
     const { absent } = this.#dispatcher;

@@ -4,7 +4,7 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import { checkNumbers, TaskPath } from "./task-messages.ts";
 
-/** Argument lists up to this size don't affect placement: sending them costs no more than the call message. */
+/** Argument lists up to this size are as cheap to send as the call itself, so they don't affect where it runs. */
 const SHORT_LIST_BYTES = 4096;
 
 /** The refs that determine where a call runs. */

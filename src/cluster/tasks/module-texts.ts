@@ -13,7 +13,7 @@ import { dirname, join, resolve } from "node:path";
 import { now } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
-/** This package's import name. It is external to bundles, so that tasks register with the worker's single copy. */
+/** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */
 const PACKAGE = "plasmid-store";
 
 const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)-/;
@@ -23,7 +23,7 @@ const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 /** Extracts the package name from a path under node_modules. */
 const PACKAGE_OF = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//s;
 
-/** Tasks are identified by their module's path, so preserve `import.meta.path` when bundling. */
+/** Rewrites a module's source so that it keeps its `import.meta.path` in a bundle. That path identifies its tasks. */
 function withOwnPath(text: string, path: string): string {
   const meta = `({ __proto__: import.meta, path: ${JSON.stringify(path)} },`;
   return text.replace(/\(\s*import\.meta\s*,/g, meta);
@@ -65,7 +65,7 @@ export class ModuleTexts {
       this.#hashes.set(path, hash);
     }
     const version = versionOf(sources);
-    // Timestamp the end of the scan. Otherwise a scan slower than the cache lifetime would rerun on every call.
+    // Take the time after the scan. Otherwise a slow scan's result would already be expired when it is cached.
     this.#versions.set(module, { version, at: now() });
     return version;
   }
@@ -95,7 +95,7 @@ export class ModuleTexts {
     return this.#files.get(`${version} ${module}`);
   }
 
-  /** Fetches a bundle into a file that workers can import. `packageDirectory` is the copy of this package they use. */
+  /** Fetches a bundle into a file that workers can import. `packageDirectory` is the workers' copy of this package. */
   saveBundle(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
     if (this.#directory === undefined) {
       removeStaleDirectories();
@@ -152,7 +152,7 @@ function versionOf(sources: ReadonlyMap<string, string>): string {
   return hasher.digest("hex");
 }
 
-/** Resolves a module's relative imports. Packages are considered part of the installation. */
+/** Returns the paths of a module's relative imports. Imported packages are ignored. */
 function importsOf(path: string, text: string): string[] {
   const loader = /\.([cm]?[jt]sx?)$/.exec(path)?.[1]?.replace(/^[cm]/, "");
   if (loader === undefined) return [];

@@ -8,7 +8,7 @@ import type { RemoteDispatcher } from "./remote-dispatcher.ts";
 import type { RemoteExecutor } from "./remote-executor.ts";
 import { ASK_LOAD, checkLoad, type Load, TaskPath } from "./task-messages.ts";
 
-/** A node that finishes its jobs within this time gets larger batches, since messaging costs more than the jobs. */
+/** If a node finishes a batch of jobs within this time, its next batch is larger, to amortize the messaging. */
 const QUICK_MS = 20;
 const MAX_AHEAD = 64;
 
@@ -19,9 +19,9 @@ export const NO_LOAD: Load = { workers: 0, free: 0, idle: 0 };
 class Target {
   /** In submission order. Cancelled jobs are removed when they reach the front. */
   readonly jobs = new Set<Job>();
-  /** Since when the node has had no free worker for these jobs. */
+  /** The time since which the node has had no free worker for these jobs. */
   fullSince = Number.POSITIVE_INFINITY;
-  /** Jobs sent per free worker. */
+  /** How many jobs to send for each free worker of the node. */
   ahead = 1;
   /** When the node was last sent jobs for all of its free workers. */
   filledAt = Number.NEGATIVE_INFINITY;
@@ -53,7 +53,7 @@ export class Offers {
   readonly #targets = new Map<string, Target>();
   readonly #workers = new Map<string, number>();
   #timer: Timeout | undefined;
-  /** The scheduler's queue has had jobs for `OFFER_DELAY_MS`. */
+  /** Whether jobs have waited in the local queue for `OFFER_DELAY_MS`, after which other nodes may take them. */
   #isQueueDue = false;
   #isStopped = false;
 
@@ -124,7 +124,7 @@ export class Offers {
     return target;
   }
 
-  // One loop per node, so that an unresponsive node does not delay the others.
+  // Polls one node's load and sends it jobs. Each node has its own loop, so that a slow node delays no others.
   async #serve(node: string, target: Target): Promise<void> {
     const isOwn = node === this.#node.number;
     while (!this.#isStopped && this.#hasJobs && (isOwn || this.#node.others.includes(node))) {
@@ -142,9 +142,9 @@ export class Offers {
     this.#runLocally(target.take(Number.POSITIVE_INFINITY));
   }
 
-  // Takes jobs that prefer this node.
+  // Dequeues the jobs that prefer `node`, as many as its current load allows.
   #takeOwn(node: string, target: Target, { workers, free }: Load): Job[] {
-    // The node accepts no tasks. Run its jobs locally, or they would wait for as long as all other workers are busy.
+    // The node accepts no tasks. Run its jobs locally; otherwise they would wait until some worker is idle.
     if (workers === 0) this.#runLocally(target.take(Number.POSITIVE_INFINITY));
     const time = now();
     if (free > 0) target.ahead = time - target.filledAt < QUICK_MS ? Math.min(MAX_AHEAD, target.ahead * 2) : 1;
@@ -157,7 +157,7 @@ export class Offers {
     return jobs;
   }
 
-  // Takes jobs that are waiting for other, busy nodes.
+  // Dequeues up to `count` jobs for `node` from those that prefer another node but have found it busy.
   #takeOthers(node: string, count: number): Job[] {
     const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
@@ -171,12 +171,12 @@ export class Offers {
     return this.#isQueueDue ? this.#scheduler.takeAway(count, job => this.#canSend(node, job)) : [];
   }
 
-  // A job received from a peer is not forwarded, because that peer expects the result on this node.
+  // Whether a job may go to `node`. Jobs received from a peer stay here, where that peer expects the result.
   #canSend(node: string, job: Job): boolean {
     return this.#dispatcher.isPossible(node, job) && !this.#executor.has(job);
   }
 
-  // Queued jobs that the node rejects go back to the front of the local queue.
+  // Sends jobs to a node. Rejected jobs run locally; those from `queued` return to the front of the local queue.
   async #send(node: string, jobs: readonly Job[], queued: readonly Job[]): Promise<void> {
     const rejected = new Set(await this.#dispatcher.send(node, [...jobs, ...queued]));
     for (const job of queued.toReversed()) if (rejected.delete(job)) this.#scheduler.keep(job, { isFirst: true });
@@ -194,7 +194,7 @@ export class Offers {
       .ask(node, TaskPath.IDLE, ASK_LOAD)
       .then(checkLoad)
       .catch(() => NO_LOAD);
-    // Keep an absent node's last worker count, since it is not refreshed when the node returns.
+    // A node reports 0 workers while it accepts no tasks. Keep its old count, which nothing would refresh later.
     if (load.workers > 0 || !this.#workers.has(node)) this.#workers.set(node, load.workers);
     return load;
   }

@@ -32,17 +32,17 @@ interface RemoteCall {
   readonly node: string;
   readonly task: string;
   readonly results: readonly ObjectRef[];
-  /** The first cell of a generator's output, which is available before the task finishes. */
+  /** For a generator, the head of its linked list of values. It is available before the task finishes. */
   readonly firstCell: ObjectRef | undefined;
   /** The host's id for the client that submitted the task. */
   readonly program?: number;
-  /** Holds the module's bundle until the node has fetched it. */
+  /** A ref that keeps the module's bundle alive until the remote node has fetched it. */
   bundle?: ObjectRef;
   /** The node has received the call, or may have. */
   isSent: boolean;
   /** Number of times the call was cancelled. */
   cancels: number;
-  /** A cancellation is still to be sent, because it must not overtake the call or because sending it failed. */
+  /** A cancellation still has to be sent: either the call itself was not sent yet, or the last attempt failed. */
   isCancelDue: boolean;
   /** Called when the results are ready on the remote node. */
   readonly finish: (hasFailed: boolean) => void;
@@ -50,10 +50,10 @@ interface RemoteCall {
   readonly lose: (why: string) => void;
 }
 
-/** Number of remote results whose task is remembered, so that an error can name it if the result is lost. */
+/** How many remote results have their task name remembered, for the error message if a result is lost. */
 const MAX_RESULT_ORIGINS = 10_000;
 
-/** Actor calls are numbered from here, above all job numbers. */
+/** The first number for actor calls. It is above all job numbers, so the two never collide. */
 const FIRST_ACTOR_CALL = 2 ** 40;
 
 /** Sends this node's tasks and actor calls to other nodes, and collects the results. */
@@ -64,23 +64,21 @@ export class RemoteDispatcher {
   readonly #host: TaskHost;
   readonly #texts: ModuleTexts;
   readonly #log: ErrorLog;
-  /** Identifies this run of the server. */
+  /** A random id that changes when the server restarts. */
   readonly #epoch = crypto.randomUUID();
   readonly #remoteCalls = new Map<number, RemoteCall>();
-  /** Clients that have sent tasks to each peer. Peers are told when one disconnects, and stop its named actors. */
+  /** The clients that have sent tasks to each peer. When a client disconnects, those peers are notified. */
   readonly #clients = new RetryOutbox((node, parts) =>
     this.#node.ask(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
   );
-  /**
-   * Tasks failed because their node was lost, though it may still be running them. Cancelling twice kills the worker.
-   */
+  /** Tasks to cancel on nodes that were presumed dead. Each is listed twice, which kills its worker. */
   readonly #orphans = new RetryOutbox((node, parts) =>
     this.#node.ask(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
   );
   readonly #bundles: StoredBundles;
   /**
-   * Unanswered messages with bundles, by node. Later calls must not overtake them, and stay in order by awaiting the
-   * same promise.
+   * Per node, the messages with bundles that are still unanswered. Later calls to that node await `end`, so that they
+   * cannot overtake those messages and stay in order among themselves.
    */
   readonly #resending = new Map<string, { count: number; readonly end: PromiseWithResolvers<void> }>();
   readonly #placeAgain: (job: Job) => void;
@@ -116,7 +114,7 @@ export class RemoteDispatcher {
 
   /** Whether the node is eligible to run the job's module. */
   isPossible(node: string, { call }: Pick<Job, "call">): boolean {
-    // The job runs from a peer's bundle; this node's own copy of the module, if any, is a different version.
+    // A job that runs from a peer's bundle cannot be forwarded: this node lacks that version of the module's source.
     if (call.file !== undefined) return false;
     return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= now();
   }
@@ -156,7 +154,7 @@ export class RemoteDispatcher {
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     this.#pendingActorCalls.set(key, { number, ended });
     const finish = () => {
-      // The arguments had to be held until the actor received them.
+      // The call has finished, so this node no longer needs to hold its arguments or result.
       for (const ref of [args, result]) this.#host.release(ref);
       this.#pendingActorCalls.delete(key);
       resolve();
@@ -208,7 +206,7 @@ export class RemoteDispatcher {
   /** Detects calls whose node has left or restarted, or whose completion message was lost. */
   async update(live: ReadonlySet<string>): Promise<void> {
     const numbers = new Map<string, number[]>();
-    // A client's disconnect notice must not overtake its calls.
+    // Find clients with unfinished calls. Their disconnect notices must wait, so as not to overtake those calls.
     const busy = new Set<number | undefined>();
     for (const [number, { node, program, isSent }] of this.#remoteCalls) {
       busy.add(program);
@@ -300,7 +298,7 @@ export class RemoteDispatcher {
     if (origin === undefined) return false;
     const { task, node } = origin;
     const message = `the result of task "${task}" was only on node ${this.#node.nameOf(node)}, which is gone`;
-    // Make the promise local again, so that this process can fill it with the error.
+    // The result was expected from the lost node. Make it a local promise, so that the error can be stored in it.
     if (!this.#store.internals.node.redirect(words)) return false;
     rejectResults(
       this.#store,
@@ -339,7 +337,7 @@ export class RemoteDispatcher {
       return checkReplies(await this.#node.ask(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
     } catch (error) {
       this.#log("sending tasks to another node failed", error);
-      // The node may still have received the calls. `update` will query their states.
+      // The node may have received the calls anyway, so count them as accepted. `update` will query their states.
       return parts.map(() => "taken");
     }
   }
@@ -357,7 +355,7 @@ export class RemoteDispatcher {
     return await sending;
   }
 
-  // Jobs whose module cannot be bundled are returned, to run locally.
+  // Resends jobs with bundles of their modules. Returns the jobs that must run locally, such as if bundling fails.
   async #sendBundles(node: string, jobs: readonly Job[]): Promise<Job[]> {
     const parts: SentCall[] = [];
     const [bundled, staying]: [Job[], Job[]] = [[], []];

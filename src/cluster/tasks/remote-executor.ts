@@ -38,7 +38,7 @@ import type {
 import { checkStrings, TaskPath } from "./task-messages.ts";
 
 interface IncomingCall {
-  /** Holds the results until the peer has referenced them. */
+  /** Refs that keep the results alive until the calling node has registered its own references. */
   results: readonly ObjectRef[];
   /** True for a task, which the peer may resubmit; false for an actor call. */
   readonly isTask: boolean;
@@ -67,7 +67,7 @@ interface PeerState {
   outbox: { readonly parts: DoneCall[]; readonly lines: SentLines[] } | undefined;
   /** Settles when the most recent actor call has been handed to its actor. */
   lastCall: Promise<void>;
-  /** Grace period for a peer that has just joined and may not be in the node list yet. */
+  /** Until this time, the peer is not considered gone: it may have just joined and not be listed yet. */
   newUntil: number;
 }
 
@@ -97,9 +97,7 @@ export class RemoteExecutor {
     this.#log = log;
   }
 
-  /**
-   * Whether this node accepts tasks. Without the directory it will soon count as dead and its tasks rerun elsewhere.
-   */
+  /** Whether this node accepts tasks. It doesn't while the directory is unreachable: peers will presume it dead. */
   get isOpen(): boolean {
     return !this.#isStopped && this.#node.isDirectoryAvailable;
   }
@@ -109,7 +107,7 @@ export class RemoteExecutor {
     this.#isStopped = true;
   }
 
-  /** Number of calls, remote or local, that will need a worker soon. */
+  /** Number of calls, remote or local, that are waiting for their arguments and will soon need a worker. */
   get arriving(): number {
     const time = now();
     return this.#arriving
@@ -129,7 +127,7 @@ export class RemoteExecutor {
   run(peer: string, { epoch, parts }: CallsOf<SentCall>): Reply[] {
     const state = this.#stateOf(peer, epoch);
     return parts.map(call => {
-      // The peer resends a message if the reply was lost.
+      // Ignore a duplicate: the peer resends its message if our reply was lost.
       if (state.calls.has(call.number)) return "taken";
       if (!this.isOpen) return "absent";
       const file = this.#fileOf(call);
@@ -179,9 +177,7 @@ export class RemoteExecutor {
     }
   }
 
-  /**
-   * Resolves once peers have had time to request the latest results, or at the deadline `end`. Await before stopping.
-   */
+  /** Delays shutdown until peers have had time to request the latest results, but not beyond the time `end`. */
   async settled(end: number): Promise<void> {
     for (;;) {
       await this.#pendingReports.wait(end - now());
@@ -239,13 +235,13 @@ export class RemoteExecutor {
     const entry: IncomingCall = { results, isTask: true, end: undefined, arrival, cancels: 0 };
     state.calls.set(number, entry);
     this.#numbers.set(call, number);
-    // After KEEP_MS the peer has referenced the generator's first value, so stop holding it.
+    // Release the generator's values after `RESULT_HOLD_MS`. By then the peer holds its own reference to them.
     if (stream) startTimeout(() => (entry.results = call.results), RESULT_HOLD_MS).unref();
     const { owner, sequencer } = this.#clientOf(peer, state, sent.program ?? 0);
     this.#arriving.set(entry, now());
     const arrived = () => {
       this.#arriving.delete(entry);
-      // The argument list now holds these objects.
+      // Release the argument objects: the stored argument list now keeps them alive.
       for (const ref of needs) this.#host.release(ref);
     };
     const fail = (error: unknown) => {
@@ -265,8 +261,8 @@ export class RemoteExecutor {
         fail(error);
       }
     };
-    // Fetch the arguments before the task takes a worker. Later tasks can overtake it only while it waits for objects
-    // that its arguments refer to.
+    // Fetch the arguments before the task takes a worker. Tasks keep their order while their argument lists are
+    // fetched, but not while they wait for the objects that those lists refer to.
     const missing = needs.filter(ref => !this.#store.contains(ref));
     const objects = missing.length === 0 ? undefined : this.#store.wait(missing, { signal: arrival.signal });
     objects?.catch(() => undefined);
@@ -282,12 +278,12 @@ export class RemoteExecutor {
     await this.#store.wait([args], { signal });
     if (this.#store.contains(args)) return;
     const reason = await this.#store.get(args, { signal }).catch((error: unknown) => error);
-    // Other errors are reported by the worker.
+    // Throw only if the argument list is lost or its node is unreachable. The worker reports any other error.
     if (isCutOff(reason)) throw reason;
   }
 
-  // Forgets the call, so that the peer sees "unknown" and decides whether to retry. Storing a failure here would shadow
-  // the retry's result.
+  // Abandons a call. The peer's next poll finds it "unknown", and the peer decides whether to retry. No failure is
+  // stored, because readers here would see it instead of the retry's result.
   #giveUp(state: PeerState, number: number): void {
     const results = state.calls.get(number)?.results ?? [];
     state.calls.delete(number);
@@ -302,7 +298,7 @@ export class RemoteExecutor {
     state.calls.set(number, entry);
     const given = this.#store.parse(args);
     const arrived = this.#store.wait([given], { signal: arrival.signal });
-    // The rejection is handled later, when it is this call's turn.
+    // Suppress the unhandled rejection. `call` awaits this promise later, after the preceding calls.
     arrived.catch(() => undefined);
     const call = async () => {
       await arrived;
@@ -319,7 +315,7 @@ export class RemoteExecutor {
       .catch(error => this.#log("waiting for an actor call failed", error));
   }
 
-  // Creates a local promise with the result's original id. A local process may already be waiting for it.
+  // Creates a local promise for a result, with the id that the calling node chose. It may already have waiters here.
   #promise(text: string): ObjectRef {
     const { a, b, c, d } = ObjectRef.parse(text);
     const result = this.#store.internals.refs.promise([0, a, b, c, d]);
@@ -380,7 +376,7 @@ export class RemoteExecutor {
     this.#outboxFor(peer, state).parts.push(call.end);
   }
 
-  // Batches one tick's output and results into one message, so that output never arrives after its task's result.
+  // Returns the next message to a peer. Console output and results share it, so output never arrives after its result.
   #outboxFor(peer: string, state: PeerState): NonNullable<PeerState["outbox"]> {
     if (state.outbox !== undefined) return state.outbox;
     state.outbox = { parts: [], lines: [] };
@@ -399,7 +395,7 @@ export class RemoteExecutor {
         parts.map(({ number }) => number),
       );
     } catch {
-      // The peer recovers a lost report by polling the states of its calls.
+      // Starts releasing reported results. If the report was lost, the peer learns of them by polling.
     }
   }
 
@@ -411,7 +407,7 @@ export class RemoteExecutor {
     }, CALL_DEDUPLICATION_MS).unref();
   }
 
-  // Releases results once the peer has referenced them, and the rest when `leftMs` runs out.
+  // Releases each call's results once the peer has referenced them, or after `leftMs` at the latest.
   #release(state: PeerState, numbers: readonly number[], leftMs: number): void {
     const left = numbers.filter(number => {
       const call = state.calls.get(number);

@@ -1,8 +1,8 @@
 import { NodeUnavailableError } from "../../base/errors.ts";
 
 /**
- * Ids to deliver to peers, retried until acknowledged. They are kept for a peer that has left, since it may return
- * without knowing that it was considered gone.
+ * Delivers lists of ids to peers, retrying until they are acknowledged. Ids for a peer that has left are kept, because
+ * the peer may return without knowing that it was considered gone.
  */
 export class RetryOutbox {
   readonly #send: (node: string, numbers: readonly number[]) => Promise<unknown>;
@@ -30,7 +30,7 @@ export class RetryOutbox {
     try {
       await this.#send(node, numbers);
     } catch (error) {
-      // Retry only if the peer was unreachable. One running an older release would reject the message every time.
+      // Retry only if the peer was unreachable. A peer that runs an older release would reject every attempt.
       if (error instanceof NodeUnavailableError) for (const number of numbers) this.add(node, number);
     }
   }

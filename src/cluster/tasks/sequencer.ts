@@ -8,7 +8,7 @@ interface Ticket {
   isPassed: boolean;
 }
 
-/** Runs steps in the order they joined, though they become ready in any order. A late step is overtaken on timeout. */
+/** Runs steps in the order in which they were reserved. If a step is not ready in time, later ones go ahead of it. */
 export class Sequencer {
   readonly #tickets = new Set<Ticket>();
   readonly #onEmpty: () => void;

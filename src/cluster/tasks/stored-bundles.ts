@@ -3,7 +3,7 @@ import type { Store } from "../../store/store.ts";
 import { BUNDLE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 
-/** Stores module bundles as objects for peers to fetch. A module's calls share one, which lives while they hold it. */
+/** Stores module bundles as objects for peers to fetch. All unfinished calls of a module share one object. */
 export class StoredBundles {
   readonly #store: Store;
   readonly #texts: ModuleTexts;
@@ -14,7 +14,7 @@ export class StoredBundles {
     this.#texts = texts;
   }
 
-  /** @throws (rejects) if the module cannot be bundled, or the store stays full */
+  /** Returns a ref to a module's bundle. @throws (rejects) if it cannot be bundled, or the store stays full */
   refOf(module: string, version: string): Promise<ObjectRef> {
     const key = `${version} ${module}`;
     const known = this.#bundles.get(key);

@@ -4,7 +4,7 @@ import * as is from "../../rpc/schema.ts";
 import { isJobOptions } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 
-/** A message's path is its tag. */
+/** The URL path of each kind of message. */
 export const TaskPath = {
   /** Asks how many workers have been idle for a while. With `ASK_LOAD` as the message, asks for a `Load`. */
   IDLE: "/v1/cluster/tasks/idle",
@@ -16,7 +16,7 @@ export const TaskPath = {
   DONE: "/v1/cluster/tasks/done",
   /** Polls the states of calls, in case a message was lost or the receiver has restarted. */
   STATES: "/v1/cluster/tasks/states",
-  /** Lists each call once per cancellation so far, which makes the message safe to resend. */
+  /** Cancels calls. A call is listed once for each time it was cancelled, which makes the message safe to resend. */
   CANCEL: "/v1/cluster/tasks/cancel",
   /** Lists clients that have disconnected from the sender. */
   ENDED: "/v1/cluster/tasks/ended",
@@ -26,7 +26,7 @@ export const TaskPath = {
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
   END_ACTOR: "/v1/cluster/tasks/end-actor",
-  /** Asks whether anything other than an evictable object retains any of these objects. */
+  /** Asks whether the receiver still uses any of these objects. References from evictable objects don't count. */
   KEEP: "/v1/cluster/tasks/keep",
 } as const;
 
@@ -46,7 +46,7 @@ const isLoad = is.object({
   idle: is.count,
 });
 
-/** A batch of items about one host's calls. `epoch` changes when the host restarts, so call numbers stay unique. */
+/** A batch of items about one host's calls. `epoch` changes on restart, which distinguishes reused call numbers. */
 export interface CallsOf<Part> {
   readonly epoch: string;
   readonly parts: readonly Part[];
@@ -71,7 +71,7 @@ const isSentCall = is.object({
   options: isJobOptions,
   /** The sender's number for the client that submitted the call. Default: 0, which all actors share. */
   program: is.optional(is.count),
-  /** Ref to a bundle of the module and its imports. Sent after the reply "unknown". */
+  /** Ref to a bundle of the module and its imports. Sent only after the receiver has replied that it lacks them. */
   bundleRef: is.optional(is.string),
 });
 
@@ -136,7 +136,7 @@ export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
 /** The type of the request for each path. */
 export type TaskRequests = { [Path in TaskPath]: is.Infer<(typeof REQUEST_SCHEMAS)[Path]> };
 
-/** @throws ClusterProtocolError */
+/** Validates a request against the schema for its path. @throws ClusterProtocolError */
 export function checkRequest<Path extends TaskPath>(path: Path, message: unknown): TaskRequests[Path] {
   return validator<unknown>(`a request for ${path}`, REQUEST_SCHEMAS[path])(message) as TaskRequests[Path];
 }
@@ -147,7 +147,7 @@ export const checkReplies = validator("replies to calls", is.array(isReply));
 export const checkStates = validator("states of calls", is.array(isCallState));
 const checkCounts = validator("worker counts", isLoad);
 
-/** An older server reports only its number of idle workers. @throws ClusterProtocolError */
+/** Validates a peer's load. An older server sends only its number of idle workers. @throws ClusterProtocolError */
 export function checkLoad(message: unknown): Load {
   return is.count(message) ? { workers: Math.max(1, message), free: message, idle: message } : checkCounts(message);
 }
