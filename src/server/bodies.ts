@@ -1,13 +1,13 @@
 import { Budget, type Release } from "../base/budget.ts";
 import type { Body } from "./http/forms.ts";
 
-/** Limit on the bytes that in-flight responses hold outside the stores. */
+/** Limit on the total bytes that responses in progress have copied out of the stores. */
 const MAX_COPIED_BYTES = 128 * 2 ** 20;
 /** Limit on the total bytes of large request bodies buffered in memory. */
 const MAX_READ_BYTES = 256 * 2 ** 20;
-/** At least this many bodies fit in a budget, whatever their size. */
+/** A body is charged at most 1/MIN_BODIES of a memory budget, so that this many always fit. */
 const MIN_BODIES = 4;
-/** Size of the ETag cache. Keys include the Accept header, so each can be up to 16 KiB. */
+/** Maximum entries in the ETag cache. A key includes the Accept header, so it can be up to 16 KiB. */
 const MAX_TAGS = 1024;
 
 /** A response body that stays valid until the last response using it has closed. */
@@ -34,7 +34,7 @@ export class SharedBody {
   }
 }
 
-/** Tracks large request and response bodies. Without it, stalled clients could each hold a copy, with no limit. */
+/** Limits the memory used by large request and response bodies. Otherwise each stalled client could hold a copy. */
 export class Bodies {
   /** Budget for response bytes copied out of the stores. */
   readonly copies = new Budget(MAX_COPIED_BYTES, MAX_COPIED_BYTES / MIN_BODIES);

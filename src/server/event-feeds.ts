@@ -89,7 +89,7 @@ class Feed {
     return this.#subscribedAt + String(number).padStart(NUMBER_DIGITS, "0");
   }
 
-  /** Sequence number of a client's last event id. Ids from an earlier subscription sort before the whole buffer. */
+  /** Returns the sequence number in an event id. An id from an earlier subscription maps to before the buffer. */
   #numberOf(id: string): number {
     const number = Number(id.slice(-NUMBER_DIGITS));
     return Math.min(number, id.slice(0, -NUMBER_DIGITS) === this.#subscribedAt ? this.#last : this.#startNumber - 1);
@@ -100,7 +100,7 @@ class Feed {
     const subscription = this.#store.subscribe();
     this.#subscription = subscription;
     this.#subscribedAt = String(Date.now());
-    // Events between two subscriptions are lost, so skip a number to give earlier readers a gap.
+    // Events since the previous subscription were not recorded. Skip a number, so that returning readers see a gap.
     this.#last = Math.max(this.#last + 1, eventCount(this.#store));
     this.#startNumber = this.#last;
     void this.#follow(subscription);

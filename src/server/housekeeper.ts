@@ -28,10 +28,10 @@ export interface HousekeeperListener {
   destroyed(store: string): void;
 }
 
-/** Periods of the spill check and of compaction, in ticks. */
+/** Intervals between spill checks and between compactions, in housekeeping ticks. */
 const SPILL_EVERY = 4;
 const COMPACT_EVERY = 200;
-/** Summing evictable bytes scans all objects under the lock, so pause for this multiple of the scan's duration. */
+/** A scan for evictable bytes locks the store, so the pause after it is this many times as long as the scan. */
 const SUM_PAUSE = 200;
 
 /**
@@ -76,7 +76,7 @@ export class Housekeeper {
     if (this.#ticks % COMPACT_EVERY === 0) core.plasmid_compact(at);
   }
 
-  /** If the check finds damaged tables, the next call that takes the lock repairs them. */
+  /** Runs a consistency check. If it finds damaged tables, the next call that takes the lock repairs them. */
   #check(): void {
     try {
       this.#segment.check(this.#segment.core.plasmid_check(this.#segment.at));
@@ -98,8 +98,8 @@ export class Housekeeper {
     // Evictable objects need not be spilled: a put can evict them immediately.
     const evictable = this.#stats[Stats.evictable >> 2]!;
     if (this.#stats[Stats.spillFolders >> 2] === 0) {
-      // Estimate from the object count: many stores are normally full of evictable objects, and summing their bytes
-      // takes the lock.
+      // The store cannot spill, so request a GC unless enough is evictable. Compare object counts rather than bytes,
+      // because summing the bytes would lock the store.
       if (evictable <= this.#stats[Stats.objects >> 2]! * (1 - spillFrom)) this.#requestCollection();
       return;
     }

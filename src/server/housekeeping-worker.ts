@@ -51,7 +51,7 @@ function sweep(options: Sweep): void {
 
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
   const bytes = Buffer.byteLength(json);
-  // The server doesn't wait for small bodies to be sent, so it would not know when the shared buffer is free again.
+  // Use the shared buffer only for large pages. The server knows when a large body has been sent, but not a small one.
   if (memory !== undefined && bytes > SMALL_BODY_BYTES && bytes <= memory.byteLength) {
     report({ id, body: Buffer.from(memory).write(json) });
     return;

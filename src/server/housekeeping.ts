@@ -11,9 +11,9 @@ import { STORE_SWEEP_INTERVAL_MS } from "./timeouts.ts";
 /** Path of the worker module inside the executable built by scripts/release/binary.ts. */
 const COMPILED_WORKER_PATH = "/$bunfs/root/server/housekeeping-worker.js";
 
-/** Listings share one thread, so more concurrency would only use more memory and delay all of them. */
+/** Maximum concurrent object listings. They share one thread, so more would only use memory and delay the rest. */
 const MAX_LISTINGS = 4;
-/** Fits the largest page unless its names are long. */
+/** Size of the shared buffer for a page of listed objects. It fits the largest page unless the names are long. */
 const PAGE_BYTES = 2 ** 23;
 
 /** Runs the housekeeping thread, which maintains the stores and does work that would block the server's event loop. */
@@ -71,7 +71,7 @@ export class Housekeeping {
   }
 
   /**
-   * Lends out the shared page buffer, or undefined if another request is using it. Allocating a buffer of this size per
+   * Calls `use` with the shared page buffer, or with undefined if another request has it. Allocating such a buffer per
    * request would trigger a GC that blocks the event loop for milliseconds.
    */
   async withPageMemory(use: (memory: SharedArrayBuffer | undefined) => Promise<void>): Promise<void> {
@@ -101,7 +101,7 @@ export class Housekeeping {
     }
   }
 
-  /** Acquires and releases a store's lock. @throws HttpError */
+  /** Checks that a store's lock is available, by acquiring and releasing it. @throws HttpError */
   async probe(store: string): Promise<void> {
     await this.#run({ store });
   }

@@ -123,7 +123,7 @@ function parseCursor(cursor: string, sort: string): Position {
     const [ownSort, key, slot] = JSON.parse(Buffer.from(cursor, "base64url").toString()) as [string, ...Position];
     if (ownSort === sort && typeof slot === "number") return [key, slot];
   } catch {
-    // A malformed cursor gets the same error as any other invalid one.
+    // Ignore the parse error, and report the invalid cursor below.
   }
   throw invalidCursor();
 }

@@ -47,7 +47,7 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
   }
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, handle({}));
-  // Tools such as socat half-close after sending the request. Only on TCP is that treated as a disconnect.
+  // Allow half-open connections, because tools such as socat close their sending side after the request.
   Object.assign(server, { httpAllowHalfOpen: true });
   const before = process.umask(0o177);
   try {
@@ -116,7 +116,7 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
 /** Fraction of the free file descriptors that connections may use. Stores and workers need the rest. */
 const DESCRIPTOR_SHARE = 0.8;
 
-/** Connection limit per listener. Once descriptors run out, the event loop spins on accept and new clients hang. */
+/** Returns the connection limit per listener. Running out of descriptors would make the event loop spin on accept. */
 function connectionLimit(listeners: number): number {
   const limit = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity;
   return Math.ceil(((Number(limit) - readdirSync("/proc/self/fd").length) * DESCRIPTOR_SHARE) / listeners);

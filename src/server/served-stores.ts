@@ -39,7 +39,7 @@ export class ServedStores {
     return [...this.#stores.keys()];
   }
 
-  /** @throws StoreNotFoundError if the server does not serve it */
+  /** Returns a store by name. @throws StoreNotFoundError if the server does not serve it */
   get(name: string): Store {
     const store = this.#stores.get(name);
     if (store === undefined) throw new StoreNotFoundError(`this server has no store "${name}"`);
@@ -61,9 +61,7 @@ export class ServedStores {
     return all;
   }
 
-  /**
-   * Destroys the stores created by a failed start. Otherwise the next start would reuse them and ignore its options.
-   */
+  /** Destroys the stores that a failed start created. Otherwise the next start could not apply its options. */
   removeCreated(): void {
     for (const store of this.#created) {
       try {
@@ -80,7 +78,7 @@ export class ServedStores {
 
   close(): void {
     for (const store of this.#stores.values()) {
-      // Resign explicitly: the process stays attached if it still holds views or has the store open elsewhere.
+      // Give up the server role explicitly, because open views or handles can keep this process attached after close.
       store.internals.server.resign();
       store.close();
     }
@@ -109,7 +107,7 @@ function openServed(
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
 }
 
-/** Logs the options that don't apply because the store already exists. They would go unnoticed until it is full. */
+/** Logs the options that an existing store ignores. Otherwise the user would notice only when the store is full. */
 function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, log: Log): void {
   const stats = store.stats();
   const report = (option: string, advice: string) =>

@@ -183,7 +183,7 @@ export class PlasmidServer {
         const httpError = httpErrorOf(error);
         if (httpError.status === 500)
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
-        // The library calls the cluster routes itself and rethrows their messages, so don't adapt those for HTTP users.
+        // Adapt the message for HTTP users, except on cluster routes, whose errors the library rethrows as they are.
         const isOwn = request.url?.startsWith("/v1/cluster");
         sendError(response, httpError, isOwn ? httpError.message : messageFor(httpError, "http"));
       }

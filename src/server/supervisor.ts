@@ -10,7 +10,7 @@ export class Supervisor {
     this.#socket = environment.NOTIFY_SOCKET || undefined;
     const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
-    // systemd recommends half the interval. Sending from the event loop lets it detect a blocked server.
+    // Ping at half the watchdog interval, as systemd recommends. A blocked event loop then stops the pings.
     this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000).unref();
   }
 
@@ -18,7 +18,7 @@ export class Supervisor {
     this.#send("READY=1");
   }
 
-  /** Call before a reload, and `ready` after it; systemd waits for the latter. */
+  /** Notifies systemd that a reload has begun. Call `ready` afterwards, because systemd waits for it. */
   reloading(): void {
     this.#send("RELOADING=1");
   }

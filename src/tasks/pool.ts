@@ -264,7 +264,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     await this.close();
   }
 
-  /** @internal The scheduler creates a full ref only when a call becomes a job. */
+  /** @internal True unless tasks run inline: the scheduler creates the full ref itself when it needs one. */
   protected override get acceptsBareRefs(): boolean {
     return this.#inline === undefined;
   }

@@ -28,7 +28,7 @@ export const RESULT_SPACE_TIMEOUT_MS = 30_000;
 /** How long a generator's next value waits for space, which a slow reader frees as it advances. */
 export const STREAM_SPACE_TIMEOUT_MS = 600_000;
 
-/** How long a failure waits for space. After that, readers get a shortened one or an ObjectLostError. */
+/** How long a task's error waits for space. After that, readers get a shortened error or an ObjectLostError. */
 export const FAILURE_SPACE_TIMEOUT_MS = 2000;
 
 /** Interval between two attempts to store a failure. */
@@ -42,10 +42,10 @@ export const TASK_REPORT_DELAY_MS = 1;
 /** How long an actor delays a report to batch it with further calls. */
 export const ACTOR_REPORT_DELAY_MS = 2;
 
-/** Shorter waits for space are not reported to the host. */
+/** A worker reports a wait for store space to the host only once it has lasted this long. */
 export const SPACE_WAIT_REPORT_DELAY_MS = 20;
 
-/** Shorter blocking reads are not reported to the host. */
+/** A worker reports a blocking read to the host only once it has lasted this long. */
 export const BLOCKED_REPORT_DELAY_MS = 2;
 
 /** The window of the rate limit on a worker's forwarded output. */
@@ -56,13 +56,13 @@ export const RUNNING_REPORT_INTERVAL_MS = 100;
 
 // Polling and retries
 
-/** How often a worker checks whether all its tasks are only waiting. */
+/** How often a worker checks whether its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;
 
 /** How often a worker measures its memory. */
 export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 
-/** A busy actor reads its messages this often between calls, because one may cancel the next call. */
+/** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
 /** How often a worker checks whether to collect garbage to release dropped actor proxies. */

@@ -35,6 +35,6 @@ export function accepted<F extends { type: string }>(header: string | undefined,
   const ranges = listOf(header).map(mediaRangeOf);
   const fitting = ranges.filter(({ fit }) => fit >= 0);
   if (fitting.length === ranges.length) return ranked(ranges, forms);
-  // A range such as `application/json;version=2` matches no form, but its base type is a better response than 406.
+  // As a last resort, ignore unsupported parameters: for `application/json;version=2`, JSON is better than a 406.
   return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
 }

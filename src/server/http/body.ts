@@ -12,9 +12,7 @@ export function lengthOf({ headers }: IncomingMessage): number | undefined {
 /** Requests whose clients are waiting for 100 Continue. */
 const awaitingContinue = new WeakMap<IncomingMessage, ServerResponse>();
 
-/**
- * Records an `Expect: 100-continue` request (curl sends it for large files), so it can be rejected before the upload.
- */
+/** Defers the reply to `Expect: 100-continue`, so that a request can be rejected before its body is uploaded. */
 export function postponeBody(request: IncomingMessage, response: ServerResponse): void {
   awaitingContinue.set(request, response);
 }

@@ -1,13 +1,13 @@
 import { parametersOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
-/** TextDecoder treats these labels as windows-1252, which differs from Latin-1 starting at 0x80. */
+/** Charset names for Latin-1. TextDecoder would decode them as windows-1252, which differs from 0x80 on. */
 const LATIN_1 = /^(?:iso[-_]?8859-?1(?::1987)?|latin-?1|l1)$/;
 const ASCII = /^(?:(?:us-)?ascii|ansi_x3\.4-1968)$/;
 
 function charsetOf(contentType: string): string {
   const charset = parametersOf(contentType).get("charset");
-  // Some clients label UTF-8 as ASCII. Other supersets of ASCII will fail to decode.
+  // Decode "ASCII" as UTF-8, because some clients mislabel it. Text in other ASCII supersets is rejected.
   return !charset || ASCII.test(charset) ? "utf-8" : charset;
 }
 

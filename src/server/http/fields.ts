@@ -1,4 +1,4 @@
-/** The closing quote is optional, so that a missing one causes no backtracking. */
+/** Matches one element of a comma-separated header. The closing quote is optional, to avoid backtracking. */
 const LIST_ELEMENT = /(?:"(?:[^"\\]|\\.)*"?|[^",])+/g;
 const PARAMETER = /;\s*([^\s;=]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"?|([^\s;]*))/g;
 

@@ -22,7 +22,7 @@ export interface Offer extends Pick<Form, "type" | "fits" | "write" | "pieces"> 
   readonly name: Form["name"] | "arrow-file";
 }
 
-/** In the server's order of preference. The Arrow file format is last because any table can be sent as a stream. */
+/** The response formats, most preferred first. Arrow files are last, because any table can be sent as a stream. */
 export const OFFERS: readonly Offer[] = [
   ...FORMS,
   {
@@ -74,9 +74,7 @@ function howToSend(format: OwnFormat): string {
   return `send it as ${FORMS.find(({ name }) => name === format)!.type}`;
 }
 
-/**
- * The body's media type, without parameters. curl labels any upload as form data by default, so treat that as bytes.
- */
+/** Returns the body's media type without parameters. Form data, which is curl's default, is treated as bytes. */
 export function typeOf({ headers }: IncomingMessage): string {
   const type = essenceOf(headers["content-type"] ?? OCTETS);
   return type === "application/x-www-form-urlencoded" ? OCTETS : type;
@@ -90,12 +88,12 @@ function acceptedOffers(header: string | undefined): readonly Offer[] {
   return lastAccepted.offers;
 }
 
-/** Without a charset, some clients assume Latin-1. */
+/** The charset is explicit because some clients would otherwise assume Latin-1. */
 const TEXT = "text/plain; charset=utf-8";
 
 export interface Body {
   type: string;
-  /** Undefined for a lossy JSON approximation. */
+  /** The name of the format. Undefined if the body is a lossy JSON approximation of the value. */
   form?: Offer["name"];
   bytes: Uint8Array | Pieces;
 }
@@ -128,7 +126,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
     if (error instanceof RangeError && form.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
     if (error instanceof InvalidArgumentError && form.name.startsWith("arrow")) throw unacceptable(error.message);
-    // A standalone message cannot contain refs.
+    // Encoding fails if the value contains refs, which are valid only within a store. Fall back to JSON.
     if (!(error instanceof EncodeError)) throw error;
     if (!hasJson)
       throw unacceptable(
@@ -138,10 +136,10 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
   }
 }
 
-/** Converting more values than this to JSON would block other requests for too long. */
+/** Maximum nested values converted to JSON for one response. More would block other requests for too long. */
 const MAX_PARTS = 1_000_000;
 
-/** With run-end or dictionary encoding, a table's JSON can be arbitrarily larger than the table. */
+/** Maximum length of a table's JSON, which can be far larger than a run-end or dictionary encoded table. */
 const MAX_TABLE_CHARACTERS = 2 ** 27;
 
 function approximateJson(value: unknown): Body {

@@ -23,8 +23,7 @@ function nameOf(host: string): string | undefined {
 }
 
 /**
- * Runs before routing. The Host check blocks DNS rebinding, and the Origin check blocks cross-site requests.
- *
+ * Rejects requests with a foreign Host header (DNS rebinding) or Origin header (cross-site). Runs before routing.
  * @throws HttpError
  */
 export function checkSender({ headers }: IncomingMessage, { hosts }: Guard): void {

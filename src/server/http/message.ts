@@ -35,7 +35,7 @@ export function checkContent({ headers, rawHeaders }: IncomingMessage): void {
     const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
     throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": "identity" });
   }
-  // `headers` only holds the first Content-Type.
+  // Check `rawHeaders` for conflicting Content-Type headers, because `headers` holds only the first.
   for (let i = 0; i < rawHeaders.length; i += 2) {
     if (rawHeaders[i]!.toLowerCase() === "content-type" && rawHeaders[i + 1] !== headers["content-type"])
       throw new HttpError(400, "ERR_PLASMID_TYPE", "the request has different Content-Type headers: send one");

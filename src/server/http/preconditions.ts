@@ -9,17 +9,17 @@ export interface Validators {
   isCurrent(tag: string): boolean;
 }
 
-/** A resource without entity tags, which only `*` matches. */
+/** Validators for a resource without entity tags. Only `*` matches such a resource. */
 export const UNTAGGED: Validators = { satisfies: () => false, isCurrent: () => false };
 
-/** Unlike a quoted string, an entity tag has no escapes. It may contain commas. */
+/** Matches one entity tag in a list. A tag may contain commas but, unlike a quoted string, no escapes. */
 const TAG = /(?:"[^"]*"?|[^",])+/g;
 
 function tagsOf(header: string): string[] {
   return header.includes(",") ? (header.match(TAG) ?? []).map(tag => tag.trim()) : [header];
 }
 
-/** Date conditions are ignored, because no resource has a Last-Modified. */
+/** Whether a request has an ETag condition. Date conditions are ignored, because no resource has a Last-Modified. */
 export function isConditional({ headers }: IncomingMessage): boolean {
   return headers["if-match"] !== undefined || headers["if-none-match"] !== undefined;
 }

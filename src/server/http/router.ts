@@ -11,7 +11,7 @@ export interface Parameter {
 
 export interface Route<Context> {
   method: "GET" | "PUT" | "POST" | "DELETE";
-  /** `{name}` matches one percent-encoded segment. */
+  /** The path pattern, in which `{name}` matches one percent-encoded segment. */
   path: string;
   about: string;
   /** Required access; null if no token is needed. */
@@ -50,7 +50,7 @@ function percentDecoded(text: string): string {
   }
 }
 
-/** @throws HttpError for invalid UTF-8, which URLSearchParams would replace, mapping distinct names to one object */
+/** Parses a query string. @throws HttpError for invalid UTF-8, with which distinct names could decode alike */
 function queryOf(text: string): URLSearchParams {
   if (text.includes("%")) text.match(/(?:%[0-9a-f]{2})+/gi)?.forEach(percentDecoded);
   return new URLSearchParams(text);

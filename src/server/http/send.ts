@@ -88,14 +88,14 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
   const from = first === "" ? Math.max(0, length - Number(last)) : Number(first);
   const to = first === "" || last === "" ? length : Math.min(length, Number(last) + 1);
   if (from < to) return { from, to };
-  // A suffix range of an empty body is the whole body, which Content-Range cannot express.
+  // For the last N bytes of an empty body, send a full response: Content-Range cannot express an empty range.
   if (first === "" && Number(last) > 0) return undefined;
   throw new HttpError(416, "ERR_PLASMID_RANGE", `the representation has ${length} bytes`, {
     "content-range": `bytes */${length}`,
   });
 }
 
-/** Whether the body is too large to copy and must outlive the response. @throws HttpError for an unsatisfiable range */
+/** Whether a body is too large to copy, and so must stay valid while it is sent. @throws HttpError for a bad range */
 export function isLarge(request: IncomingMessage, body: Uint8Array | Pieces, etag: string): boolean {
   const length = body instanceof Uint8Array ? body.length : bytesIn(body);
   if (length <= SMALL_BODY_BYTES || request.method === "HEAD") return false;

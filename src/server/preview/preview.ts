@@ -10,7 +10,7 @@ import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
 import type { Preview } from "./types.ts";
 
-/** Decoding a larger message would block the event loop. Out-of-band buffers don't count toward this limit. */
+/** Maximum encoded size of a previewed value, excluding its buffers. Decoding more would block the event loop. */
 const MAX_BYTES = 2 ** 20;
 const MAX_ELEMENTS = 200_000;
 const MAX_LINES = 300;

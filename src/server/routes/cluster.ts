@@ -55,7 +55,7 @@ async function lookUp(call: ServerCall): Promise<void> {
 
 const UNMET = "If-Match or If-None-Match is not met; a published name has no ETag, so only * matches";
 
-/** @throws HttpError */
+/** Evaluates If-Match and If-None-Match against a published name. @throws HttpError */
 async function checkPreconditions(call: ServerCall): Promise<void> {
   if (!isConditional(call.request)) return;
   const exists = (await nodeOf(call).lookUp(nameOf(call))) !== undefined;

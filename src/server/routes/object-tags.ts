@@ -18,7 +18,7 @@ export function formTag(ref: ObjectRef, form: Offer["name"]): string {
   return `"${idText(ref)}-${form}"`;
 }
 
-/** Forms whose bytes depend only on the value. A release that changes a form's output must remove it from this set. */
+/** Formats whose bytes depend only on the value. If a release changes a format's output, remove it from this set. */
 const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", "npy"]);
 
 /**
@@ -38,16 +38,16 @@ export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBuffer
 export function objectValidators(ref: ObjectRef): Validators {
   const id = idText(ref);
   const isOwn = (tag: string) => tag === `"${id}"` || tag.startsWith(`"${id}-`);
-  // Earlier releases used the bare id as the ETag, and also accepted it weakened by a compressing proxy.
+  // Also accept the bare id, which earlier releases used as the ETag. A compressing proxy may have added `W/`.
   return { satisfies: tag => isOwn(tag) || tag === `W/"${id}"`, isCurrent: isOwn };
 }
 
 /** Validators for a GET that selected the representation with this ETag. */
 export function representationValidators(ref: ObjectRef, etag: string, hasRange: boolean): Validators {
   const object = objectValidators(ref);
-  // A PUT returns the tag without the hash. The bare id never matches: a cache may hold any form under it.
+  // Also accept the tag without its hash, as a PUT returns it. The bare id is not enough: it identifies no format.
   const isCurrent = (tag: string) => tag === etag || tag === etag.replace(/-[0-9a-f]+"$/, '"');
-  // A range must not be combined with ranges of another form. A full response only needs to match the object.
+  // A range request must match the format too, so that a client never joins ranges of different formats.
   const satisfies = (tag: string) => object.satisfies(tag) && (!hasRange || isCurrent(tag) || !tag.includes("-"));
   return { satisfies, isCurrent };
 }

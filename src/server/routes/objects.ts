@@ -35,16 +35,15 @@ function targetOf({ path, query }: ServerCall): string {
 }
 
 /**
- * Checks preconditions and returns the object to modify. For a conditional request that is its ref, because the name
- * could be rebound after the check.
- *
+ * Checks preconditions and returns the name or ref of the object to modify. A conditional request gets the ref, because
+ * the name could be rebound after the check.
  * @throws HttpError
  */
 function checkedTargetOf(call: ServerCall, store: Store): string {
   const text = targetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
-  // Preconditions don't apply to a request that would fail anyway. In a cluster it may succeed on another node.
+  // Skip the preconditions for a missing object, so that the request fails as usual. In a cluster it may be remote.
   if (isRefText(text) && call.context.node === undefined && store.internals.server.localRef(ref) === undefined)
     return text;
   evaluatePreconditions(call.request, objectValidators(ref));
@@ -77,7 +76,7 @@ async function fetchAndSend(call: ServerCall, store: Store, text: string): Promi
   }
 }
 
-/** Not async, so that the headers and body of a small object go out in one system call. */
+/** Handles a GET of an object. Not async, so that a small object's headers and body go out in one system call. */
 function read(call: ServerCall): Promise<void> | undefined {
   const store = call.context.stores.get(call.path.store!);
   const name = targetOf(call);
@@ -124,7 +123,7 @@ async function write(call: ServerCall): Promise<void> {
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
   const location = `/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
-  // Unless it is pinned, the object is now evictable.
+  // Drop the server's own ref, so that the object is evictable unless it is pinned.
   store.internals.server.release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))!;
   sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });

@@ -17,7 +17,7 @@ export async function putArrow(
   length: number,
   options: PutOptions,
 ): Promise<ObjectRef> {
-  // A table this small has no out-of-band buffers.
+  // Buffer a small body in memory. Its table is encoded in-band, so there is no store buffer to stream into.
   if (length < BUFFER_THRESHOLD) {
     return await withWholeBody(call, async (body, resize) => {
       const input = open(call, body);

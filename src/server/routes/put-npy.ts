@@ -12,7 +12,7 @@ import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import { allocateAround } from "./read-body.ts";
 
-/** Headers up to this size are allowed regardless of `max-body`. It is the maximum for a version 1 header. */
+/** A .npy header up to this size, the maximum in format version 1, is allowed regardless of `max-body`. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
 
 /** Stores a `.npy` body of nonzero `length` as a Tensor. Large arrays stream directly into it. @throws HttpError */

@@ -11,9 +11,8 @@ import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 
 /**
- * Buffers a body of up to `max-body` bytes. A large body holds a reservation in the budget until `use` settles; `use`
- * can call `resize` to wait for a reservation of a different size.
- *
+ * Buffers a body of up to `max-body` bytes and passes it to `use`. A large body counts against the memory budget until
+ * `use` settles. `use` can call `resize` to reserve a different amount, waiting if necessary.
  * @throws HttpError
  */
 export async function withWholeBody<T>(

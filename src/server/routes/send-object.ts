@@ -15,7 +15,7 @@ interface Get {
   readonly call: ServerCall;
   readonly store: Store;
   readonly name: string;
-  /** The reservation in the copy budget, if the request had to wait for one. */
+  /** Releases the memory reserved for copying the body. Set only if the request had to wait for that memory. */
   readonly reserved: Release | undefined;
 }
 
@@ -69,8 +69,8 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
     const bytes = copied > SMALL_BODY_BYTES ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
     if (release === undefined) return sendLater(get, bytes);
-    // Views of the store need the lease until all responses have closed, since the socket may read them late. A body
-    // that is entirely copied can release the lease now.
+    // If the body has views into the store, keep the lease until all responses that share it have closed. Otherwise the
+    // lease can be released now.
     hasViews = copies.length < pieces.length;
     const shared = bodies.share(keyOf(call, store, ref), body, etag, () => {
       release();
@@ -82,7 +82,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
   }
 }
 
-/** Waits for the copy budget while holding neither body nor lease, then retries. */
+/** Waits until `bytes` of the memory budget are free, then sends the object. Holds no body or lease meanwhile. */
 async function sendLater({ call, store, name }: Get, bytes: number): Promise<void> {
   const reserved = await call.context.bodies.copies.take(bytes, requestSignal(call));
   try {
@@ -103,7 +103,7 @@ function leaseOf(store: Store, text: string): Leased {
   }
 }
 
-/** Responses with the same key have the same body. */
+/** Returns the key under which a response body is shared. Responses with the same key have the same body. */
 function keyOf({ request }: ServerCall, store: Store, ref: ObjectRef): string {
   return `${store.name}/${idText(ref)}/${request.headers.accept ?? "*/*"}`;
 }
@@ -122,8 +122,8 @@ function sendBody({ request, response, context }: ServerCall, { type, bytes }: B
 }
 
 /**
- * Responds without decoding the object, with a 304 or a body shared with another response. Returns undefined if neither
- * is possible.
+ * Tries to respond without decoding the object: with a 304, or with the body of a response in progress. Returns
+ * undefined if neither is possible.
  */
 function sendCached({ call, store, name, reserved }: Get): Promise<void> | undefined {
   const { bodies } = call.context;

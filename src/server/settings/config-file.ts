@@ -35,7 +35,7 @@ export function readConfigFile(file: string): Map<string, FromFile> {
   }
   const found = new Map<string, FromFile>();
   for (const [key, value] of Object.entries(table)) {
-    // Locating a key reparses the file, so stop at the first unknown key.
+    // Check each key at once: locating one reparses the file, so a file of unknown keys should fail early.
     found.set(key, { value, ...locateKey(file, text, key) });
     checkKey(key, found.get(key)!);
   }

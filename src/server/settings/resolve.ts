@@ -58,7 +58,7 @@ function parseVariable({ kind }: Setting, text: string): unknown {
       .map(part => part.trim())
       .filter(part => part !== "");
   if (kind !== "flag") return text;
-  // Anything else stays a string and is rejected later, because a wrong guess could enable `insecure` or `allow-code`.
+  // Other text stays a string and is rejected later. A wrong guess could enable `insecure` or `allow-code`.
   if (/^\s*(1|true|yes|y|on)\s*$/i.test(text)) return true;
   return /^\s*(0|false|no|n|off)\s*$/i.test(text) ? false : text;
 }
@@ -175,7 +175,7 @@ function withoutPassword(value: unknown): unknown {
   return typeof value === "string" ? hideRedisPassword(value) : value;
 }
 
-/** Formats an invalid value for an error message. Tables are not shown, since `[cluster]` might contain a password. */
+/** Formats an invalid value for an error message. TOML tables are not shown, because they may contain a password. */
 function formatValue(value: unknown): string {
   const isTable = (part: unknown) => typeof part === "object" && !(part instanceof Date);
   return [value].flat().some(isTable) ? "a table" : JSON.stringify(withoutPassword(value));

@@ -62,7 +62,7 @@ export class ServedTasks {
     return this.#hosts;
   }
 
-  /** @throws HttpError if the server runs no tasks for the store */
+  /** Returns a store's task host. @throws HttpError if the server runs no tasks for the store */
   of(store: string): TaskHost {
     const host = this.#hosts.get(store);
     if (host !== undefined) return host;

@@ -42,7 +42,7 @@ const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", {
   detached: 1,
 });
 
-/** The options can be omitted if the constructor has no required parameters. */
+/** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
   ? [options?: ActorOptions<A>]
   : [options: ActorOptions<A> & { args: A }];
@@ -114,7 +114,7 @@ class Reference {
   [Symbol.asyncDispose] = () => poolOf(this.#actor).endActor(addressOf(this.#actor));
 }
 
-// Replaces the generic "not iterable" error of a `for await` over a method's result.
+// Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
 function rejectIteration(this: Promise<unknown>): never {
   this.catch(() => undefined);
   const advice = "return an array, or use a generator task";
@@ -137,7 +137,7 @@ export function actorProxy(actor: ActorId): object {
     (method: string) =>
     (...args: readonly unknown[]) =>
       Object.assign(pool.get(refMethod(method)(...args)), { [Symbol.asyncIterator]: rejectIteration });
-  // `call` is callable too, because the class may have a method named `call`.
+  // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
   const calls = new Proxy(promiseMethod("call"), {
     get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),
   });
@@ -151,7 +151,7 @@ export function actorProxy(actor: ActorId): object {
     get(target, name) {
       if (name === "call") return calls;
       if (typeof name !== "string") return Reflect.get(target, name);
-      // Every other name is a remote method. These must not be, or `await` and JSON.stringify would call them.
+      // `await` and JSON.stringify probe for these names, so they must not be treated as remote methods.
       if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
       return promiseMethod(name);
     },

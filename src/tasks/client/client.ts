@@ -22,7 +22,7 @@ interface CompletionState<T> {
   pending: ObjectRef<T>[];
 }
 
-/** `asCompleted` rescans all pending refs per result. Above this count it pauses 1 ms per `REFS_PER_MS` refs. */
+/** `asCompleted` rescans all pending refs for each result. With more refs than this, it pauses between scans. */
 const THROTTLE_ABOVE_REFS = 1000;
 const REFS_PER_MS = 500;
 
@@ -37,7 +37,7 @@ interface Submission {
   readonly each: boolean;
 }
 
-/** An actor call that waits for store space, or for an earlier call that does. */
+/** An actor call that is not sent yet, because it or an earlier call is waiting for store space. */
 interface DelayedCall {
   readonly actor: ActorAddress;
   readonly method: string;
@@ -98,17 +98,17 @@ export abstract class PoolClient implements TaskPool {
     return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
   }
 
-  // Captures the arguments synchronously. Returns a promise only if the call must wait for the queue or the store.
+  // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
     const { writer } = this.store.internals;
     if (this.isQueueFull) {
-      // Snapshot the arguments instead of storing them: running tasks need that store space to finish.
+      // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
       const snapshotted = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
       return this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
     }
     this.checkSpace();
     const send = this.#prepare(call);
-    // Store space frees up as other tasks finish.
+    // If the store is full, wait: space becomes free as other tasks finish.
     const storedArgs = writer.putWhenFits(call.list, {
       timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS,
       isBare: this.acceptsBareRefs,
@@ -128,7 +128,7 @@ export abstract class PoolClient implements TaskPool {
       while (this.isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
       return await submit();
     } catch (error) {
-      // Pass the unused slot on to the next waiter.
+      // The call failed without using its place in the queue, so wake the next waiter.
       this.wake(1);
       throw error;
     }
@@ -204,7 +204,7 @@ export abstract class PoolClient implements TaskPool {
     return result;
   }
 
-  // A client's calls run in order, so a call that waits for store space also delays the later ones.
+  // Sends an actor call once its arguments are stored and the `previous` call is sent, which keeps calls in order.
   async #callLater(
     call: DelayedCall,
     storedArgs: ObjectRef | Promise<ObjectRef>,
@@ -242,7 +242,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal @throws InvalidArgumentError if the pool is closed */
   protected checkOpen(): void {}
 
-  /** @internal Tells a generator that waits at `gate` to continue or stop. */
+  /** @internal Resumes or stops a generator task that is paused at `gate`. */
   openGate(gate: ObjectRef, shouldContinue: boolean): void {
     openGate(this.store, gate, shouldContinue);
   }
@@ -279,8 +279,8 @@ export abstract class PoolClient implements TaskPool {
     return this.#eachCompleted({ ready: [], pending: [...refs] }, options);
   }
 
-  // JavaScriptCore retains values that a generator's locals once held. Refs therefore live only in `state`, which drops
-  // each one as it is yielded: all the results together may not fit in the store.
+  // Keeps refs in `state` and never in local variables, whose old values JavaScriptCore retains in a generator. Each
+  // result must be released once it is yielded, because all the results together may not fit in the store.
   async *#eachCompleted<T>(state: CompletionState<T>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
     while (state.pending.length > 0) {
       await this.#findCompleted(state, options);

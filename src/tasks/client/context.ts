@@ -39,8 +39,8 @@ export function currentJob(): number | undefined {
 }
 
 /**
- * Creates the context of a call. Timers and promises started by the call may retain it indefinitely, so it is built in
- * this separate function, where its closures cannot capture the arguments or the result.
+ * Creates the context of a call. This is a separate function so that the context's closures cannot capture the call's
+ * arguments or result. Timers and promises started by the call may retain the context indefinitely.
  */
 export function contextOf(
   task: string,

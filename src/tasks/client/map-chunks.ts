@@ -3,7 +3,7 @@ import { isThenable } from "../../base/race.ts";
 import { payloadBytes } from "../../object/item.ts";
 import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
 
-/** Caps the snapshots of a collection's waiting items, so a `map` over gigabytes does not double memory use. */
+/** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
 /** Approximate memory per snapshot, on top of its payload. */
 const SNAPSHOT_OVERHEAD_BYTES = 200;
@@ -20,7 +20,7 @@ export interface ChunkSink {
   send(chunk: readonly unknown[], snapshot?: Snapshot): Promise<void> | undefined;
 }
 
-/** Sends items in chunks. A collection's items are captured now, and an iterator's as they are yielded. */
+/** Sends items in chunks. A collection's items are copied now, and an iterator's items as they are yielded. */
 export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise<void> {
   // Uint8Array's `slice` copies, whereas Buffer's returns a view.
   if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
@@ -47,7 +47,7 @@ async function sendCollected(items: readonly unknown[], size: number, sink: Chun
     const waiting = sink.send(items.slice(start, start + size), snapshots?.get(start));
     snapshots?.delete(start);
     if (waiting === undefined) continue;
-    // The caller's code resumes at the first wait and could mutate the remaining items.
+    // Copy the remaining items before the first wait, during which the caller's code could mutate them.
     snapshots ??= snapshotsFrom(items, start + size, size, sink);
     await waiting;
   }
@@ -64,7 +64,7 @@ function snapshotsFrom(items: readonly unknown[], first: number, size: number, s
       snapshots.set(start, snapshot);
       bytes += payloadBytes(snapshot) + SNAPSHOT_OVERHEAD_BYTES;
     } catch {
-      // The error recurs when this chunk is sent, so errors of earlier items are reported first.
+      // Ignore the error for now. It recurs when this chunk is sent, after any errors of earlier items.
       break;
     }
   }
@@ -83,7 +83,7 @@ async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise
   if (Symbol.asyncIterator in Object(items)) {
     for await (const item of items) await add(item);
   } else {
-    // `for await` would let other code run between the `yield` and the capture.
+    // Avoid `for await` on a synchronous iterator: other code could mutate an item before it is copied.
     for (const item of items as Iterable<unknown>) {
       const waiting = add(isThenable(item) ? await item : item);
       if (waiting !== undefined) await waiting;

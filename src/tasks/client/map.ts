@@ -20,11 +20,11 @@ export interface MapOptions {
 
 const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
 
-/** Bounds on the chunks in flight per worker. Within them, `map` submits about `AHEAD_MS` of work ahead. */
+/** Minimum and maximum chunks in flight per worker. Between them, `map` keeps about `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
 const MAX_AHEAD = 64;
 const AHEAD_MS = 10;
-/** A generous upper bound on write throughput, so chunks sent ahead use only a small part of the free space. */
+/** A generous estimate of how fast a task can write results. It limits the chunks in flight to what the store fits. */
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
 const SMOOTHING = 0.1;
@@ -81,7 +81,7 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
     while (running.length > 0) await readNext();
     return results;
   } finally {
-    // Cancel in reverse order, because cancelling a task lets the next one start.
+    // Cancel the newest task first. Cancelling the oldest would free a worker to start the next one.
     while (running.length > 0 && !store.closed) pool.cancel(running.pop()!);
   }
 }
@@ -107,7 +107,7 @@ export function checkMap(task: unknown, items: unknown, options: MapOptions | un
 /** The fraction of free store space that zero-copy results may hold. */
 const VIEW_SHARE = 0.25;
 
-/** Reads results that the caller holds all at once. Past a budget it copies them, as views would fill the store. */
+/** Reads the results of a `map`. They are zero-copy views up to a budget, then copies, so the store cannot fill up. */
 class ResultReader {
   readonly #store: Store;
   #viewBytesLeft: number;

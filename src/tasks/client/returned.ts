@@ -16,7 +16,7 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   try {
     returned = run();
   } catch (error) {
-    // An error takes several microtasks to reach the store, so other calls must wait for it too.
+    // Treat a throw like a rejected promise, so that other calls wait until the error has been stored too.
     returned = Promise.reject(error);
   }
   if (!isThenable(returned)) return capture(returned);
@@ -38,14 +38,14 @@ async function clearAfterTurn(): Promise<void> {
 }
 
 /**
- * Returns a promise to await before the next call if a function has just thrown or an async one has just started.
- * Otherwise their microtasks would interleave, and this call could run between the other's `return` and its capture.
+ * Returns a promise to await before starting another call, or undefined if it can start now. The wait keeps the new
+ * call from running between an earlier call's `return` or `throw` and the capture of that value.
  */
 export function ownTurn(): Promise<void> | undefined {
   return uncaptured.size === 0 && waitingCalls === 0 ? undefined : countedTurn();
 }
 
-// Each waiter gets its own turn: immediates run in order, and microtasks are drained after each one.
+// Waits for an event loop turn. Waiters resume one at a time, and all microtasks run between any two of them.
 async function countedTurn(): Promise<void> {
   waitingCalls++;
   await nextTurn();

@@ -11,7 +11,7 @@ export interface TaskFunction {
   readonly options: Pick<TaskOptions, "retryOn" | "retries" | "returns">;
 }
 
-/** Decoded functions are cached, because compiling one takes longer than a short task. */
+/** Size of the cache of decoded functions. Compiling a function takes longer than running a short task. */
 const MAX_CACHED_FUNCTIONS = 1000;
 
 const functions = new Map<string, TaskFunction>();
@@ -21,7 +21,7 @@ const MAX_REENCODED_BYTES = 256 * 1024;
 
 interface SentFunction {
   readonly ref: ObjectRef<Uint8Array>;
-  /** The encoded function. Undefined once it is frozen and no longer re-encoded. */
+  /** The encoded function, for detecting changes to captured variables. Undefined once changes are ignored. */
   bytes: Uint8Array | undefined;
 }
 

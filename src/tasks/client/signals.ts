@@ -5,7 +5,7 @@ import type { RefWords } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
-/** Minimum length at which a signal's list is pruned of finished results. */
+/** A signal's list of results is pruned of finished ones only once it has at least this many entries. */
 const MIN_PRUNE_LENGTH = 64;
 
 interface Canceller {
@@ -13,7 +13,7 @@ interface Canceller {
   cancel(result: ObjectRef): void;
 }
 
-/** The results of the calls that share a signal. Stored as words, because refs would keep the objects alive. */
+/** The results of the calls that share a signal. They are raw slots and ids, since refs would keep them alive. */
 interface Watched {
   results: RefWords[];
   limit: number;

@@ -5,7 +5,7 @@ import type { Store } from "../../store/store.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { findPool } from "./current.ts";
 
-/** Maximum number of values between two gates. Groups of large values are shorter. */
+/** Maximum values per group. After each group, a generator may pause for its reader. Large values end a group early. */
 export const MAX_GROUP_LENGTH = 16;
 
 /** A node in the linked list of a stream's values. A null cell ends the list. */
@@ -83,12 +83,12 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     return [refStream, [this.#end, this.#cell]];
   }
 
-  // If the worker dies, the next cell is lost, and reading `#end` throws the real cause.
+  // Reads the next cell of the list. If the worker has died, throws the task's error rather than "object lost".
   async #readCell(store: Store): Promise<StreamCell | null> {
     const cell = this.#cell;
     try {
       const value = await store.get(cell);
-      // Free the cell, or its refs would keep the values in the store, especially in that of another node.
+      // Free the cell once it is read. Otherwise its refs would keep the values alive, even on another node.
       if (value !== null) store.free(cell);
       return value;
     } catch (error) {
@@ -109,12 +109,12 @@ export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | 
   return new RefStream(end, first);
 }
 
-/** A generator's results with a non-owning ref to the first cell, which would otherwise keep every value alive. */
+/** Returns a generator's results with the first cell as a non-owning ref. An owning ref would retain every value. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
   return [end!, store.internals.refs.borrow(wordsOf(first!))];
 }
 
-/** Tells the generator waiting at `gate` whether to continue. No-op if its worker has exited. */
+/** Resumes or stops the generator that is paused at `gate`. No-op if its worker has exited. */
 export function openGate(store: Store, gate: ObjectRef, shouldContinue: boolean): void {
   try {
     store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), shouldContinue);

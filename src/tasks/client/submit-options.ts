@@ -5,7 +5,7 @@ import type { JobOptions } from "../protocol/messages.ts";
 import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 
-/** Rounds a timeout up to whole milliseconds; one too long for a timer means none. @throws InvalidArgumentError */
+/** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
 function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
@@ -21,7 +21,7 @@ export function checkResources(resources: unknown): void {
 /** Shared by all calls with default options, to save an allocation per queued task. */
 const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 
-/** @throws InvalidArgumentError */
+/** Validates and merges the options of a task and of one call. @throws InvalidArgumentError */
 export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions {
   const { idempotent = false } = task;
   if (call.near !== undefined) checkRef(call.near, "near");

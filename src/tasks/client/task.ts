@@ -39,7 +39,7 @@ export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
-/** Keeps `Repeat` within TypeScript's recursion limit. */
+/** The longest tuple that `Repeat` builds, to stay within TypeScript's recursion limit. */
 type MaxTupleLength = 500;
 
 type Repeat<T, N extends number, L extends T[] = []> = number extends N
@@ -320,7 +320,7 @@ export function sentTask({ module, name, options, run, isStream = false }: SentT
   return findTask(module, name) ?? new Task(module, { key: name }, missing, options);
 }
 
-/** A throwing placeholder for a task whose module is not imported. Pools check whether it is a generator. */
+/** Returns a function that throws, for a task whose module is not imported. It is a generator if the task is one. */
 function missingFunction(module: string, name: string, isStream: boolean): () => unknown {
   const fail = (): never => {
     const advice = `import ${module} to run it here, or submit it`;

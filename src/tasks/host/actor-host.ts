@@ -13,7 +13,7 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
 
-/** A batch of this size is sent immediately, so the actor can work while the caller submits more. */
+/** Once this many calls are batched, they are sent at once, so the actor can work while the caller submits more. */
 const MAX_UNSENT = 256;
 
 /** What the host needs to start or restart an actor. */
@@ -42,7 +42,7 @@ export class ActorHost {
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
   readonly #calls = new Map<number, Call>();
-  /** Tracks `#calls` while `end` waits for them. */
+  /** Counts the pending calls while `end` waits for them to finish. */
   readonly #draining = new WaitGroup();
   readonly #unsent: Call[] = [];
   /** Called when the process has died and will not be restarted. */
@@ -177,7 +177,7 @@ export class ActorHost {
     this.onResult(call.result);
   }
 
-  // Calls start in order, so only the first `concurrency` pending ones can have started. A restart resends the rest.
+  // Restarts the exited process if allowed. The oldest `concurrency` calls may have started, so they are not resent.
   #onExit(child: ActorProcess): void {
     this.#draining.set(0);
     if (this.#store.closed) return;

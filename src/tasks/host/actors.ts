@@ -16,7 +16,7 @@ import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type Ended
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
 const MAX_DEPTH = 5;
 
-/** Consecutive "unused" replies from other nodes needed to stop an actor, since a proxy may be in transit. */
+/** An actor is stopped only after other nodes report it unused this many times in a row: a proxy may be in transit. */
 const REQUIRED_DENIALS = 2;
 
 /** The number of stopped actors remembered, so late calls can be told why they fail. */
@@ -29,11 +29,11 @@ interface Entry {
   readonly owner: number | undefined;
   /** The owner has disconnected. Pending calls then no longer keep the actor alive, as they might never finish. */
   isOrphan: boolean;
-  /** The object that proxies hold, as a non-owning ref. Undefined for a named actor, which lives without proxies. */
+  /** A non-owning ref to the object that all proxies hold. Undefined for a named actor, which needs no proxies. */
   readonly token: ObjectRef | undefined;
   /** The object that kept the token alive at the last check: the token itself, or one that contains it. */
   retainer: ObjectRef | undefined;
-  /** Consecutive replies from other nodes that only evictable objects contain the token. */
+  /** How many times in a row the other nodes have reported that they no longer use this actor. */
   denials: number;
   isAsking: boolean;
 }
@@ -57,7 +57,7 @@ type ActorListener = (
 export interface OtherNodes {
   /** The nodes that hold a reference to this local object. */
   neededBy(ref: ObjectRef): readonly string[];
-  /** Whether another node really uses one of the objects, not just caches it. @throws (rejects) if one doesn't reply */
+  /** Whether another node uses, not just caches, any of these objects. @throws (rejects) if a node doesn't reply */
   keep(refs: readonly ObjectRef[]): Promise<boolean>;
   /** Claims an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
   claimName(name: string): Promise<boolean>;
@@ -84,7 +84,7 @@ export class Actors {
   readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
-  /** Actors in their shutdown grace period. The store must stay open until these settle. */
+  /** Shutdowns of actors that are still in progress. The store must stay open until these promises settle. */
   readonly #ending = new Set<Promise<void>>();
   // Start at a random number, so a proxy from an earlier host cannot reach an unrelated actor.
   #lastNumber = Math.floor(Math.random() * 2 ** 40);
@@ -163,12 +163,12 @@ export class Actors {
     return this.#claims.has(name) || this.find(name) !== undefined;
   }
 
-  // Checks first, because a new local actor may have taken the name in the meantime.
+  // Releases the cluster-wide claim on an actor name, unless a new local actor has taken the name meanwhile.
   async #release(name: string | undefined): Promise<void> {
     if (name !== undefined && !this.#isUsed(name)) await this.others?.releaseName(name);
   }
 
-  // A separate method, because a closure created in `#start` would capture the token and keep the actor alive.
+  // Creates an actor's message handler. Inside `#start`, the closure would capture the token and keep the actor alive.
   #listenerFor(
     owner: number | undefined,
     file: string | undefined,
@@ -245,7 +245,7 @@ export class Actors {
   }
 
   #endDropped(): void {
-    // The refs of dead processes count until they are reaped.
+    // Reap dead processes first, because their refs would still keep actors alive.
     this.#store.internals.server.reap();
     for (const [number, entry] of this.#entries) {
       const { host, token } = entry;
@@ -283,14 +283,14 @@ export class Actors {
   #isRetained(ref: ObjectRef | undefined): boolean {
     const info = ref && this.#store.internals.server.objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
-    // Discount the single pin that is held on behalf of all other nodes.
+    // Exclude the pin held on behalf of other nodes. Those nodes are asked separately.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
     return info.state === "created" || info.name !== undefined || pins + info.leases + info.handles > 0;
   }
 
   /**
-   * Finds what keeps `ref` alive: the object itself or one that contains it. Evictable arguments and results don't
-   * count, or they would prolong an actor's life. Visited objects that other nodes hold are added to `needed`.
+   * Returns the object that keeps `ref` alive: `ref` itself, or an object that contains it. Evictable objects, such as
+   * old arguments and results, don't count. Visited objects that other nodes hold are added to `needed`.
    */
   #findRetainer(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isRetained(ref) || depth === MAX_DEPTH) return ref;

@@ -44,12 +44,12 @@ export class Clients {
     this.#entries.delete(owner);
   }
 
-  /** No-op if the client has disconnected. */
+  /** Sends a message to a client. No-op if it has disconnected. */
   send(owner: number, message: ToClient): void {
     this.#entries.get(owner)?.client.send(message);
   }
 
-  /** Reports the running counts periodically until all jobs are done. */
+  /** Periodically sends each client its number of running tasks, until all jobs are done. */
   watch(): void {
     if (this.#entries.size > 0) this.#reportLater();
   }

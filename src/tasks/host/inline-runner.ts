@@ -48,7 +48,7 @@ export class InlineRunner {
     return { waiting: this.#jobs.size - running, running, done: this.#doneCount, failed: this.#failedCount };
   }
 
-  /** `isNested` marks a call from a task or an actor, which the running task may be waiting for. */
+  /** Adds a call. `isNested` means that it comes from a task or an actor, so the running task may be waiting for it. */
   add(call: TaskCall, isNested = taskContext() !== undefined): void {
     const settled = Promise.withResolvers<void>();
     const job = {
@@ -60,7 +60,7 @@ export class InlineRunner {
       settled,
     };
     this.#jobs.add(job);
-    // Subtasks bypass the queue, or they would deadlock with a parent that waits for them.
+    // Subtasks start at once. In the queue, they would deadlock with a parent task that waits for them.
     if (isNested || call.options.cpus === 0) void this.#run(job);
     else this.#last = this.#last.then(() => this.#runInOrder(job));
   }
@@ -84,7 +84,7 @@ export class InlineRunner {
     for (const job of this.#jobs) if (!job.hasStarted) this.#drop(job);
   }
 
-  // Don't wait for a generator to finish: its reader may be a later task.
+  // Runs a job and resolves when the next may start. That is at once for a generator, whose reader may be a later task.
   async #runInOrder(job: InlineCall): Promise<void> {
     const end = this.#run(job);
     if (!job.call.stream) await Promise.race([end, job.settled.promise]);
@@ -154,7 +154,7 @@ export class InlineRunner {
   }
 }
 
-// An actor may submit tasks of modules that this process has not imported.
+// Finds a call's function, importing its module if needed: an actor can submit tasks unknown to this process.
 async function loadFunction({ call }: InlineCall): Promise<TaskFunction | undefined> {
   // Placeholder: the real function is sent with the arguments.
   if (call.code) return { run: () => undefined, options: {} };

@@ -43,7 +43,7 @@ export interface HostOptions extends WorkerLimits {
   readonly rules?: ModuleRules;
   /** See `WorkerSettings`. */
   readonly program?: WorkerProgram;
-  /** Watches a module and returns the total edit count. A change replaces the workers. Default: no watching. */
+  /** Returns the number of source edits seen so far. Workers are replaced when it changes. Default: no watching. */
   readonly editsWith?: (module: string) => number;
   /** See `OpenMessage`. Default: false. */
   readonly forwardsLines?: boolean;
@@ -67,7 +67,7 @@ export interface TaskReport {
 export interface HostReport {
   readonly waiting: number;
   readonly running: number;
-  /** Includes failed tasks. */
+  /** The number of finished tasks, including failed ones. */
   readonly done: number;
   readonly failed: number;
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
@@ -84,7 +84,7 @@ export interface Placement extends OtherNodes {
   isPlacing(owner: number): boolean;
   /** Signals that there may be queued jobs that other nodes could run. */
   onWaiting(): void;
-  /** Opens the gate of a generator on another node. */
+  /** Resumes or stops a generator that is paused on another node. */
   openGate(node: string, gate: string, goesOn: boolean): void;
   /** The number of workers on all other nodes. */
   readonly otherWorkers: number;
@@ -108,7 +108,7 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
-  /** Set if there are no workers, to run tasks submitted by actors in this process. */
+  /** Runs a task that an actor has submitted, in this process. Set only if the pool has no workers. */
   runInline: ((call: TaskCall) => void) | undefined;
   readonly #actors: Actors;
   readonly #history = new TaskHistory();
@@ -154,7 +154,7 @@ export class TaskHost {
     };
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
-      // An actor's output and child actors belong to its owner, but its tasks don't count against the owner's queue.
+      // An actor's output and child actors belong to the client that created it. Its tasks belong to no client (0).
       this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
     this.#released = ownsResults ? [] : undefined;
@@ -173,7 +173,7 @@ export class TaskHost {
   set placement(placement: Placement) {
     this.#placement = placement;
     this.#actors.others = placement;
-    // A server accepts clients shortly before it joins its cluster, so named actors may already exist.
+    // Claim the names of existing actors, because a server accepts clients shortly before it joins its cluster.
     for (const { name } of this.#actors.reports) if (name !== undefined) void this.#claimLate(placement, name);
   }
 
@@ -233,7 +233,7 @@ export class TaskHost {
     return owner !== 0 && !this.#clients.has(owner);
   }
 
-  /** Releases a finished call's result. An idle server would hold it, and any actors in it, until the next GC. */
+  /** Drops the host's ref to a finished call's result. Otherwise an idle server would hold it until the next GC. */
   release(result: ObjectRef): void {
     // Deferred, because a failure may still be written to the result later in this turn.
     if (this.#released?.push(result) === 1)
@@ -400,7 +400,7 @@ export class TaskHost {
     return this.placement !== undefined && node !== undefined && node !== this.placement.node;
   }
 
-  // Takes over the client's promised results and runs `work`. If that throws, rejects them and returns false.
+  // Takes ownership of a client's promised results and runs `work`. If `work` throws, rejects them and returns false.
   #attempt(task: string, results: readonly RefWords[], work: (promised: ObjectRef[]) => void): boolean {
     let promised: ObjectRef[] = [];
     try {
@@ -408,7 +408,7 @@ export class TaskHost {
       work(promised);
       return true;
     } catch (error) {
-      // `promised` is empty if the takeover failed, in which case the results have no reader.
+      // `promised` is empty if taking ownership failed. The results are then gone, so there is nothing to reject.
       rejectResults(this.#store, promised, failureOf(error, { task, pid: 0 }));
       return false;
     }
@@ -430,7 +430,7 @@ export class TaskHost {
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
-    // Release the token now, or this process would keep the actor alive until its next garbage collection.
+    // Release a new actor's token too. Otherwise this process would keep the actor alive until its next GC.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
   }

@@ -185,13 +185,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     }
   }
 
-  // Submits are sent from a microtask, so they must not throw. After a disconnect, `#onDisconnect` fails their results.
+  // Sends a message, or throws if disconnected. Submits never throw, because they are sent from a microtask.
   #sendTo(message: FromClient): void {
     if (!this.#isClosed && !this.#isDisconnected) this.#connection.write(jsonLineOf(message));
     else if (!("submit" in message)) throw this.#unavailableError();
   }
 
-  // The server owned the results that it had acknowledged, so the store already fails pending gets for those.
+  // Fails the calls that the server has not acknowledged. The store itself fails the results that the server owned.
   #onDisconnect(): void {
     if (this.#isClosed) return;
     this.#isDisconnected = true;

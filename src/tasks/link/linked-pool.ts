@@ -9,7 +9,7 @@ import { checkRef, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
-/** Maximum calls per message, so that the host can do other work between messages. */
+/** Maximum calls per message, so that a large batch does not block the host for long. */
 const MAX_CALLS = 1000;
 
 /**
@@ -38,7 +38,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#send = send;
   }
 
-  // A task must not wait for queue capacity that only its own completion would free.
+  // Never full: a task that waited for queue space could deadlock, because it occupies that space itself.
   /** @internal */
   protected get isQueueFull(): boolean {
     return false;

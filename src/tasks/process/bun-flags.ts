@@ -9,7 +9,7 @@ const SHARED_WITH_VALUE = names(`
   --max-http-header-size --port --redirect-warnings --title --tsconfig-override --unhandled-rejections --user-agent
 `);
 
-/** Flags of the same kind that take no value, or only one attached with `=`. */
+/** Flags that also affect modules, but take no value, or only one attached with `=`. */
 const SHARED = names(`
   --config -c --experimental-http2-fetch --experimental-http3-fetch --experimental-stream-iter --expose-gc -i
   --ignore-dce-annotations --insecure-http-parser --jsx-side-effects --no-addons --no-deprecation --no-ffi-cc
@@ -19,7 +19,7 @@ const SHARED = names(`
   --use-system-ca --zero-fill-buffers
 `);
 
-/** Bun runs all modules of `--preload` first, then those of `--require`, then those of `--import`. */
+/** The order in which Bun runs preloaded modules: `--preload` first, then `--require`, then `--import`. */
 const PRELOAD_RANKS: ReadonlyMap<string, number> = new Map([
   ["--preload", 0],
   ["-r", 0],

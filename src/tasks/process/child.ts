@@ -7,7 +7,7 @@ import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from 
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { launchOf } from "./launch.ts";
 
-/** Set in workers, so that a module that opens a pool on import fails there. */
+/** Environment variable that marks a worker process. `Pool.open` checks it, and refuses to run in a worker. */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
 
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
@@ -36,9 +36,8 @@ const IS_COMPILED = import.meta.path.startsWith("/$bunfs/");
 const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
 
 /**
- * Finds the worker script for modules in these directories. It must come from the copy of the package that they import,
- * where their tasks are registered. A compiled server has no script of its own, and runs this one as Bun.
- *
+ * Finds the worker script for task modules in these directories. It must belong to the copy of this package that those
+ * modules import, because their tasks register there. A compiled server runs the script by acting as Bun.
  * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script
  */
 export function findWorkerProgram(directories: readonly string[]): WorkerProgram {
@@ -58,7 +57,7 @@ export function findWorkerProgram(directories: readonly string[]): WorkerProgram
 /** Search depth for monorepo packages such as `packages/app`, each of which may have its own node_modules. */
 const PACKAGE_LEVELS = 2;
 
-/** Returns the real path of `path` in the first copy of the package above or below these directories that has it. */
+/** Searches above and below these directories for a copy of this package that has `path`. Returns its real path. */
 function findInPackage(directories: readonly string[], path: string): string | undefined {
   for (const directory of directories.map(given => realpathSync(given))) {
     const file = findAbove(directory, path) ?? findBelow(directory, path, PACKAGE_LEVELS);
@@ -109,8 +108,8 @@ export function checkWorkerScript(store: string): void {
 /** The live child processes of all hosts in this process. */
 const running = new Set<Child>();
 
-// Children must be gone before this process closes the store: only the last process to close a `last-close` store
-// removes it, and a killed worker cannot.
+// Kills all children and waits for them to exit. This process must be the last to close a `last-close` store, because a
+// killed worker cannot remove the store.
 function killRunning(): void {
   for (const child of running) child.kill();
   const end = now() + WORKER_EXIT_TIMEOUT_MS;

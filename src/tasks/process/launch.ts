@@ -4,7 +4,7 @@ import { isAbsolute, join, normalize } from "node:path";
 import type { Inherited } from "../protocol/messages.ts";
 import { parseBunFlags } from "./bun-flags.ts";
 
-/** Not inherited: an inspector address serves one process, and `BUN_OPTIONS` flags arrive via `process.execArgv`. */
+/** Variables that workers don't inherit. The inspector's port is taken, and `BUN_OPTIONS` is passed as flags. */
 const WITHHELD_VARIABLES = /^BUN_(INSPECT|OPTIONS$)/;
 
 export interface Launch {
@@ -21,7 +21,7 @@ export function launchOf(file: string, args: readonly string[]): Launch {
   const commandLine = readCommandLine();
   const [first, second] = parseBunFlags(commandLine).positionals;
   const isTest = first === "test";
-  // `process.execArgv` ends before the subcommand.
+  // Read the flags after `bun test` from the command line, because `process.execArgv` omits them.
   const testFlags = isTest ? commandLine.slice(commandLine.indexOf("test")) : [];
   const { shared, preloads } = parseBunFlags([...process.execArgv, ...testFlags]);
   // Bun sets some variables as non-enumerable properties.
@@ -50,7 +50,7 @@ function readCommandLine(): string[] {
   return readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(1, -1);
 }
 
-/** Returns undefined if the directory has been deleted, for example by a newer deployment. */
+/** Returns the working directory, or undefined if it has been deleted, for example by a newer deployment. */
 function currentDirectory(): string | undefined {
   try {
     const cwd = process.cwd();

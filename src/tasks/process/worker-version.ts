@@ -13,7 +13,7 @@ interface Protocol {
   readonly layout: number;
 }
 
-/** The first release with tasks has no protocol.json. */
+/** The protocol assumed for a package without protocol.json, as in the first release with tasks. */
 const UNDECLARED: Protocol = { version: UNDECLARED_PROTOCOL, layout: 6 };
 
 /**

@@ -9,7 +9,7 @@ export async function resolveArguments(
   args: readonly unknown[],
   cancellation?: { readonly signal: AbortSignal },
 ): Promise<never[]> {
-  // The signal is created lazily, so access it only for arguments that are refs.
+  // Read `signal` only when an argument is a ref, because the first access allocates an AbortController.
   const get = (ref: ObjectRef) => store.get(ref, cancellation && { signal: cancellation.signal });
   const values = await Promise.all(args.map(arg => (arg instanceof ObjectRef ? get(arg) : arg)));
   return values as never[];

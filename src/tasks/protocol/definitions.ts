@@ -14,7 +14,7 @@ const MAX_DEFINITIONS = 1000;
 const MARK = "#variant-";
 const FINGERPRINT = new RegExp(`${MARK}[0-9a-f]{16,32}`, "g");
 
-/** Replaces the call site of a definition created outside module evaluation. No other process can match it. */
+/** Used as the call site of definitions created after their module has loaded. It is unique to this thread. */
 const THIS_THREAD = `${process.pid} ${Math.random()}`;
 
 /**
@@ -35,7 +35,7 @@ interface Definition<T> extends Identity {
   readonly code: Callable;
   /** Hash of the source text. */
   readonly text: string;
-  /** Hash of the top-level statement that created the definition, and of how many it had created before. */
+  /** Hash of the top-level statement that created this definition, and of how many it had created before. */
   readonly origin: string;
 }
 
@@ -77,7 +77,7 @@ export class Definitions<T> {
     return added.value;
   }
 
-  /** Returns undefined if no definition matches, or if several do. */
+  /** Returns the definition with this key, or undefined if none or several match. */
   find(module: string, key: string): T | undefined {
     const exact = this.#byName.get(`${module}\n${key}`)?.definitions;
     if (exact?.length === 1) return exact[0]!.value;
@@ -85,7 +85,7 @@ export class Definitions<T> {
     const wanted = key.slice(name.length + MARK.length);
     const definitions = exact ?? this.#byName.get(`${module}\n${name}`)?.definitions ?? [];
     const matches = definitions.filter(({ text, origin }) => `${text}${origin}`.startsWith(wanted));
-    // If the sender called a factory once and this process called it several times, the first definition is meant.
+    // Matches with identical source come from repeated calls of one factory. Use the first of them.
     return matches.every(({ text }) => text === matches[0]!.text) ? matches[0]?.value : undefined;
   }
 
@@ -97,7 +97,7 @@ export class Definitions<T> {
   }
 
   #groupOf(meta: ImportMeta, name: string): DefinitionGroup<T> {
-    // Bundles sent between nodes wrap `import.meta` in a new object for each definition.
+    // Identify the module evaluation by its `import.meta`. In a bundle from another node, that is the prototype.
     const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
     const key = `${meta.path}\n${name}`;
     const known = this.#byName.get(key);

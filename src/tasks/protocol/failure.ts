@@ -85,7 +85,7 @@ function describeThrown(thrown: unknown): string {
   return typeof thrown === "object" ? Bun.inspect(thrown, { depth: 2 }) : String(thrown);
 }
 
-/** Converts a thrown value to a failure. Another task's failure, such as that of an argument, passes through. */
+/** Converts a thrown value to a failure. An error from another task, such as a failed argument, is not wrapped. */
 export function failureOf(error: unknown, place: TaskPlace): Failure {
   const how = `task "${place.task}" ${place.pid === 0 ? "did not run" : `failed in process ${place.pid}`}`;
   try {
@@ -109,7 +109,7 @@ export function requestFailure(error: unknown, place: TaskPlace): Failure {
   return new Failure({ kind, message: (error as Error).message, ...place });
 }
 
-/** Pass `timeoutMs` if the task was cancelled for exceeding it. */
+/** Returns the error message for a cancelled task. Pass `timeoutMs` if the task was cancelled for exceeding it. */
 export function cancelledMessage(task: string, timeoutMs: number | undefined): string {
   return `task "${task}" was cancelled${timeoutMs === undefined ? "" : `: it took longer than ${timeoutMs} ms`}`;
 }
@@ -119,7 +119,7 @@ export function cancelledCall(task: string, pid = 0): Failure {
   return new Failure({ kind: "cancelled", message: cancelledMessage(task, undefined), task, pid });
 }
 
-/** Refs in an error's properties stay usable, because a failure is stored like any other result. */
+/** Makes a thrown value encodable. Refs in its properties are kept, because a failure is stored like any result. */
 function encodable(thrown: unknown): unknown {
   return encodableError(thrown, { acceptReferences: true });
 }

@@ -43,7 +43,7 @@ export const RunFlag = {
   OUTLIVES: 8,
 } as const;
 
-/** Introduces a task to a worker. Tasks are numbered in the order in which they are introduced. */
+/** A task definition, sent to a worker before the task's first call. Later calls refer to it by index. */
 export interface NamedTask {
   readonly module: string;
   readonly task: string;
@@ -69,10 +69,10 @@ const MAX_AHEAD = 64;
 /** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
 const SHORT_MS = 1;
 
-/** A worker whose tasks take longer than this gets one at a time. */
+/** A worker whose tasks take longer than this is sent only one task at a time. */
 export const LONG_MS = 10;
 
-/** Returns a worker's new limit of tasks in flight after a report. The host and the worker both compute it. */
+/** Returns how many tasks a worker may have in flight, given that it took `ms` for the tasks in `done`. */
 export function aheadAfter(ahead: number, done: PackedReports, ms: number): number {
   const each = ms / (done.length / REPORT_WORDS);
   if (each < SHORT_MS) return Math.min(MAX_AHEAD, ahead * 2);
@@ -99,7 +99,7 @@ export interface Inherited {
   readonly preloads: readonly string[];
   /** The host's current working directory. */
   readonly cwd?: string | undefined;
-  /** The variable `BUN_OPTIONS`, which Bun must not see while the worker starts. */
+  /** The host's `BUN_OPTIONS`. The worker sets it only after startup, so that Bun does not apply the flags twice. */
   readonly bunOptions?: string | undefined;
 }
 
@@ -142,7 +142,7 @@ export interface Printed {
 
 /** Messages from a host to a client. Workers, which are clients too, only get `taken`. */
 export interface HostEvents {
-  /** The host now retains the arguments of `taken` more calls. `otherWorkers` counts workers on other nodes. */
+  /** Acknowledges `taken` calls, whose arguments the host now retains. `otherWorkers` counts other nodes' workers. */
   taken: { taken: number; otherWorkers?: number };
   /** `ended` more of the client's tasks have finished, and `failed` of those have failed. */
   ended: { ended: number; failed?: number };
@@ -162,7 +162,7 @@ export interface ActorCommands {
 export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken"> {
   /** Always the first message. */
   open: { open: OpenMessage; inherited?: Inherited };
-  /** `more` lists the remaining results of jobs that have several. */
+  /** Starts jobs. `run` holds each job's first result, and `more` any further results. */
   run: {
     run: PackedRuns;
     tasks: readonly NamedTask[];
@@ -190,7 +190,7 @@ export const isJobOptions = is.object<JobOptions>({
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
 export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest"> & NamedTask;
 const isSubmit = is.object({
-  // Only the server may set these two.
+  // Reject these two fields from clients: only the server may set them.
   file: is.absent,
   isGuest: is.absent,
   module: is.string,

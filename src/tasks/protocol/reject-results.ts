@@ -13,7 +13,7 @@ import { wordsOf } from "./ref-words.ts";
  * results that are no longer needed are skipped, and the write is retried later if the store is full.
  */
 export function rejectResults(store: Store, results: readonly ObjectRef[], failure: Failure): void {
-  // In reverse order, because the first result signals that the task is done.
+  // Reject the first result last, because it signals that the task is done.
   for (const result of [...results].reverse()) {
     let stored = failure;
     let outcome = attempt(store, result, stored);

@@ -21,8 +21,8 @@ export interface TaskCall extends NamedTask {
   /** The task is a generator. */
   readonly stream?: boolean;
   /**
-   * The refs among the arguments; set only in a cluster or with `resources`. They determine placement, and resources
-   * are reserved only once they are ready. They are non-owning, because the result may need their objects' space.
+   * The refs among the arguments. Set only in a cluster, to choose a node, or with `resources`, which are reserved only
+   * once these refs are ready. The refs are non-owning, so that their space can be reused for the result.
    */
   readonly needs?: readonly ObjectRef[];
   /** In a cluster, runs the task on the node that holds this object, overriding `needs`. */

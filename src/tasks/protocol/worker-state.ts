@@ -19,16 +19,16 @@ const Stage = {
   STARTED: 3,
 } as const;
 
-/** A claim is `sequence * SLOTS + slot`. It is never reused, as a worker may still hold an old message for the job. */
+/** Number of job slots. A job's claim is `sequence * SLOTS + slot`, so a stale message cannot affect a reused slot. */
 const SLOTS = BYTES / 4;
 
 const slotOf = (claim: number) => claim % SLOTS;
 const wordOf = (claim: number, stage: (typeof Stage)[keyof typeof Stage]) => (Math.floor(claim / SLOTS) << 2) | stage;
 
 /**
- * The state of a worker's jobs, in memory shared with its host. Messages could arrive late or die with the worker, yet
- * a started task must not run again and a cancelled one must not start. So each job claims a slot, which both sides
- * update by compare-and-swap. There are about 4000 slots; further jobs get claim 0 and count as started.
+ * Tracks whether each of a worker's jobs has started, in memory shared with the host. A started task must not run again
+ * and a cancelled one must not start, and messages are too slow to ensure that. Instead, both sides update the job's
+ * slot by compare-and-swap. Once all slots (about 4000) are in use, jobs get claim 0 and count as started.
  */
 export class WorkerState {
   /** The descriptor of the unnamed backing file, which the worker inherits. */
@@ -56,7 +56,7 @@ export class WorkerState {
     return word === 0 ? undefined : word - 1;
   }
 
-  /** Allocates a claim for a job that is about to be sent to the worker. */
+  /** Allocates a slot for a job about to be sent to the worker. Returns the claim that identifies it, or 0 if full. */
   add(): number {
     const slot = this.#free.pop() ?? (this.#end < SLOTS ? this.#end++ : 0);
     if (slot === 0) return 0;
@@ -86,7 +86,7 @@ export class WorkerState {
     return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, Stage.STARTED);
   }
 
-  /** Call this once the worker has inherited the file. */
+  /** Closes the host's descriptor of the backing file. Call it once the worker has inherited the file. */
   close(): void {
     closeSync(this.file);
   }

@@ -42,7 +42,7 @@ export class JobQueue {
     if (isPlain(job)) this.#plainCount++;
   }
 
-  /** Queues a top-level call in packed form if its client's backlog is long. On false, the caller must create a job. */
+  /** Queues a top-level call in compact form if its client has a long backlog. Returns false if it was not queued. */
   addPacked(call: TaskCall, owner: number): boolean {
     const list = this.#plain.get(owner)?.others;
     if (list === undefined || list.length < PACK_THRESHOLD) return false;
@@ -115,7 +115,7 @@ export class JobQueue {
     return undefined;
   }
 
-  /** Passes jobs from the front of each special lane to `start`, until it returns false for that lane. */
+  /** Offers jobs with special requirements to `start`. Moves on to the next queue when `start` returns false. */
   offerSpecial(start: (job: Job) => boolean): void {
     for (const [key, lane] of this.#special) {
       for (let job = lane.first; job !== undefined && start(job); job = lane.first) lane.removeFirst();

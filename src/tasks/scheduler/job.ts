@@ -28,10 +28,10 @@ export interface Job {
   deaths: number;
   state: "queued" | "running" | "away" | "cancelled" | "done";
   worker: JobWorker | undefined;
-  /** See `WorkerState`. */
+  /** Identifies the job's slot in its worker's `WorkerState`. */
   claim: number;
   timer: Timeout | undefined;
-  /** Set while the job is on another node, and cancels it there. */
+  /** Cancels the job on the node that runs it. Set only while the job is on another node. */
   cancelAway: (() => void) | undefined;
   /** The job was cancelled while it was on another node. */
   isCancelled: boolean;

@@ -6,7 +6,7 @@ export type Unpack = (row: number) => Job | undefined;
 /** A FIFO of jobs. Dequeued entries are cleared, because a job keeps its arguments and results alive. */
 class JobList {
   readonly #unpack: Unpack;
-  /** Numbers are rows of `PackedCalls`. */
+  /** The queued jobs. A number is the row of a call that is still in `PackedCalls`. */
   #jobs: (Job | number | undefined)[] = [];
   #head = 0;
 

@@ -9,7 +9,7 @@ interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, P
   readonly options: JobOptions;
 }
 
-/** Row layout: target index, owner, then five ref words and a handle token each for the arguments and the result. */
+/** Word offsets in a row: target index, owner, arguments, result. The last two are each a ref and a handle token. */
 const OWNER = 1;
 const ARGS = 2;
 const RESULT = 8;
@@ -38,7 +38,7 @@ export class PackedCalls {
   /** The first row that has never been used. */
   #end = 0;
   #count = 0;
-  /** Allocated rows, including those emptied by `takeBy`. */
+  /** Number of allocated rows, including those emptied by `takeBy`. */
   #used = 0;
   /** The row of the last match, where the next search starts. Calls are usually cancelled in submission order. */
   #found = 0;

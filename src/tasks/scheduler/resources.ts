@@ -39,7 +39,7 @@ export class Resources {
     }
   }
 
-  /** Acquires a job's resources. Returns false if they are in use or `idle` workers are not enough. */
+  /** Acquires a job's resources. Returns false if they are in use, or the job needs more than `idle` workers. */
   take(job: Job, idle: number): boolean {
     const { cpus = 1, resources = {} } = job.call.options;
     const needs = Object.entries(resources);

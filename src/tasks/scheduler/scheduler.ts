@@ -19,10 +19,10 @@ import type { TaskHistory } from "./task-history.ts";
 import type { WorkerProcess } from "./worker-process.ts";
 import { type WorkerLimits, WorkerSet } from "./worker-set.ts";
 
-/** Worker crashes tolerated before a task has started. Beyond that, reading its arguments may be the cause. */
+/** How many workers may die before starting a job until the job fails. Reading its arguments may be crashing them. */
 const MAX_DEATHS = 10;
 
-/** How many times per `timeoutMs` the scheduler checks whether a task has started. */
+/** The scheduler checks this many times per `timeoutMs` whether a task has started, to begin its timeout. */
 const START_CHECKS = 20;
 
 export interface SchedulerEvents {
@@ -40,10 +40,10 @@ export class Scheduler {
   readonly #resources: Resources;
   readonly #workers: WorkerSet;
   readonly #jobs = new Map<number, Job>();
-  /** Null once the job is done, so holding a result does not keep the job's arguments alive. */
+  /** The job for each result. Set to null when the job is done, so that a result does not keep its arguments alive. */
   readonly #byResult = new WeakMap<ObjectRef, Job | null>();
   readonly #queue: JobQueue;
-  /** The pending `ended` calls of each job. */
+  /** For each job, the callbacks of those waiting in `ended` for it to finish. */
   readonly #awaited = new Map<Job, (() => void)[]>();
   /** Jobs held out of the queue until their arguments are ready. */
   readonly #held = new Map<Job, { readonly controller: AbortController; readonly since: number }>();
@@ -153,8 +153,8 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  // Hold a job back until its arguments are ready. In a worker, it would tie up resources that their producers may
-  // need, and a worker waiting for remote objects would look idle and attract jobs that idle nodes could run.
+  // Queues a job, but with resources or in a cluster, only once its arguments are ready. Waiting in a worker would tie
+  // up resources that other tasks need to produce them. The worker would also seem idle and attract more jobs.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
     const open = needs && (options.resources || this.#isNode) ? pendingRefs(this.#store, needs) : undefined;
@@ -174,7 +174,7 @@ export class Scheduler {
 
   /** Dequeues up to `count` jobs to run on another node. */
   takeAway(count: number, isPossible: (job: Job) => boolean): Job[] {
-    // Forwarding a short task costs this process more time than a worker needs to run many of them.
+    // Keep the jobs here if all workers run short tasks. Forwarding one would take longer than running many.
     if (this.workers.size > 0 && this.workers.values().every(({ hasShortTasks }) => hasShortTasks)) return [];
     const taken = this.#queue.take(count);
     for (const job of taken.toReversed()) if (!isPossible(job)) this.#queue.addFirst(job);
@@ -338,7 +338,7 @@ export class Scheduler {
     });
   }
 
-  // A worker skips a cancelled task that it has not started, so killing it then would only hurt the preceding task.
+  // Kills a job's worker, but only if it is running that job. A worker skips a cancelled job that has not started.
   #kill(job: Job): void {
     if (job.worker?.isBusyWith(job)) job.worker.kill();
   }
@@ -349,7 +349,7 @@ export class Scheduler {
     if (!this.#held.delete(job)) this.#queue.remove(job);
   }
 
-  // Deferred to a microtask, so calls from the same turn are batched into one message.
+  // Assigns jobs to workers in a microtask, so that calls from the same turn are batched into one message.
   #assignSoon(): void {
     if (this.#isAssignScheduled) return;
     this.#isAssignScheduled = true;
@@ -384,7 +384,7 @@ export class Scheduler {
     }
   }
 
-  // A job that needs several workers runs in one and reserves the rest. While it waits, no other job gets idle workers.
+  // Tries to start a job with special requirements. If it needs several workers, it runs in one and reserves the rest.
   #startSpecial(job: Job): boolean {
     const { file, options } = job.call;
     const { cpus = 1 } = options;
@@ -417,7 +417,7 @@ export class Scheduler {
 
   #takeBackWaiting(worker: WorkerProcess): void {
     worker.slowDown();
-    // Take from the back, because the worker may be dequeuing from the front concurrently.
+    // Take jobs back from the end of the worker's queue, because the worker may be dequeuing from the front.
     const jobs = [...worker.jobs.values()].reverse().filter(job => worker.takeBack(job));
     for (const job of jobs) {
       this.#release(job);
@@ -435,7 +435,7 @@ export class Scheduler {
     for (const worker of this.workers) if (worker.reservedFor === job) worker.reservedFor = undefined;
   }
 
-  // The timeout counts from the task's start, which can be later than its assignment to a worker.
+  // Sets up a job's timeout. It counts from the task's start, which can be later than its assignment to a worker.
   #armTimeout(job: Job): void {
     const { timeoutMs } = job.call.options;
     if (timeoutMs === undefined) return;
@@ -579,8 +579,8 @@ export class Scheduler {
     }
   }
 
-  // Whether a started job can be retried. Its arguments must be stored (a worker may free them: see `UsedArguments`) or
-  // still pending from another node.
+  // Whether a job can be retried after its worker died. The worker may have freed the arguments (see `UsedArguments`),
+  // so check that they are still stored, or are still to be fetched from another node.
   #canRetryAfterCrash({ call: { args, options }, retries }: Job): boolean {
     const hasArgs = () => this.#store.contains(args) || this.#store.internals.node.isPromised(wordsOf(args));
     return options.idempotent && retries > 0 && hasArgs();

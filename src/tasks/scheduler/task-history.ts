@@ -7,7 +7,7 @@ const MAX_TASKS = 10_000;
 export class TaskHistory {
   readonly #last: FinishedTask[] = [];
   #next = 0;
-  /** Includes failed tasks. */
+  /** The number of finished tasks, including failed ones. */
   doneCount = 0;
   failedCount = 0;
 

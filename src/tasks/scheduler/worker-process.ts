@@ -11,7 +11,7 @@ export interface WorkerEvents {
   readonly onExit: (worker: WorkerProcess) => void;
 }
 
-/** Maximum number of space-freeing tasks sent to a worker while one of its results waits for space. */
+/** While a worker waits for store space, it is sent at most this many tasks that may free some. */
 const MAX_CONSUMERS = 4;
 
 /** The host's handle to a worker process. */
@@ -20,9 +20,9 @@ export class WorkerProcess {
   readonly #state: WorkerState;
   /** The jobs assigned to this worker, in order. */
   readonly jobs = new Map<number, Job>();
-  /** The number of its tasks that are waiting for the store. */
+  /** The number of this worker's tasks that are waiting for an object or for space in the store. */
   blocked = 0;
-  /** The number of its tasks with `cpus: 0`. */
+  /** The number of this worker's tasks with `cpus: 0`. */
   #light = 0;
   isReady = false;
   /** The bundle that the worker has imported; undefined if it imports modules from their own paths. */
@@ -34,7 +34,7 @@ export class WorkerProcess {
   isFull = false;
   /** The job with special needs, such as several CPUs, that has reserved this worker. */
   reservedFor: Job | undefined;
-  /** The scheduler killed it to cancel a job. */
+  /** The scheduler killed this worker to cancel a job. */
   wasKilled = false;
   /** The worker gets no new tasks and exits after its current ones. */
   isRetiring = false;
@@ -74,7 +74,7 @@ export class WorkerProcess {
     return this.isReady && !this.isBlocked && !this.isRetiring && !this.#isReserved && !this.#child.hasEnded;
   }
 
-  // A job that is waiting for the store lends out its reserved workers, since it may depend on other jobs' results.
+  // Whether another job has reserved this worker. Not while that job is blocked, as it may be waiting for other jobs.
   get #isReserved(): boolean {
     return this.reservedFor !== undefined && !this.reservedFor.worker?.blocked;
   }
@@ -84,7 +84,7 @@ export class WorkerProcess {
     return now() - this.#since;
   }
 
-  /** The number of its tasks that are computing or queued. */
+  /** The number of this worker's tasks that are running or queued, excluding blocked ones and those with `cpus: 0`. */
   get #active(): number {
     return this.jobs.size - this.#light - this.blocked;
   }
@@ -165,7 +165,7 @@ export class WorkerProcess {
     this.#ahead = 1;
   }
 
-  /** False while the job is queued or waiting for its arguments. */
+  /** Whether a job's function has started. False while the job is queued or waiting for its arguments. */
   hasStarted({ claim }: Job): boolean {
     return this.#state.hasStarted(claim);
   }

@@ -5,7 +5,7 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 
-/** Consecutive failed starts, per configured worker, after which no more workers are started. */
+/** No more workers are started after this many consecutive failed starts, times the pool's worker count. */
 const MAX_FAILED_STARTS = 3;
 
 /** Maximum number of extra workers started to stand in for blocked ones. */
@@ -62,7 +62,7 @@ export class WorkerSet {
   #start(): void {
     this.#versionError = workerVersionError(this.#settings.program);
     if (this.#versionError !== undefined) {
-      // Retire the rest: they would import the new copy, and jobs that need all workers would wait forever.
+      // Retire the running workers too, because they would import the incompatible copy of the package.
       this.replaceAll();
       this.#events.onVersionError();
       return;
@@ -87,7 +87,7 @@ export class WorkerSet {
   /** Replaces a worker that has exited. Returns false after giving up because workers keep dying during startup. */
   replace({ isReady }: WorkerProcess): boolean {
     if (!isReady && [...this.#workers].some(({ isReady }) => isReady)) {
-      // Other workers are running, and an immediate retry would probably fail too.
+      // Delay the replacement: an immediate retry would probably fail too, and other workers can run the jobs.
       startTimeout(() => this.#isClosed || this.#startMissing(), WORKER_START_RETRY_MS).unref();
       return true;
     }
@@ -126,7 +126,7 @@ export class WorkerSet {
     if (worker.isRetiring && worker.jobs.size === 0) void worker.end();
   }
 
-  /** Starts a stand-in for a blocked worker, which may be waiting for a queued job. Retires the surplus afterwards. */
+  /** Starts an extra worker for each blocked one, which may be waiting for a queued job. Retires unneeded extras. */
   replaceBlocked(): void {
     this.#startMissing();
     const working = this.#working;

@@ -92,7 +92,7 @@ export class ActorRunner {
       void this.#call(this.#object, this.#queue.shift()!);
   }
 
-  // Yields twice, because the event loop polls for messages between two turns.
+  // Lets pending messages from the host arrive. That takes two event loop turns, since I/O is polled between them.
   async #pollMessages(): Promise<void> {
     this.#isPolling = true;
     await nextTurn();
@@ -128,7 +128,7 @@ export class ActorRunner {
     this.#next();
   }
 
-  // Reports are batched, since each one wakes the host. The host only needs its list of calls if this process dies.
+  // Reports a finished call, in batches. The delay is harmless: the host needs the reports only if this process dies.
   #report(job: number): void {
     if (this.#done.push(job) === MAX_UNREPORTED) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);

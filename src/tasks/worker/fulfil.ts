@@ -35,7 +35,8 @@ export function unstoredResults(): number {
   return unstored;
 }
 
-// Reports a long wait for space, and frees the task's arguments: results that need each other's would deadlock.
+// Awaits a write that needs store space. If the wait is long, notifies the host and frees the task's arguments.
+// Otherwise two results could deadlock, each waiting for the space of the other's arguments.
 async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments): Promise<T> {
   let isLong = false;
   let timer = startTimeout(() => {

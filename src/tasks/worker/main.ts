@@ -19,7 +19,7 @@ const STATE_FILE = 3;
 
 const channel = process.send?.bind(process);
 const send = (message: FromWorker) => void channel?.(message);
-// Applications send "ready" to process managers this way. Keep such messages away from the host.
+// Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
 process.send = () => true;
 
 let settings: OpenMessage;
@@ -81,7 +81,7 @@ collectProxies();
 // Exit with the host, since nothing can use this worker's results without it.
 process.on("disconnect", () => process.exit());
 
-// Prints only the error's message, because its stack has no user code.
+// Opens the pool's store. On failure, prints only the error's message, because the stack has no user code.
 function openStore({ store: name, directory, code }: OpenMessage): Store {
   try {
     return Store.open(name, { directory, mustExist: true, code });

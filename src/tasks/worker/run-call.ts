@@ -32,7 +32,7 @@ export interface RunnableCall {
   readonly mayStart?: () => boolean;
 }
 
-/** On "retry" and "cancelled" the results stay pending: the host reruns the call or stores the reason. */
+/** How a call ended. After "retry" or "cancelled", the results are still pending and the host takes over. */
 export type CallOutcome = "done" | "failed" | "retry" | "cancelled";
 
 /** Wraps the promise for storing the results, so that an async function can return it without awaiting it. */
@@ -67,8 +67,8 @@ export async function runCall(
   }
 }
 
-// Returns undefined if the call was cancelled before it started. Returns before the results are stored, so that nothing
-// still references the arguments, whose space the results may be waiting for.
+// Calls the task's function, or returns undefined if the call was cancelled first. Does not wait until the results are
+// stored, because that would keep the arguments alive, and the results may need their space.
 async function callFunction(
   store: Store,
   { task, job, code, each, defined, args, results, mayStart, retriesOnCrash = false }: RunnableCall,
@@ -87,7 +87,7 @@ async function callFunction(
   if (isAborted(cancellation) || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
   const resultsOf = { task, results, cancellation, used: { args, isNeeded: retriesOnCrash } };
-  // A generator's body runs inside `storeResults`, so that must run in the task's context too.
+  // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => ({ outcome: storeResults(store, resultsOf, value, isList) });
   return await runInContext(contextOf(task, job, cancellation), () =>
     each
@@ -108,7 +108,7 @@ async function runEach(
   const results: Preserved[] = [];
   const collect = (result: unknown): Delivery | undefined => {
     if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
-    // The next item may reuse this result's objects and buffers.
+    // Copy the result, because the call for the next item may reuse its objects and buffers.
     results.push(store.internals.codec.preserve(result));
     return undefined;
   };
@@ -124,7 +124,7 @@ async function runEach(
       retries = retriesOf(options);
     } catch (error) {
       if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
-      // Reload the item, which the failed attempt may have mutated. Index from the end: the function may come first.
+      // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }
@@ -153,7 +153,7 @@ async function storeResults(
   }
 }
 
-// In reverse order, because the first result signals that the task is done.
+// Stores each value in its result. The first result is stored last, because it signals that the task is done.
 async function fulfilAll(
   store: Store,
   results: readonly ObjectRef[],

@@ -21,7 +21,7 @@ import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
 
-/** Maximum number of results that may wait for space while new tasks start. Each holds memory and can time out. */
+/** Once this many results wait for store space, a worker starts only tasks that may free some. */
 const MAX_UNSTORED = 8;
 
 const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
@@ -133,7 +133,7 @@ export class Runner {
     this.#watch();
   }
 
-  // While a result waits for space, start only tasks that may free some.
+  // If a result is waiting for store space, dequeues a task that may free some.
   #takeConsumer(): QueuedCall | undefined {
     const at = this.#isFull ? this.#queue.findIndex(({ consumes }) => consumes) : -1;
     return at < 0 ? undefined : this.#queue.splice(at, 1)[0];
@@ -174,7 +174,7 @@ export class Runner {
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
-    // Batch reports of short tasks, as a message costs more than they do, but flush before the queue runs dry.
+    // Batch the reports of short tasks. Flush once half the tasks are done, so that more arrive before the rest finish.
     const count = this.#done.length / REPORT_WORDS;
     if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
@@ -198,7 +198,7 @@ export class Runner {
     this.#since = time;
   }
 
-  // The timer fires only while no task is computing. The store's pending waits then bound how many tasks it blocks.
+  // Periodically counts the tasks that are waiting for the store. The timer can fire only while no task is computing.
   #watch(): void {
     if (this.#timer !== undefined || this.#running.size === 0) return;
     this.#timer = startTimeout(() => {

@@ -8,7 +8,7 @@ import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
-/** The fraction of the store that one group of values may use. Without it, pipeline stages could deadlock on space. */
+/** Fraction of the store that one group of a generator's values may use. More could deadlock a pipeline on space. */
 const GROUP_SHARE = 1 / 32;
 
 /** The smallest possible store capacity. */
@@ -43,7 +43,7 @@ export async function sendStream(
     maxBytes ??= store.stats().capacity * GROUP_SHARE;
     return bytes > maxBytes;
   };
-  /** The values since the last gate. */
+  /** The number and size of the values produced since the last gate, where the generator pauses for its reader. */
   let group = { count: MAX_GROUP_LENGTH, bytes: 0 };
   let isDone: boolean | undefined;
   const resume = () => values.next();

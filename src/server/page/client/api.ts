@@ -20,7 +20,7 @@ export function useToken(token: string | null): void {
   else sessionStorage.setItem(TOKEN, token);
 }
 
-/** @throws ApiError with the server's error message */
+/** Sends an API request with the user's token. @throws ApiError with the server's error message */
 export async function request(
   path: string,
   init: RequestInit & { headers?: Record<string, string> } = {},

@@ -41,7 +41,7 @@ export class Chart {
     );
   }
 
-  /** The element must already be attached to the document. */
+  /** Redraws the chart. Its element must already be attached to the document. */
   update(samples: readonly Sample[]): void {
     const data = [
       samples.map(({ time }) => time),

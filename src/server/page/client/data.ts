@@ -3,9 +3,9 @@ import type { Preview } from "../../preview/types.ts";
 
 export interface StoreSummary {
   name: string;
-  /** Whether it belongs to a cluster. */
+  /** Whether the store belongs to a cluster. */
   isNode: boolean;
-  /** Whether the server has workers for it. */
+  /** Whether the server runs task workers for the store. */
   hasTasks: boolean;
 }
 

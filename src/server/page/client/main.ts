@@ -70,7 +70,7 @@ async function show(): Promise<void> {
     el("a", { href: addressOf(store, id), ...(id === current.id && { "aria-current": "page" }) }, title),
   );
   nav.replaceChildren(...links);
-  // On a phone, only some of the links fit on screen.
+  // Scroll the current link into view, because on a phone only some of the links fit on screen.
   nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
   container.replaceChildren();
   // Move screen readers to the new view, except on first load, when they start from the top.
@@ -109,7 +109,7 @@ async function start(): Promise<void> {
 }
 
 addEventListener(SIGNED_OUT, () => {
-  // Several requests may be rejected at once.
+  // The token form may already be showing, because several requests can be rejected at once.
   if (document.getElementById("token") !== null) return;
   const hadToken = stores.length > 0 || sessionStorage.length > 0;
   stop();

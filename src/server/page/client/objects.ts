@@ -5,10 +5,10 @@ import { ageText, bytesText, countText, plural } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
-/** A small first page loads quickly; larger later pages need fewer requests. */
+/** Objects per request. The first page is small so that it loads quickly; later ones are large to save requests. */
 const FIRST_PAGE = "500";
 const PAGE = "10000";
-/** Each sorted page makes the server scan all objects. */
+/** Objects per request when sorting. It is large because each such request makes the server scan all objects. */
 const SORTED_PAGE = "5000";
 const ORDERS = { "": "as stored", name: "name", bytes: "largest first", made: "newest first", pins: "most pins first" };
 

@@ -2,7 +2,7 @@ import { get, repeat, storePath } from "./api.ts";
 import type { Stats, Usage } from "./data.ts";
 
 const POLL_MS = 1000;
-/** 15 minutes of history. */
+/** 15 minutes of history, at one sample per second. */
 const MAX_SAMPLES = 900;
 
 /** A store's metrics at one point in time. */
@@ -10,7 +10,7 @@ export interface Sample {
   /** Unix time in seconds. */
   time: number;
   stats: Stats;
-  /** Bytes by kind of hold. An object can count under several kinds. */
+  /** Bytes kept alive by each kind of holder, such as pins. An object can count under several kinds. */
   kept: Record<Usage["kind"], number>;
   /** Per second, since the previous sample. */
   rates: { puts: number; evictions: number; spills: number; restores: number };

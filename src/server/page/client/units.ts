@@ -2,7 +2,6 @@ import { sizeText } from "../../../base/size-text.ts";
 
 const number = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
-/** Formats bytes in a readable unit. */
 export function bytesText(bytes: number): string {
   return sizeText(bytes, "short");
 }
@@ -11,7 +10,7 @@ export function countText(count: number): string {
   return number.format(count);
 }
 
-/** `1 view`, `2 views`. */
+/** Formats a count with its noun, such as `1 view` or `2 views`. */
 export function plural(count: number, noun: string, nouns = `${noun}s`): string {
   return `${countText(count)} ${count === 1 ? noun : nouns}`;
 }

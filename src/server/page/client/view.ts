@@ -1,6 +1,5 @@
 import type { Sampler } from "./sampler.ts";
 
-/** What a view needs to draw itself. */
 export interface ViewContext {
   store: string;
   query: URLSearchParams;

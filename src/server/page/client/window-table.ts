@@ -4,7 +4,7 @@ import { el } from "./elements.ts";
 const ROW_HEIGHT = 36;
 /** Rows rendered beyond the visible ones, so that Tab always has a next row to focus. */
 const OVERSCAN = 12;
-/** Browsers cannot render much taller elements, so longer lists scale the scroll position. */
+/** Maximum height in pixels, near the limit of browsers. For longer lists, the scroll position is scaled. */
 const MAX_HEIGHT = 16_000_000;
 
 export interface Batch<Row> {
