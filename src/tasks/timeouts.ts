@@ -48,7 +48,7 @@ export const SPACE_WAIT_REPORT_DELAY_MS = 20;
 /** A worker reports a blocking read to the host only once it has lasted this long. */
 export const BLOCKED_REPORT_DELAY_MS = 2;
 
-/** The window of the rate limit on a worker's forwarded output. */
+/** The time window for the rate limit on console output that a worker forwards to its host. */
 export const OUTPUT_WINDOW_MS = 1000;
 
 /** How often clients are sent their count of running tasks. A message per start would slow short tasks. */

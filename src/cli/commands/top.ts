@@ -124,9 +124,7 @@ function line({ pid, elsewhere, kind, count, bytes, oldestMs }: Usage): string {
   return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${sizeText(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
 }
 
-/**
- * Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names.
- */
+/** Formats the statistics of caches as tables or JSON Lines. `names` are cache or store names; empty means all. */
 function formatCaches(names: readonly string[], options: { directory?: string; json?: true }): string {
   const stores =
     names.length > 0

@@ -20,7 +20,7 @@ const ACTOR = "actor:";
 
 export const objectField = (name: string): string => `${OBJECT}${name}`;
 
-/** JSON-encoded, because an actor name may contain lone surrogates, which UTF-8 cannot represent. */
+/** Returns the hash field for an actor name. JSON encoding preserves lone surrogates, which UTF-8 cannot hold. */
 export const actorField = (name: string): string => `${ACTOR}${JSON.stringify(name)}`;
 
 export function readField(field: string): { name: string; isActor: boolean } {

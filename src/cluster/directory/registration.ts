@@ -40,7 +40,7 @@ export class Registration {
   #closeReason: Error | undefined;
   /** The most recent failure, thrown to callers that time out. */
   #failure: Error | undefined;
-  /** Tail of the write queue; writes run one at a time. */
+  /** Resolves when the last queued write to the directory has finished. Writes run one at a time. */
   #settled = Promise.resolve();
   #wake = () => {};
 

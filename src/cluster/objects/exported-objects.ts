@@ -42,7 +42,7 @@ export class ExportedObjects {
   #freedTotal = -1;
   /** For each peer, the sequence number of its last full list of references. Older requests are obsolete. */
   readonly #fullListAt = new Map<string, number>();
-  /** Position of the scan in progress. */
+  /** Iterator over `#objects` that tracks how far the current scan for freed objects has got. */
   #entries = this.#objects.entries();
 
   constructor(access: NodeAccess) {

@@ -35,7 +35,7 @@ import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Fraction of the store's capacity that in-flight fetches may use. */
+/** Fraction of the store's capacity that objects still being downloaded may occupy. */
 const FETCH_SHARE = 0.5;
 
 /** Maximum objects requested per message. */
@@ -428,7 +428,7 @@ export class Fetcher {
   // Tries other holders, because the home node has lost the object or does not respond.
   async #tryOtherHolders(wanted: PendingFetch, isLost = false): Promise<void> {
     const { home } = wanted;
-    // Retry the home node once before querying the directory.
+    // Retry the object's home node once, before asking the directory which other nodes have a copy.
     if (!isLost && wanted.retries === 0 && this.#peers.isAlive(home)) {
       this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
       return;

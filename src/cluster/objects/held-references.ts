@@ -58,7 +58,7 @@ export class HeldReferences {
   readonly #arriving = new Set<Uint32Array>();
   #requests = firstRequest();
   #changes = -1;
-  /** Forces the next update: what was reported may differ from the store, even if the store has not changed. */
+  /** Forces the next update to run even if the store is unchanged, because the reported refs may be out of date. */
   #isStale = false;
 
   constructor(access: NodeAccess, peers: Peers) {

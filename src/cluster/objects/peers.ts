@@ -54,7 +54,7 @@ export class Peers {
     return this.#find(node) !== undefined;
   }
 
-  /** Whether the node is permanently gone, according to a node list from `since` or later. False if still unknown. */
+  /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
   hasEnded(node: string, since: number): boolean {
     // Require a fresh list: the node may have returned since the last renewal.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;

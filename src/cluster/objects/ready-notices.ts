@@ -50,7 +50,7 @@ export class ReadyNotices {
         await this.#peers.send(node, "/v1/cluster/ready", message, { timeoutMs: READY_NOTICE_TIMEOUT_MS, signal });
       }
     } catch {
-      // Best effort: the peer retries by itself.
+      // The notice is best effort: without it, the peer requests the objects again by itself.
     }
     for (const ref of pending) waiting.delete(refKey(words.get(ref)!));
   }

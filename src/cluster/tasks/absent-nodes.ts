@@ -49,7 +49,7 @@ export class AbsentNodes {
     try {
       return checkLoad(await this.#node.ask(node, TaskPath.IDLE, ASK_LOAD)).workers > 0;
     } catch (error) {
-      // A node without --workers rejects the message. Jobs must not wait for it.
+      // A node started without --workers rejects the message. Treat it as present, so that jobs stop waiting for it.
       return !(error instanceof NodeUnavailableError);
     }
   }

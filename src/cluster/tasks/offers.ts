@@ -104,7 +104,7 @@ export class Offers {
     else startTimeout(() => target.wake(), OFFER_DELAY_MS).unref();
   }
 
-  /** Updates the worker counts for nodes that have joined or left. */
+  /** Updates the per-node worker counts after nodes have joined or left. `live` lists the current nodes. */
   update(live: ReadonlySet<string>): void {
     for (const node of this.#workers.keys()) if (!live.has(node)) this.#workers.delete(node);
     for (const node of live) if (!this.#workers.has(node)) void this.#loadOf(node);

@@ -118,7 +118,7 @@ export class RemoteExecutor {
       );
   }
 
-  /** Whether the job came from another node. */
+  /** Whether the job was sent here by another node. */
   has({ call }: Job): boolean {
     return this.#numbers.has(call);
   }

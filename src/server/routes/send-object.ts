@@ -65,7 +65,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // An object that is still spilled was read into process memory, so all of it counts as copied.
     const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
-    // Don't charge the budget for small copies, such as a .npy header.
+    // Small copies, such as a .npy header, don't count against the memory budget for responses.
     const bytes = copied > SMALL_BODY_BYTES ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
     if (release === undefined) return sendLater(get, bytes);

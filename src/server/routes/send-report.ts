@@ -21,7 +21,7 @@ export async function sendReportText(call: ServerCall, build: Build<Uint8Array>)
     const bytes = body.length > SMALL_BODY_BYTES ? body.length : 0;
     release = copies.tryTake(bytes);
     if (release === undefined) {
-      // Drop the body while waiting, so that it can be collected.
+      // Drop the body while waiting for the memory budget, so that it can be garbage collected. It is rebuilt below.
       body = undefined;
       release = await copies.take(bytes, signal);
       body = await build(signal);

@@ -153,7 +153,7 @@ type ValueOf<Definition extends { kind: Kind }> =
   | Values[Definition["kind"]]
   | ("defaultValue" extends keyof Definition ? never : undefined);
 
-/** The value of each setting, converted according to its kind. It is undefined if it is unset and has no default. */
+/** The parsed value of each setting. A setting with no default is undefined unless it was given. */
 export type SettingValues = { [Name in SettingName as CamelCase<Name>]: ValueOf<(typeof DEFINITIONS)[Name]> };
 
 /** The settings of `plasmid serve`, in the order of the help. */

@@ -7,7 +7,7 @@ import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.t
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type SettingValues, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
-/** The `text` settings that `validate` narrows or converts. */
+/** The types of the settings that are read as strings and then narrowed or converted by `validate`. */
 type Validated = { log: "text" | "json"; workers: number; workerTasks: number; maxConnections: number };
 
 /** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. */

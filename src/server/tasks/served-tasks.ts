@@ -19,7 +19,7 @@ import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 
-/** Console output for a client is dropped beyond this backlog, which would otherwise fill the server's memory. */
+/** Once a client has this many bytes unread, console output for it is dropped, to protect the server's memory. */
 const MAX_BUFFERED_BYTES = 1 << 20;
 
 /** Runs clients' tasks, with one TaskHost per served store. */

@@ -145,7 +145,7 @@ export class InlineRunner {
 
   #end(job: InlineCall, hasFailed: boolean): void {
     job.settled.resolve();
-    // An abandoned task has already been counted.
+    // A task that was cancelled by force has already been removed and counted.
     if (!this.#jobs.delete(job)) return;
     freeArguments(this.#store, job.call.args);
     this.#doneCount++;
@@ -156,7 +156,7 @@ export class InlineRunner {
 
 // Finds a call's function, importing its module if needed: an actor can submit tasks unknown to this process.
 async function loadFunction({ call }: InlineCall): Promise<TaskFunction | undefined> {
-  // Placeholder: the real function is sent with the arguments.
+  // A task with the `code` option carries its function in its arguments, so return a placeholder.
   if (call.code) return { run: () => undefined, options: {} };
   const found = findTask(call.module, call.task);
   if (found !== undefined) return found;

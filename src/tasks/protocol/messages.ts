@@ -221,7 +221,7 @@ const isActorRequest = is.object({
   rules: is.record(is.anything) as is.Schema<ActorRules>,
   /** Ref to the array of constructor arguments. */
   args: isRef,
-  /** The job that creates the actor. */
+  /** The number of the job whose task is creating the actor, if any. */
   parent: is.optional(is.count),
   answer: isRef,
 });

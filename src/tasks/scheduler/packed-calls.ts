@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
-/** The parts of a call that many calls share. */
+/** The task and options of a call. They are stored once and shared by all packed calls that use them. */
 interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, Pick<TaskCall, "consumes"> {
   readonly options: JobOptions;
 }
@@ -17,7 +17,7 @@ const ROW_WORDS = 14;
 
 const INITIAL_ROWS = 1024;
 
-/** The target index of a row whose call has been taken out. */
+/** Stored in place of the target index to mark a row whose call has been removed. */
 const EMPTY = -1;
 
 /** A call and the client that submitted it. */

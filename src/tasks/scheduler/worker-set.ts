@@ -46,7 +46,7 @@ export class WorkerSet {
     return this.#workers;
   }
 
-  /** Set if the last start found an incompatible copy of the package. All workers are then retiring. */
+  /** Set if the last attempt to start a worker found an incompatible copy of this package. */
   get versionError(): VersionError | undefined {
     return this.#versionError;
   }
@@ -112,7 +112,7 @@ export class WorkerSet {
 
   /** Retires a worker to make room for this bundle; a process never loads two versions of a module. */
   retireOne(file: string | undefined): void {
-    // A replacement is already in progress.
+    // Do nothing if another worker is already being replaced.
     if ([...this.#workers].some(({ isReady, isRetiring }) => !isReady || isRetiring)) return;
     const other = [...this.#workers].find(worker => worker.isIdle && !worker.canRun(file));
     if (other === undefined) return;

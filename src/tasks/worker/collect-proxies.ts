@@ -3,7 +3,7 @@ import { startInterval } from "../../base/clock.ts";
 import { proxyCounts } from "../client/actor.ts";
 import { PROXY_POLL_MS } from "../timeouts.ts";
 
-/** The number of polls between two collections. */
+/** The number of polls between two forced garbage collections, which grows from `initial` to `max`. */
 const COLLECTION_BACKOFF = { initial: 2, max: 60 };
 
 /**

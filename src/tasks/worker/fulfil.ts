@@ -9,7 +9,7 @@ import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEO
 /** The argument list of a function that has returned. It can be freed to make room for the result. */
 export interface UsedArguments {
   readonly args: ObjectRef;
-  /** The arguments would be needed for a retry if this process died. */
+  /** Whether the task would be retried if this process died, in which case its arguments are needed again. */
   readonly isNeeded: boolean;
 }
 

@@ -239,7 +239,7 @@ function withImportError(run: (...args: never[]) => unknown, why: string): (...a
     if (error instanceof ReferenceError)
       error.message = `${error.message.replace(/\.$/, "")}, because the module ${why}`;
   };
-  // Not an async function, which would delay the capture of the result.
+  // The wrapper is not async, because a delay would let other code mutate the result before it is stored.
   return (...args) => {
     try {
       const returned = run(...args);

@@ -63,7 +63,7 @@ export async function repeat(pauseMs: number, signal: AbortSignal, work: () => P
   }
 }
 
-/** Like `repeat`, but shows an error of `work` in `status`. */
+/** Like `repeat`, but if `work` throws, displays the error in the `status` element. */
 export function poll(pauseMs: number, signal: AbortSignal, status: HTMLElement, work: () => Promise<void>): void {
   const report = (error: unknown) => void (signal.aborted || status.replaceChildren(failure(error)));
   void repeat(pauseMs, signal, () => work().catch(report));
