@@ -6,7 +6,7 @@ import { packageEntries } from "../scripts/api/emit.ts";
 import { examplesIn } from "../scripts/api/examples.ts";
 import { run } from "../scripts/command.ts";
 import { root } from "../scripts/paths.ts";
-import { SharedFolder } from "../scripts/support/leftovers.ts";
+import { SharedDirectory } from "../scripts/support/leftovers.ts";
 import { startDirectory, withoutDirectory } from "./support/directory.ts";
 import { exampleProgram } from "./support/doc-examples.ts";
 import { NodeServer } from "./support/node.ts";
@@ -35,7 +35,7 @@ test.skipIf(withoutDirectory)(
   `all programs of ${CLUSTER} run, each on its node`,
   async () => {
     await using directory = await startDirectory();
-    using folder = new SharedFolder(`plasmid-docs-${process.pid}`);
+    using folder = new SharedDirectory(`plasmid-docs-${process.pid}`);
     const [first, second] = [join(folder.path, "first"), join(folder.path, "second")];
     await using _first = await NodeServer.join(first, directory.url);
     await using _second = await NodeServer.join(second, directory.url);

@@ -205,8 +205,8 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
    */
   decoded?: "fresh" | "shared";
   /**
-   * Size limit of each thread's cache of decoded values, measured by encoded size: bytes, or a string like `"32MiB"`.
-   * Default: 32 MiB.
+   * Size limit of each thread's cache of decoded values, measured by encoded size: in bytes, or a string like
+   * `"32MiB"`. Default: 32 MiB.
    */
   decodedBytes?: Size;
 }

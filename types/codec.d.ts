@@ -24,14 +24,14 @@ export type Captures = () => object;
 export type Class<T = unknown> = abstract new (...args: never[]) => T;
 
 /**
- * The bytes are not a valid message, or this decoder does not know their version, type or class.
+ * The bytes are not a valid message, or use a format version, type or class that this decoder does not know.
  *
  * @example `decode(Uint8Array.of(0xc1)); // throws a DecodeError`
  */
 export declare class DecodeError extends PlasmidError {
-  /** The offset of the fault in the message, in bytes. */
+  /** The byte offset in the message at which decoding failed. */
   readonly offset: number;
-  /** The path of the member that contains the fault: `$.rows[3]`. */
+  /** The path of the value being decoded at that offset: `$.rows[3]`. */
   readonly path: string;
   constructor(message: string, offset: number, path: string, options?: ErrorOptions);
 }
@@ -42,20 +42,18 @@ export declare class DecodeError extends PlasmidError {
  * @example `decode(bytes, { maxDepth: 100, maxElements: 1_000_000 });`
  */
 export interface DecodeOptions extends DecoderOptions {
-  /**
-   * The `buffers` of `encode`, or copies of them, as ArrayBuffers or Uint8Arrays. The decoded typed arrays are views of them. Default: none.
-   */
+  /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays are views of this memory. */
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
-  /** The references, by the indexes in the message. Default: none. */
+  /** The reference table that the message's indexes point into. Default: none. */
   references?: ArrayLike<unknown>;
-  /** The `shared` list of `encode`. Default: none. */
+  /** The `shared` list filled by `encode`. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
 /**
  * Decodes many messages with the same options. An error in one message does not affect the next.
  *
- * If a getter in the given tables calls the same decoder, another decoder handles that call.
+ * Reentrant calls, for example from a getter on `buffers` or `references`, are safe.
  *
  * @example
  * ```ts
@@ -78,8 +76,8 @@ export declare class Decoder {
     references?: ArrayLike<unknown> | null,
   ): unknown;
   /**
-   * Decodes the message in `source[start, end)`. The value has no views of `source`, only of `buffers`. The decoder keeps a reference to
-   * `source`, because the next message is often in the same memory.
+   * Decodes the message in `source[start, end)`. The result may alias `buffers`, but never `source`. The decoder
+   * retains `source`, because the next message is often in the same memory.
    *
    * @throws the errors of `decode`; RangeError if `end` is outside of `source`.
    * @example
@@ -99,38 +97,39 @@ export declare class Decoder {
 }
 
 /**
- * The options of a `Decoder`. The limits are for untrusted messages. Without them, memory is still in proportion to the message.
+ * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
+ * to the message size.
  *
  * @example `const decoder = new Decoder({ maxDepth: 100, unknown: "keep" });`
  */
 export interface DecoderOptions extends ResolveOptions {
-  /** The greatest depth of nested containers. Default: no limit; the size of the stack does not matter. */
+  /** Maximum nesting depth. Default: unlimited; deep values don't overflow the call stack. */
   maxDepth?: number;
-  /** The greatest number of elements in all containers together; keys and values of maps count separately. Default: no limit. */
+  /** Maximum total number of container elements; map keys and values count separately. Default: unlimited. */
   maxElements?: number;
-  /** The greatest number of resizable buffers. Default: 4096, because creating one takes as long as copying 100 KB. */
+  /** Maximum number of resizable buffers. Default: 4096, because creating one costs as much as copying 100 KB. */
   maxResizable?: number;
   /**
-   * The greatest estimated time for values whose cost grows faster than their size, in milliseconds. Examples are RegExps with many named
-   * groups, Headers with many names, and URLs with long hosts that are not ASCII. Default: 100, plus 0.5 for each KB of the message.
+   * Time budget in milliseconds for values whose estimated cost is superlinear, such as RegExps with many named groups,
+   * Headers with many names, and URLs with long non-ASCII hosts. Default: 100, plus 0.5 per KB of message.
    */
   maxWorkMs?: number;
   /**
-   * Evaluates the source text of functions and classes in the message, which can run any code in this process. Use it only for trusted
-   * senders. Default: false; such a message is then an error.
+   * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
+   * trusted senders. Default: false, which rejects such messages.
    */
   code?: boolean;
-  /** The SharedArrayBuffers, by the indexes in the message. Default: none. */
+  /** The SharedArrayBuffers that the message's indexes point to. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
 /**
- * A value cannot be encoded. The message names the member, its type and a solution.
+ * A value cannot be encoded. The message gives the path and type of the offending part, and how to fix it.
  *
  * @example `encode({ later: Promise.resolve(1) }); // throws an EncodeError`
  */
 export declare class EncodeError extends PlasmidError {
-  /** The path of the member in the value: `$.workers[3].lock`. */
+  /** The path of the offending part: `$.workers[3].lock`. */
   readonly path: string;
   constructor(message: string, path: string, options?: ErrorOptions);
 }
@@ -147,49 +146,51 @@ export declare class EncodeError extends PlasmidError {
  */
 export interface EncodeOptions {
   /**
-   * With this list, `encode` does not copy large buffers. It adds views of the value's own memory to the list, and `decode` needs the same
-   * buffers in the same order. Several messages can share a list, which keeps its elements; then each of them needs the whole list. Default: none.
+   * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
+   * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
+   * whole list. Default: none.
    */
   buffers?: Uint8Array[];
-  /** The smallest size of a large buffer in bytes. Default: 512. It has no effect without `buffers`. */
+  /** Minimum size in bytes of a buffer that goes into `buffers`. Default: 512. */
   bufferThreshold?: number;
   /**
-   * Called with each large buffer; false keeps the buffer in the message. It may get a buffer twice, and must then return the same. It has
-   * no effect without `buffers`. Default: no filter.
+   * Called for each large buffer; return false to copy it into the message. It may be called twice for a buffer and
+   * must return the same result. Ignored without `buffers`. Default: no filter.
    */
   bufferFilter?: (bytes: Uint8Array) => boolean;
-  /** Numbers the references to objects of a store. Default: none; such references are then errors. */
+  /** Assigns indexes to store refs. Default: none, which rejects refs. */
   references?: ReferenceEncoder;
   /**
-   * Uses only the types of the MessagePack specification, for readers in other languages. Default: false.
+   * Uses only standard MessagePack types, for readers in other languages. Default: false.
    *
-   * Values without such a type are errors: undefined, holes, Sets, most typed arrays, classes and cycles. Shared objects are repeated. A Map
-   * becomes a map, a BigInt of up to 64 bits an integer, an ArrayBuffer a bin. The option excludes `buffers`, `references` and `code`.
+   * Rejects undefined, holes, Sets, most typed arrays, classes and cycles. Shared objects are duplicated. A Map becomes
+   * a map, a BigInt of up to 64 bits an integer, and an ArrayBuffer a bin. Can't be combined with `buffers`,
+   * `references` or `code`.
    */
   standard?: boolean;
   /**
-   * Encodes functions and classes as their source text, which a decoder with the same option evaluates. `capture` declares the variables
-   * that they use. Default: false.
+   * Encodes functions and classes as source text, which a decoder with the same option evaluates. Declare the variables
+   * they close over with `capture`. Default: false.
    */
   code?: boolean;
-  /** Encodes the stacks of errors, as structured clone does. Default: true. */
+  /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of classes without a registered name as the nearest class of the engine, with their names and properties. Default: false;
-   * they are then errors.
+   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
+   * Default: false, which rejects them.
    */
   plainErrors?: boolean;
   /**
-   * With this list, `encode` adds SharedArrayBuffers to it, and `decode` needs the same ones. They stay shared between the threads of a
-   * process. Default: none; they are then errors.
+   * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
+   * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
 }
 
 /**
- * Encodes many values with the same options. It reuses its memory for each call.
+ * Encodes many values with the same options, reusing its memory between calls.
  *
- * If a getter in the value calls the same encoder, another encoder handles that call.
+ * Reentrant calls, for example from a getter in the value, are safe.
  *
  * @example
  * ```ts
@@ -205,28 +206,28 @@ export declare class Encoder {
   buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   references: object[];
-  /** Whether references may be written. */
+  /** Whether store refs are accepted. */
   acceptReferences: boolean;
-  /** Whether functions and classes may be written by value. */
+  /** Whether functions and classes may be encoded as source text. */
   readonly code: boolean;
   /** Whether errors keep their stacks. */
   readonly errorStacks: boolean;
-  /** Whether errors of classes without a name become those of the nearest class of the engine. */
+  /** Whether errors of unregistered classes are encoded as the nearest built-in error class. */
   readonly plainErrors: boolean;
   #private;
   constructor(options?: EncoderOptions);
   /**
    * Encodes a value into new memory. Sets `buffers` and `references`.
    *
-   * @throws EncodeError if a part of the value cannot be encoded; the errors of getters.
+   * @throws EncodeError if part of the value can't be encoded; any error thrown by a getter.
    * @example `const message = new Encoder().encode([1, 2]);`
    */
   encode(value: unknown): Uint8Array<ArrayBuffer>;
   /**
-   * Encodes a value to the start of `target`, and is fastest with the same `target` each time. Sets `buffers` and `references`.
+   * Encodes a value at the start of `target`. Reusing one `target` is fastest. Sets `buffers` and `references`.
    *
-   * @returns the length of the message. -1 if it does not fit, which leaves `target` undefined, or if this encoder is in use: call `encode`
-   * then.
+   * @returns the message length, or -1 if the message does not fit or the encoder is in use. After -1, the contents of
+   * `target` are unspecified; fall back to `encode`.
    * @throws the errors of `encode`
    * @example
    * ```ts
@@ -244,26 +245,25 @@ export declare class Encoder {
  */
 export interface EncoderOptions {
   /**
-   * Buffers of at least this many bytes are added to `encoder.buffers`, not copied. Default: 512. `Infinity` keeps all buffers in the
-   * message.
+   * Minimum size in bytes of a buffer that goes into `encoder.buffers`. Default: 512; `Infinity` copies all buffers.
    */
   bufferThreshold?: number;
-  /** Called with each large buffer, perhaps twice; false keeps the buffer in the message. Default: no filter. */
+  /** Called for each large buffer, possibly twice; return false to copy it into the message. Default: no filter. */
   bufferFilter?: (bytes: Uint8Array) => boolean;
-  /** Accepts references, and lists them in `encoder.references`. Default: false. */
+  /** Accepts store refs and lists them in `encoder.references`. Default: false. */
   acceptReferences?: boolean;
-  /** Numbers the references; replaces `encoder.references`. Default: the order in that list. */
+  /** Assigns indexes to store refs. Default: their position in `encoder.references`. */
   references?: ReferenceEncoder;
   /** Encodes functions and classes without a registered name as source text. Default: false. */
   code?: boolean;
-  /** Encodes the stacks of errors, as structured clone does. Default: true. */
+  /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of classes without a registered name as the nearest class of the engine, with their names and properties. Default: false;
-   * they are then errors.
+   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
+   * Default: false, which rejects them.
    */
   plainErrors?: boolean;
-  /** Receives the SharedArrayBuffers, which cannot leave their process. Default: none; they are then errors. */
+  /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
 }
 
@@ -276,13 +276,13 @@ export interface EncoderOptions {
  * ```
  */
 export interface ExplainOptions {
-  /** The smallest size of a buffer that is shared, not copied, in bytes. Default: 512. */
+  /** Minimum size in bytes of a buffer that is shared instead of copied. Default: 512. */
   bufferThreshold?: number;
   /** Encodes functions and classes as source text. Default: false. */
   code?: boolean;
-  /** The number of levels in the result. Default: 4. */
+  /** Maximum depth of the result. Default: 4. */
   depth?: number;
-  /** The number of parts in each level. Default: 10. */
+  /** Maximum number of parts listed per container. Default: 10. */
   items?: number;
 }
 
@@ -296,13 +296,13 @@ export interface ExplainedPart {
   /** A short description: `Float64Array(1000)`, `object, 3 properties`. */
   readonly type: string;
   /**
-   * `shared`: its bytes are out of band, without a copy. `reducer`: a reduce method or serializer converts it. `code`: source text.
-   * `reference`: a name or a ref. `again`: a repeated object. `copied`: all other parts.
+   * `shared`: out of band, without a copy. `reducer`: converted by a reduce method or serializer. `code`: source text.
+   * `reference`: a name or a ref. `again`: a back reference to an earlier object. `copied`: everything else.
    */
   readonly how: How;
-  /** Its size in the message in bytes, with all its parts. */
+  /** Bytes in the message, including children. */
   readonly bytes: number;
-  /** Its size out of band in bytes, with all its parts. */
+  /** Bytes out of band, including children. */
   readonly shared: number;
 }
 
@@ -314,14 +314,14 @@ export interface ExplainedPart {
 export declare class Explanation {
   /** The size of the message in bytes. */
   readonly bytes: number;
-  /** The size of the buffers out of band in bytes. */
+  /** The total size of the out-of-band buffers in bytes. */
   readonly shared: number;
   readonly parts: readonly ExplainedPart[];
   #private;
   constructor(
     /** The size of the message in bytes. */
     bytes: number,
-    /** The size of the buffers out of band in bytes. */
+    /** The total size of the out-of-band buffers in bytes. */
     shared: number,
     parts: readonly ExplainedPart[],
     lines: readonly string[],
@@ -346,7 +346,7 @@ export declare class FailTuple {
   readonly obj: unknown;
   /** The object that contains it; undefined for the value itself. */
   readonly parent: unknown;
-  /** The reason, and a solution. */
+  /** Why it can't be encoded, and how to fix that. */
   readonly reason: string;
   constructor(name: string, path: string, obj: unknown, parent: unknown, reason: string);
   toString(): string;
@@ -360,16 +360,16 @@ export declare class FailTuple {
 export interface InspectOptions {
   /** The name of the value in the output. Default: `value`. */
   name?: string;
-  /** The number of levels in the output. It does not limit the search. Default: 3. */
+  /** Maximum depth of the printed tree. It does not limit the search. Default: 3. */
   depth?: number;
   /**
-   * Checks functions and unnamed classes as source text, like the option of `encode`. Default: true, because their captured variables are a
-   * common reason of failures.
+   * Checks functions and unregistered classes as source text, like `encode`'s `code` option. Default: true, because
+   * captured variables are a common cause of failures.
    */
   code?: boolean;
-  /** Accepts references to objects of a store, as stores do. Default: true. */
+  /** Accepts store refs, as `Store.put` does. Default: true. */
   references?: boolean;
-  /** Receives the output; null: no output. Default: `console`. */
+  /** Where to print the report, or null for no output. Default: `console`. */
   stream?: {
     write(text: string): unknown;
   } | null;
@@ -387,7 +387,7 @@ export interface Name {
 }
 
 /**
- * The name of a class or function that is not registered here. Encoding it gives the same name again.
+ * The name of a class or function that is not registered in this process. It encodes back to the same name.
  *
  * @example `const names = (value: unknown) => (value instanceof OpaqueName ? [value.name] : []);`
  */
@@ -398,7 +398,7 @@ export declare class OpaqueName implements Name {
 }
 
 /**
- * An object whose class is not registered here. Encoding it gives the same bytes again.
+ * An object whose class is not registered in this process. It encodes back to the same bytes.
  *
  * @example
  * ```ts
@@ -411,15 +411,15 @@ export declare class OpaqueValue {
   readonly class: Name;
   /** Its extension type (see docs/format.md). */
   readonly type: number;
-  /** The parts of the extension, with the class. An instance has nil, the class, then its keys and values. */
+  /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** The parts of an extension of type 11 around it (docs/format.md): class, lock, flags and further properties; null without one. */
+  /** The enclosing type 11 extension's class, integrity level, flags and properties (docs/format.md), or null. */
   around: readonly unknown[] | null;
   constructor(type: number, name: Name, parts: readonly unknown[]);
 }
 
 /**
- * Numbers references for a table of the caller.
+ * Maps store refs to indexes in a table that the caller maintains.
  *
  * @example
  * ```ts
@@ -429,26 +429,29 @@ export declare class OpaqueValue {
  * ```
  */
 export interface ReferenceEncoder {
-  /** Returns the index of a reference in the decoder's table, 0 to 2^32 - 1. It must return the same index for the same reference. */
+  /**
+   * Returns the index of a reference in the decoder's table, 0 to 2^32 - 1. It must return the same index for the same
+   * reference.
+   */
   index(reference: object): number;
 }
 
 /**
- * The sources of the classes and functions that a message names.
+ * Controls how the class and function names in a message are resolved.
  *
  * @example `decode(bytes, { unknown: "keep", resolve: ({ name }) => (name === "Point" ? class Point {} : undefined) });`
  */
 export interface ResolveOptions {
-  /** Called with names that are not registered. It returns undefined if it does not know them. Default: none. */
+  /** Called for unregistered names. Return undefined if the name is unknown. Default: none. */
   resolve?: (name: Name) => Callable | undefined;
   /**
-   * Modules that the decoder may import for a message, by the specifiers that the writer registered. Relative ones start at the working
-   * directory. Default: none, because an import runs code.
+   * Specifiers of the modules that the decoder may import, as the sender registered them. Relative ones resolve against
+   * the working directory. Default: none, because importing runs code.
    */
   imports?: readonly string[];
   /**
-   * The result for objects of unknown classes. `"refuse"`: a DecodeError that names the class. `"keep"`: an OpaqueValue, which encodes to the
-   * same bytes. Default: `"refuse"`.
+   * What to do with instances of unknown classes: `"refuse"` throws a DecodeError that names the class, and `"keep"`
+   * returns an OpaqueValue, which encodes back to the same bytes. Default: `"refuse"`.
    */
   unknown?: "refuse" | "keep";
 }
@@ -465,7 +468,7 @@ export interface Serializability {
 }
 
 /**
- * Converts the objects of a class to data and back.
+ * Converts instances of a class to encodable data and back.
  *
  * @example
  * ```ts
@@ -476,11 +479,11 @@ export interface Serializability {
  * ```
  */
 export interface Serializer<T = unknown, D = unknown> {
-  /** Returns the data of an object, which can be any value that can be encoded. One message may call it more than once. */
+  /** Returns any encodable value that represents `object`. May be called more than once per message. */
   serialize(object: T): D;
   /**
-   * Returns the object for the data. If the data refers to an object that contains this one, that object is not complete yet: keep it, and read
-   * it later. `type` is the class of the original object if that has a name, otherwise the class with the serializer.
+   * Rebuilds the object. If `data` refers to an object that contains this one, that object is still incomplete: store
+   * the reference and read it later. `type` is the original class if registered, otherwise the serializer's class.
    */
   deserialize(data: D, type: Class<T>): T;
   /** The name of the class in messages, if `register` has not named it. Default: the class's own name. */
@@ -488,11 +491,12 @@ export interface Serializer<T = unknown, D = unknown> {
 }
 
 /**
- * Declares the outer variables of a function or class, so that its code can be encoded: `capture(fn, () => ({ a, b }))`. Each encoding calls
- * the thunk for the current values. The thunk may return the function itself, too.
+ * Declares the outer variables of a function or class, so that its code can be encoded:
+ * `capture(fn, () => ({ a, b }))`. Each encoding calls the thunk for the current values. The thunk may return the
+ * function itself, too.
  *
- * Decoded functions with the same thunk share their variables, as closures do. Functions with different thunks share only the objects in
- * them. `shared` declares variables of an outer scope that other functions use, too.
+ * Decoded functions with the same thunk share their variables, as closures do. Functions with different thunks share
+ * only the objects in them. `shared` declares variables of an outer scope that other functions use, too.
  *
  * An arrow function that uses the outer `this` declares it as well: `() => ({ this: this })`.
  *
@@ -511,7 +515,8 @@ export declare function capture<F extends Function>(fn: F, captures: Captures, s
 /**
  * Decodes a message.
  *
- * @throws DecodeError if the bytes are not a valid message; TypeError if they are not a Uint8Array; InvalidArgumentError for a wrong option.
+ * @throws DecodeError for an invalid message; TypeError if `bytes` is not a Uint8Array; InvalidArgumentError for an
+ * invalid option.
  * @example `console.log(decode(encode(new Map([["a", 1n]])))); // Map(1) { "a" => 1n }`
  */
 export declare function decode(bytes: Uint8Array, options?: DecodeOptions): unknown;
@@ -530,15 +535,17 @@ export declare function deregisterSerializer(type: Class): void;
 /**
  * Encodes a value. Plain data becomes MessagePack; docs/format.md describes the extensions for all other values.
  *
- * @throws EncodeError if a part of the value cannot be encoded; TypeError if the options exclude each other; InvalidArgumentError for a wrong one; the errors of getters.
+ * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
+ * for an invalid option; any error thrown by a getter.
  * @example `await Bun.write("rows.bin", encode({ rows, made: new Date() }));`
  */
 export declare function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer>;
 
 /**
- * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The message has the value as it is at the call.
+ * Like `encode`, but also accepts Blobs and Files, and awaits their bytes. Later mutations don't affect the result.
  *
- * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as `cause`.
+ * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as
+ * `cause`.
  * @example `const bytes = await encodeAsync({ file: new File(["a,b"], "table.csv") });`
  */
 export declare function encodeAsync(value: unknown, options?: EncodeOptions): Promise<Uint8Array<ArrayBuffer>>;
@@ -555,19 +562,21 @@ export declare function encodeAsync(value: unknown, options?: EncodeOptions): Pr
 export declare function explain(value: unknown, options?: ExplainOptions): Explanation;
 
 /**
- * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks containers, members of instances,
- * captured variables of functions and static members of classes. It prints a tree like `ray.util.inspect_serializability`.
+ * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks
+ * containers, members of instances, captured variables and static members of classes. It prints a tree like
+ * `ray.util.inspect_serializability`.
  *
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
  */
 export declare function inspectSerializability(value: unknown, options?: InspectOptions): Serializability;
 
 /**
- * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the class's own name does
- * not matter. A value can have several names: messages use the first, and decoders accept all. A module that is evaluated again can register
- * its names again. They then refer to the new classes, also for objects of the old ones.
+ * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the
+ * class's own name does not matter. A value can have several names: encoders use the first, and decoders accept all. A
+ * reloaded module may register its names again, after which old instances decode as the new classes.
  *
- * A message can construct a registered class and call a registered function with any arguments, so register only safe ones.
+ * A message can construct a registered class or call a registered function with any arguments, so register only safe
+ * ones.
  *
  * @throws InvalidArgumentError if the name belongs to another value, or the value is not a class or function.
  * @example
@@ -582,18 +591,20 @@ export declare function inspectSerializability(value: unknown, options?: Inspect
 export declare function register<T extends Callable>(name: string, value: T): T;
 
 /**
- * Registers all classes and functions that a module exports: `registerModule("app/shapes", await import("./shapes.ts"))`. The specifier is
- * only a name, which must be the same on both sides. Registering a module again replaces its names.
+ * Registers all classes and functions that a module exports: `registerModule("app/shapes", await
+ * import("./shapes.ts"))`. The specifier is only a name, which must be the same on both sides. Registering a module
+ * again replaces its names.
  *
  * @example `registerModule("app/shapes", { Circle: class Circle {} });`
  */
 export declare function registerModule(specifier: string, namespace: object): void;
 
 /**
- * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can have its own serializer
- * or reduce method.
+ * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can
+ * have its own serializer or reduce method.
  *
- * The class must have the same name on the other side: that of `register`, or `name`, or the class's own.
+ * The class must have the same name in the decoding process. That is its name from `register` if it has one, otherwise
+ * `serializer.name`, otherwise the class's own name.
  *
  * @throws InvalidArgumentError if an argument is invalid, or the name belongs to another class.
  * @example
@@ -632,7 +643,7 @@ export declare function unregister(name: string): void;
  */
 export declare function unregisterModule(specifier: string): void;
 
-/** The encoding of a part of a value. */
+/** How a part of a value was encoded; see `ExplainedPart.how`. */
 type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";
 
 export {};

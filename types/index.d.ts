@@ -83,8 +83,8 @@ export declare class CapacityError extends StoreError {
  */
 export interface CheckOptions {
   /**
-   * Also reads all objects in memory, and compares their checksums, while other processes go on using the store. Objects with changed bytes are
-   * quarantined. Only for a store that a process has opened with `checksum: true`. False by default.
+   * Also verifies the checksums of all objects in memory, without blocking other processes. Corrupt objects are
+   * quarantined. Requires a store that has been opened with `checksum: true`. Default: false.
    */
   payloads?: boolean;
 }
@@ -112,9 +112,9 @@ export declare class CorruptError extends StoreError {
 }
 
 /**
- * The newest value of a name, for code that reads it often, such as a handler of requests. Each version is decoded once, also if many
- * parts of the program read it. So do not change the value. Older versions are released as soon as the program has no views of them. It follows
- * the name until the program drops it or the store closes, and lets the process end.
+ * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
+ * all readers, so don't modify it. Older versions are released once no views of them remain. It tracks the name until
+ * it is collected or the store closes, and does not keep the process alive.
  *
  * @example
  * ```ts
@@ -129,18 +129,15 @@ export declare class Current<T = unknown> {
   /** @internal */
   constructor(internal: never);
   /**
-   * The newest value. Undefined as long as the name was never bound. After the name was unbound, the last value stays.
+   * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
    *
-   * @throws DecodeError if the newest version cannot be decoded; StoreClosedError, StoreDestroyedError; StoreFullError if it is on disk.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined;
-  /**
-   * The ref of exactly the value that `value` returned last, if there was no `await` since. It keeps that object, also after there is a
-   * newer one.
-   */
+  /** A ref that retains the version which `value` last returned. After an `await`, it may be a newer version. */
   get ref(): ObjectRef<T> | undefined;
   /**
-   * Waits for the first value, and gives this object, whose value is then never undefined.
+   * Waits for the first value and resolves to this object, whose `value` is then never undefined.
    *
    * @throws (rejects) as `value`.
    */
@@ -194,7 +191,7 @@ export interface DeathEvent {
   kind: "death";
   /** The process that died. */
   pid: number;
-  /** When another process noticed. */
+  /** When another process detected the death. */
   time: Date;
 }
 
@@ -209,11 +206,10 @@ export declare class DirectoryUnavailableError extends StoreError {
 }
 
 /**
- * An object being built in place. Write into `view`, then `seal()`: no byte is copied. A draft left unsealed by `using`, or
- * dropped, is aborted.
+ * An object being built in place. Write into `view`, then call `seal()`; nothing is copied. A draft that is disposed or
+ * garbage collected before it is sealed is aborted.
  *
- * The view's memory is given to no other object before the garbage collector finds that nobody has the view any more: native code may
- * still work on it.
+ * The view's memory is not reused until the view is garbage collected, because native code may still be using it.
  *
  * @example
  * ```ts
@@ -226,21 +222,22 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
   #private;
   /** @internal */
   constructor(internal: never);
-  /** The array to fill, or the arrays by their names. Once the draft is sealed or aborted, their length is 0. */
+  /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
   get view(): V;
   /**
-   * The object's ref. Before the seal, a get of it waits.
+   * The object's ref. A get waits until the draft is sealed.
    *
-   * @throws ObjectLostError if the draft was aborted before anyone asked for the ref.
+   * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
   get ref(): ObjectRef<V>;
   /** True once sealed. */
   get sealed(): boolean;
   /**
-   * Makes the object readable and unchangeable, and detaches the view. All writing must be done by then, that of native code included.
+   * Makes the object readable and immutable, and detaches the view. All writes, including those by native code, must be
+   * finished.
    *
-   * @throws DraftBusyError if the view can't be detached (its buffer was moved, or input or output is in flight): nothing has
-   * changed then. NameTakenError: the view is detached, and `seal` may be called again when the name is free.
+   * @throws DraftBusyError if the view can't be detached (its buffer was transferred, or I/O is in flight); the draft
+   * is unchanged. NameTakenError: the view is detached, and `seal` may be retried once the name is free.
    * AlreadySealedError, NotDraftError.
    * @example
    * ```ts
@@ -250,10 +247,10 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
    */
   seal(): ObjectRef<V>;
   /**
-   * Drops the draft. Pending gets of it fail with ObjectLostError. A second call does nothing. If the view's buffer was transferred, this
-   * happens when it is collected.
+   * Discards the draft; pending gets fail with ObjectLostError. Aborting twice is a no-op. If the view's buffer was
+   * transferred, the abort takes effect when that buffer is collected.
    *
-   * @throws DraftBusyError if input or output on the view is in flight; AlreadySealedError.
+   * @throws DraftBusyError if I/O on the view is in flight; AlreadySealedError.
    * @example
    * ```ts
    * const draft = store.allocate(Float32Array, 1000);
@@ -261,7 +258,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
    * ```
    */
   abort(): void;
-  /** Aborts the draft if it is not sealed. One whose view can't be detached is aborted when the view is collected. */
+  /** Aborts the draft unless it is sealed. If the view can't be detached, the abort happens when it is collected. */
   [Symbol.dispose](): void;
 }
 
@@ -281,7 +278,7 @@ export declare class DraftBusyError extends StoreError {
 }
 
 /**
- * The arrays of a draft by name: `[type, length]` for each. They may be in nested objects.
+ * Describes a draft's arrays as `[type, length]` pairs by name. Objects may be nested.
  *
  * @example `store.allocate({ id: [Int32Array, 1000], place: { x: [Float32Array, 1000], y: [Float32Array, 1000] } })`
  */
@@ -322,20 +319,20 @@ export interface FailureContext {
 }
 
 /**
- * How a name is followed.
+ * Options for `store.follow`.
  *
  * @example `const options: FollowOptions = { whenUnbound: "end", signal: AbortSignal.timeout(1000) };`
  */
 export interface FollowOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
-  /** `"end"`: the loop ends when the name is bound to nothing. Default: `"wait"`, until it is bound again. */
+  /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
   whenUnbound?: "wait" | "end";
 }
 
 /**
- * The newest values of a name, for `for await`. It ends with `return()` (at the end of the loop), with its signal, or with the store. It keeps
- * no value, and lets the process end while nobody waits for the next one.
+ * An async iterator over the latest values of a name. It ends on `return()` (leaving the loop), when its signal aborts,
+ * or when the store closes. It retains no value, and only keeps the process alive while `next` is pending.
  *
  * @example
  * ```ts
@@ -351,9 +348,9 @@ export declare class Follower<T = unknown> implements AsyncIterableIterator<T>, 
   /** @internal */
   constructor(internal: never);
   /**
-   * The newest value, when there is one that was not returned before.
+   * Waits for a version that has not been returned yet, and returns the latest one.
    *
-   * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError: the next call continues.
+   * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError; `next` can be called again afterwards.
    * @example
    * ```ts
    * store.put("first", { name: "greeting" });
@@ -362,7 +359,7 @@ export declare class Follower<T = unknown> implements AsyncIterableIterator<T>, 
    */
   next(): Promise<IteratorResult<T, undefined>>;
   /**
-   * Ends the loop. A second call does nothing.
+   * Ends the iteration. A second call is a no-op.
    *
    * @example
    * ```ts
@@ -400,7 +397,7 @@ export declare class FreedError extends StoreError {
 }
 
 /**
- * A gap: events that the subscriber was too slow for.
+ * Reports events that were dropped because the subscriber was too slow.
  *
  * @example `const missed = (event: StoreEvent) => (event.kind === "gap" ? event.missed : 0);`
  */
@@ -416,16 +413,13 @@ export interface GapEvent {
  * @example `for (const { pid, kind, count } of store.holders(ref)) console.log(pid, kind, count);`
  */
 export interface Holder {
-  /** The process; 0 for pins and containment, which belong to none. */
+  /** The holding process, or 0 for pins and containing objects. */
   pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   elsewhere?: true;
-  /**
-   * `lease`: it has views of the bytes; `handle`: it has refs; `draft`: it is building the object; `pin`; `containment`: sealed
-   * objects contain it.
-   */
+  /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
-  /** The number of views and refs of this process, of pins, or of containers. For another process 1, because only it knows the number. */
+  /** Number of views, refs, pins or containers. Always 1 for another process, whose count is not shared. */
   count: number;
 }
 
@@ -464,11 +458,11 @@ export declare class InvalidArgumentError extends StoreError {
 }
 
 /**
- * An object's value with views that end with the lease: at the end of the block (`using`), or with `release`. They are then detached, so that
- * stale use fails instead of reading other bytes. No other get shares the views of a lease.
+ * An object's value, with views that are detached on `release` or at the end of a `using` block. Use after release
+ * therefore fails instead of reading unrelated bytes. A lease never shares its views with other reads.
  *
- * Native code (sharp, a function called through bun:ffi) may still read a view that is detached. So the bytes stay in place until the
- * garbage collector finds that nobody has the view any more. `use` gives them back at once.
+ * Native code (sharp, bun:ffi) may still be reading a detached view, so its memory is only reused after the view is
+ * garbage collected. `use` frees the memory immediately.
  *
  * @example
  * ```ts
@@ -480,28 +474,24 @@ export declare class Lease<T = unknown> implements Disposable {
   #private;
   /** @internal */
   constructor(internal: never);
-  /**
-   * The value, until the lease ends.
-   *
-   * @throws InvalidArgumentError afterwards.
-   */
+  /** The leased value. @throws InvalidArgumentError after the lease is released. */
   get value(): T;
-  /** True once the lease has ended. */
+  /** Whether the lease has been released. */
   get released(): boolean;
   /**
-   * Calls `work` with the value, and ends the lease when `work` returns or the promise that it returns is fulfilled. The space is free for
-   * other objects at once, so all work on the views must be done by then, that of native code included. Where the caller can't say so, the
-   * bytes stay until the views are collected: when `work` fails, or the views were also had by `value`. If the lease ends otherwise
-   * meanwhile, its views stay good until `work` is done.
+   * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. The memory can be
+   * reused immediately, so all access to the views, including by native code, must be finished by then. If `work` fails
+   * or `value` was also read, the memory is held until the views are collected. If the lease is released during `work`,
+   * the views remain valid until `work` is done.
    *
-   * @throws InvalidArgumentError if the lease has ended; what `work` throws.
+   * @throws InvalidArgumentError if the lease was released; any error from `work`.
    * @example `const sum = store.lease(ref).use(({ rows }) => rows.reduce((a, b) => a + b, 0));`
    */
   use<R>(work: (value: T) => PromiseLike<R>): Promise<R>;
   use<R>(work: (value: T) => R): R;
   /**
-   * Ends the lease; again is no error. A view with input or output in flight can't be detached: it stays good, and keeps the
-   * object, until it is collected.
+   * Releases the lease; releasing twice is a no-op. A view with I/O in flight can't be detached: it remains valid and
+   * retains the object until it is collected.
    *
    * @example
    * ```ts
@@ -597,7 +587,7 @@ export declare class NotSealedError extends StoreError {
 }
 
 /**
- * An event of one object.
+ * An event that concerns one object.
  *
  * @example
  * ```ts
@@ -611,73 +601,73 @@ export interface ObjectEvent {
   /**
    * - `existing`: the object existed when the subscription began.
    * - `seal`: a process put or sealed it.
-   * - `evict`: the store dropped it for space.
-   * - `spill`, `restore`: its bytes went to disk, and came back.
+   * - `evict`: the store evicted it to free space.
+   * - `spill`, `restore`: it was moved to disk, or back to memory.
    * - `free`: a process freed it.
-   * - `lost`: its checksum was wrong, in memory or on disk, and it was quarantined (`quarantinedTotal`).
+   * - `lost`: it failed its checksum, in memory or on disk, and was quarantined (`quarantinedTotal`).
    */
   kind: "existing" | "seal" | "evict" | "spill" | "restore" | "free" | "lost";
-  /** Text for `ObjectRef.parse`. It does not keep the object. */
+  /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
-  /** The name that is bound to it, or was until its end. Unknown for an object that was lost from memory. */
+  /** The object's current or last name. Unknown for an object that was lost from memory. */
   name: string | undefined;
-  /** The lock, counter, channel or the like that this object is. */
+  /** Set if the object is a shared structure, such as a lock, counter or channel. */
   structure: StructureName | undefined;
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   bytes: number;
-  /** The process that caused the event. For `existing`: the process that made the object, or 0 if that has ended. */
+  /** The process that caused the event. For `existing`: the object's creator, or 0 if it has exited. */
   pid: number;
-  /** The time of the event. For `existing`: when the object was made, to the second. */
+  /** The time of the event. For `existing`: the creation time, to the second. */
   time: Date;
 }
 
 /**
- * One object of a store.
+ * Describes one object in a store.
  *
  * @example `const pinned = [...store.objects()].filter(({ pins }) => pins > 0);`
  */
 export interface ObjectInfo {
-  /** Text for `ObjectRef.parse`; nothing is pinned. */
+  /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
-  /** The name that is bound to it now. */
+  /** The name currently bound to the object. */
   name: string | undefined;
-  /** The lock, counter, channel or the like that this object is: programs change it in place, and it has no `name`. */
+  /** Set if the object is a mutable shared structure, such as a lock, counter or channel. It then has no `name`. */
   structure: StructureName | undefined;
   /**
-   * `freed` and `gone` objects are listed while somebody holds them. `spilled` ones are on disk. The bytes of `promised` ones are not here yet:
-   * another node has them, or they are still to be made.
+   * `freed` and `gone` objects are listed while they are still held. `spilled` objects are on disk. `promised` objects
+   * are on another node or have not been created yet.
    */
   state: "created" | "sealed" | "freed" | "gone" | "spilled" | "promised";
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   bytes: number;
-  /** Its bytes in the heap. */
+  /** Heap space used, in bytes. */
   extent: number;
-  /** When it was made; whole seconds. */
+  /** Creation time, to the second. */
   made: Date;
-  /** Pins on it. */
+  /** Number of pins. */
   pins: number;
-  /** Whether one of the pins lasts until `unpin` or `free`, and whether one lasts as long as the name. The others end by themselves. */
+  /** `forGood`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
   pinned: {
     forGood: boolean;
     byName: boolean;
   };
-  /** Sealed objects that contain it. */
+  /** Number of sealed objects that contain this one. */
   contained: number;
-  /** Refs that it contains. */
+  /** Number of refs in the object. */
   references: number;
-  /** Processes with views on it. */
+  /** Number of processes with views on the object. */
   leases: number;
-  /** Processes with refs to it. */
+  /** Number of processes with refs to the object. */
   handles: number;
-  /** Process that made it. */
+  /** Pid of the process that created the object. */
   creator: number;
-  /** Whether this process has views of it, has refs to it, and made it. */
+  /** Whether this process has views on the object, has refs to it, and created it. */
   mine: {
     leased: boolean;
     handled: boolean;
     made: boolean;
   };
-  /** The line of the program that made it, if this Store did, has `callSites`, and still remembers. */
+  /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
 }
 
@@ -781,76 +771,84 @@ export declare class ObjectRef<T = unknown> implements Disposable {
 }
 
 /**
- * How a store is opened. Options that are fixed when it is made are ignored for an existing store; only `capacity` and `spill` are compared.
+ * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
+ * must match it.
  *
  * @example `const options: OpenOptions = { capacity: "2GiB", lifetime: "last-close", quota: "256MiB" };`
  */
 export interface OpenOptions {
   /**
-   * The space for objects, in bytes or as text like `"2GiB"`: 1 MiB to 128 GiB. Default: the capacity of the existing store. A new one
-   * gets the least of 1 GiB, half of the directory's file system, and half of the memory that this process may use.
+   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Default: the existing capacity, or for
+   * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
-  /** The most objects, from 16 to 2^30. By default capacity / 256, but 4,096 to 67,108,864. Fixed when the store is made. */
+  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
   maxObjects?: number;
-  /** The most processes: 64 by default, at most 1,024. Fixed when the store is made. */
+  /** Maximum number of processes with the store open, up to 1,024. Default: 64. Fixed at creation. */
   maxClients?: number;
   /**
-   * An absolute path: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>` by default. It is made if it is missing. Any tmpfs is as good. A directory
-   * on a disk works, with a warning. If others can write to it (a volume of a container), the stores are in a directory of this user below it.
+   * Absolute path of the store directory, created if missing. Default: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>`.
+   * Any tmpfs works equally well; a directory on disk works with a warning. If other users can write to it (as with a
+   * container volume), stores go into a per-user subdirectory.
    */
   directory?: string;
-  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process ends. Fixed when it is made. */
+  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. Fixed at creation. */
   lifetime?: "explicit" | "last-close";
   /**
-   * Which unreferenced object a full store evicts first. `"sieve"` (default): one that was not used for long; a read only sets a mark, without
-   * the store's lock. `"lru"`: exactly the least recently used one; each read of an unreferenced object takes the lock, which costs most of the
-   * speed of several processes. Fixed when the store is made.
+   * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
+   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes. Fixed
+   * at creation.
    */
   eviction?: "sieve" | "lru";
-  /** How long a call waits for the store's lock if a stopped process has it, in milliseconds. Default: 5,000. The first Store that a process opens on a store decides. */
+  /**
+   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds. Default: 5,000. Set
+   * by the first Store that a process opens on the store.
+   */
   lockTimeoutMs?: number;
   /** How long a synchronous put may block for space, in milliseconds. Default: 100. */
   fullTimeoutMs?: number;
   /**
-   * The most that the objects of this process may take together, in bytes or as text like `"256MiB"`. Over it, a put first evicts unreferenced
-   * objects of this process, and then throws StoreFullError. No quota by default. The first Store that a process opens on a store decides.
+   * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
+   * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
+   * a process opens on the store.
    */
   quota?: Size;
   /**
-   * A directory, or several, to which a full store moves objects that are referenced and not in use. A read restores them. The
-   * process that makes the store fixes the setting. Another one for an existing store is a SpillOptionsError. Default: none.
+   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Fixed at
+   * creation: a different setting for an existing store throws SpillOptionsError. Default: none.
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
-   * Whether functions and classes may be put and got by value, as text. A get evaluates them, so every process that puts can run any code
-   * here. False by default. Each process decides for itself.
+   * Allows functions and classes to be stored as source code. Reads evaluate that code, so any process that can write
+   * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
   /**
-   * Remembers the line of the program that made each object (the last 65,536 of this Store), for `objects()` and `usage()`. A put then takes
-   * some microseconds longer. False by default.
+   * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
+   * a few microseconds to each put. Default: false.
    */
   callSites?: boolean;
   /**
-   * The effect of a write through a view. `"copy"` (default): the process gets private pages, so that only it sees the write, and a warning.
-   * `"trap"`: the process ends with a message that names the object. From then on this applies to every Store that this process has on the store.
+   * What happens on a write through a view. `"copy"` (default): the process gets a warning and private pages, so only
+   * it sees the write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies
+   * to every Store that this process has open on the store.
    */
   readonly?: "copy" | "trap";
   /**
-   * The most private memory for views, in bytes or as text like `"256MiB"`; 0: none. When the store is full, objects that only views of this
-   * process keep leave it, and the views then show private copies. By default an eighth of the memory that the process may use, at most 1 GiB.
-   * Each Store has its own limit.
+   * Maximum private memory for this Store's views, in bytes or as a string like `"256MiB"`; 0 disables it. When the
+   * store is full, objects held only by this process's views are moved to private memory. Default: 1/8 of the process's
+   * memory limit, at most 1 GiB.
    */
   privateViews?: Size;
   /**
-   * Computes a checksum of each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and a spill find changed bytes. Once a
-   * process has asked for it, every process does it, for as long as the store exists. Objects from before have none. False by default.
+   * Checksums each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and spilling detect
+   * corruption. Once enabled, it applies to all processes for the life of the store, but not to objects created
+   * earlier. Default: false.
    */
   checksum?: boolean;
-  /** Don't make the store: StoreNotFoundError if it is not there. Default: false. */
+  /** Throws StoreNotFoundError instead of creating the store. Default: false. */
   mustExist?: boolean;
-  /** Whether a store of an older version is converted if no process has it open. True by default; otherwise it is a VersionError. */
+  /** Converts a store in an older format if no process has it open. If false, throws VersionError. Default: true. */
   convert?: boolean;
 }
 
@@ -889,23 +887,23 @@ export declare class PlatformError extends StoreError {
 }
 
 /**
- * How an object is put.
+ * Options for storing an object.
  *
  * @example `store.put(rows, { name: "rows", replace: true, pin: "name" });`
  */
 export interface PutOptions {
-  /** Binds the object to this name: any text of 1 to 512 bytes of UTF-8, except that of a ref. Default: no name. */
+  /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
   name?: string;
-  /** Rebinds the name if it is taken, in one step. Default: false, so that this is a NameTakenError. */
+  /** Atomically rebinds the name if it is taken. Default: false, which throws NameTakenError. */
   replace?: boolean;
   /**
-   * `true`: the object is sealed with one pin and stays until `unpin` or `free`, even if all processes end. `"name"`: the name holds the pin;
-   * the object stays for as long as the name is bound to it. An object that replaces it takes its place, and is pinned only if it says so. Default: false.
+   * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the
+   * name is bound to it; a replacement does not inherit the pin. Default: false.
    */
   pin?: boolean | "name";
   /**
-   * Publishes the name in the whole cluster: `get(name, { anywhere: true })` finds it on every node. Only for the store of `connect` in
-   * `plasmid-store/cluster`. Default: false.
+   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
+   * from `connect` in `plasmid-store/cluster`. Default: false.
    */
   anywhere?: boolean;
 }
@@ -921,9 +919,9 @@ export type ReadyCurrent<T = unknown> = Current<T> & {
 };
 
 /**
- * A number of bytes, or text: `"64MiB"`, `"1.5GB"`, `"4096"`.
+ * A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`.
  *
- * @example `const size: Size = "1.5GiB"; // as 1610612736`
+ * @example `const size: Size = "1.5GiB"; // 1610612736 bytes`
  */
 export type Size = number | string;
 
@@ -938,20 +936,20 @@ export declare class SpillError extends StoreError {
 }
 
 /**
- * Where a full store puts objects.
+ * Where a full store spills objects to disk.
  *
  * @example `const spill: SpillOptions = { directories: ["/var/tmp/spill"], limit: "10GiB" };`
  */
 export interface SpillOptions {
-  /** One to eight absolute paths of at most 255 bytes; no default. In each the store makes a directory of its own, for this user alone. */
+  /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
-  /** @deprecated The old name of `directories`. It stays. */
+  /** @deprecated Use `directories`. This alias remains supported. */
   folders?: string | readonly string[];
-  /** The most that all files may take together, in bytes or as text like `"10GiB"`. A sixteenth of it is reserved for compaction. No limit by default. */
+  /** Maximum total size of the spill files, in bytes or as a string. 1/16 is reserved for compaction. Default: none. */
   limit?: Size;
   /**
-   * The size of a file that holds several objects, in bytes or as text: 64 MiB by default, at least 64 KiB, at most the capacity and a sixteenth
-   * of `limit`. A larger object has a file of its own.
+   * Size of each spill file, in bytes or as a string: at least 64 KiB, at most the capacity and 1/16 of `limit`. A
+   * larger object gets its own file. Default: 64 MiB.
    */
   fileBytes?: Size;
 }
@@ -967,36 +965,39 @@ export declare class SpillOptionsError extends StoreError {
 }
 
 /**
- * A store of immutable objects in shared memory. Any process of this user may open it by name, and reads in place what another one put.
+ * A store of immutable objects in shared memory. Any process of the same user can open it by name and read its objects
+ * without copying.
  *
- * A Store belongs to the thread that opened it; other Workers open it themselves. Every method throws StoreClosedError after
- * `close`, StoreDestroyedError once somebody destroyed the store, and LockTimeoutError if a stopped process holds its lock.
+ * A Store belongs to the thread that opened it; each Worker opens its own. Every method throws StoreClosedError after
+ * `close`, StoreDestroyedError after `destroy`, and LockTimeoutError if a stopped process holds the lock.
  *
  * @example
  * ```ts
  * using store = Store.open("features", { capacity: "64MiB" });
  * store.put({ rows: new Float64Array(1000) }, { name: "latest" });
- * console.log(store.peek("latest")); // also in other processes
+ * console.log(store.peek("latest")); // works in other processes too
  * ```
  */
 export declare class Store implements Disposable {
   #private;
-  /** As given to `open`. */
+  /** The name passed to `open`. */
   readonly name: string;
   private constructor();
   /**
-   * Opens the store of this name, or makes it. Two processes that make it at the same instant get one store.
+   * Opens the named store, creating it if necessary. Processes that create it concurrently get the same store.
    *
-   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with others), SpillError, BadSegmentError, VersionError,
-   * ClientsFullError, NoSpaceError, StoreNotFoundError (only with `mustExist`), PlatformError, SystemError.
+   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
+   * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
+   * `mustExist`), PlatformError, SystemError.
    * @example `using models = Store.open("models", { capacity: "128MiB", lifetime: "last-close" });`
    */
   static open(name: string, options?: OpenOptions): Store;
   /**
-   * Ends the store for every process and removes its file. Processes that have it open get StoreDestroyedError; their views stay good.
+   * Destroys the store and removes its file. Processes that have it open get StoreDestroyedError, but their views
+   * remain valid.
    *
    * @param options.directory An absolute path. Default: as for `open`.
-   * @throws StoreNotFoundError if there is none; BadNameError.
+   * @throws StoreNotFoundError, BadNameError.
    * @example `Store.destroy("features");`
    */
   static destroy(
@@ -1006,32 +1007,32 @@ export declare class Store implements Disposable {
     },
   ): void;
   /**
-   * Names of the stores in the folder, sorted.
+   * Returns the sorted names of the stores in a directory.
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @example `for (const name of Store.list()) console.log(name);`
    */
   static list(options?: { directory?: string }): string[];
   /**
-   * Whether other processes can open the store. False where stores live in the memory of one process: on other systems than Linux, and with
-   * `PLASMID_BACKEND=memory`.
+   * Whether other processes can open the store. False on systems other than Linux and with `PLASMID_BACKEND=memory`,
+   * where stores are local to one process.
    *
-   * @example `if (!store.shared) console.log("only this process has", store.name);`
+   * @example `if (!store.shared) console.log("local to this process:", store.name);`
    */
   get shared(): boolean;
   /** True once this Store was closed. */
   get closed(): boolean;
   /**
-   * Puts a value and returns its ref. Typed arrays and ArrayBuffers of at least 32 KiB are copied once, and later read in place. Blocks at
-   * most `fullTimeoutMs` when there is no space.
+   * Stores a value and returns its ref. Typed arrays and ArrayBuffers of 32 KiB or more are copied once and then read
+   * in place. Blocks for up to `fullTimeoutMs` if the store is full.
    *
-   * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded; FreedError,
-   * ObjectLostError, NotSealedError for a contained ref.
+   * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded;
+   * FreedError, ObjectLostError, NotSealedError for a contained ref.
    * @example `const ref = store.put({ rows: new Float64Array(1000), made: new Date() }, { name: "latest" });`
    */
   put<T>(value: T, options?: PutOptions): ObjectRef<T>;
   /**
-   * Puts all values or none, with one call of the core. `names[i]` is the name of `values[i]`; the other options are for every value.
+   * Stores all values or none, in one native call. `names[i]` names `values[i]`; other options apply to every value.
    *
    * @throws as `put`.
    * @example `const [x, y] = store.putMany([rows, rows.slice(0, 10)], { names: ["x", "y"] });`
@@ -1043,16 +1044,17 @@ export declare class Store implements Disposable {
     },
   ): ObjectRef<T>[];
   /**
-   * Puts a value, and waits for space (10 seconds by default) without blocking. The value is encoded now, but its large buffers are
-   * copied when there is space: do not change them until then. Blobs and Files in it are read first.
+   * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
+   * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
+   * are read first.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>>;
   /**
-   * Makes a draft: a typed array of `length` zeros in the store, to be filled in place. A layout makes several arrays, which are the
-   * properties of one object. They share one buffer of at most 4 GiB.
+   * Creates a draft: a zero-filled typed array in the store, to be filled in place. With a layout, creates an object of
+   * several arrays that share one buffer of at most 4 GiB.
    *
    * @throws StoreFullError, TableFullError, InvalidArgumentError, BadNameError.
    * @example
@@ -1065,14 +1067,14 @@ export declare class Store implements Disposable {
   allocate<V extends View>(type: ViewConstructor<V>, length: number, options?: PutOptions): Draft<V>;
   allocate<const L extends DraftLayout>(layout: L, options?: PutOptions): Draft<ViewsOf<L>>;
   /**
-   * As `allocate`, but the arrays hold leftover bytes instead of zeros: write every element.
+   * Like `allocate`, but the arrays are not zeroed, so write every element.
    *
    * @example `const draft = store.allocateUnsafe(Float64Array, rows.length); draft.view.set(rows);`
    */
   allocateUnsafe<V extends View>(type: ViewConstructor<V>, length: number, options?: PutOptions): Draft<V>;
   allocateUnsafe<const L extends DraftLayout>(layout: L, options?: PutOptions): Draft<ViewsOf<L>>;
   /**
-   * As `allocate`, and waits for space (10 seconds by default) without blocking.
+   * Like `allocate`, but waits asynchronously for space (10 seconds by default).
    *
    * @throws (rejects) as `allocate`; AbortedError.
    * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeoutMs: 1000 });`
@@ -1084,8 +1086,9 @@ export declare class Store implements Disposable {
   ): Promise<Draft<V>>;
   allocateAsync<const L extends DraftLayout>(layout: L, options?: PutOptions & WaitOptions): Promise<Draft<ViewsOf<L>>>;
   /**
-   * The value, decoded for this call: at once if it is there, otherwise when the object is sealed or the name is bound. Large arrays are
-   * views on shared memory: do not write to them. They keep the object as long as they live. A list of targets gives a list of values.
+   * Returns a freshly decoded value, waiting if necessary until the object is sealed or the name is bound. Large arrays
+   * are views on shared memory: don't write to them. They retain the object until they are collected. Given an array of
+   * targets, returns an array of values.
    *
    * @throws (rejects) TimedOutError, AbortedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -1098,9 +1101,9 @@ export declare class Store implements Disposable {
   get<T>(targets: readonly Target<T>[], options?: WaitOptions): Promise<T[]>;
   get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions): Promise<ValueOf<R>>;
   /**
-   * As `get`, but blocks this thread. For Workers and scripts: meanwhile no timer, signal handler or other promise runs.
+   * Like `get`, but blocks this thread, including its timers, signal handlers and promises. For Workers and scripts.
    *
-   * @param options.timeoutMs The longest wait, in milliseconds. Default: 60,000.
+   * @param options.timeoutMs Timeout in milliseconds. Default: 60,000.
    * @throws TimedOutError, FreedError, ObjectLostError, DecodeError.
    * @example `const { rows } = store.getSync(ref, { timeoutMs: 1000 });`
    */
@@ -1123,15 +1126,15 @@ export declare class Store implements Disposable {
     },
   ): ValueOf<R>;
   /**
-   * The value if it is there now; undefined if the object is not sealed, or the name not bound.
+   * Returns the value without waiting, or undefined if the object is not sealed or the name is not bound.
    *
    * @throws FreedError, ObjectLostError, DecodeError.
    * @example `console.log(store.peek(ref)?.rows.length, store.peek("nothing")); // 1000 undefined`
    */
   peek<T>(target: Target<T>): T | undefined;
   /**
-   * The value with views of its own. They are detached when the lease ends: with `using` at the end of the block. `lease.use(work)`
-   * frees the space as soon as the work is done.
+   * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
+   * block). `lease.use(work)` frees the space as soon as the work is done.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -1142,8 +1145,8 @@ export declare class Store implements Disposable {
    */
   lease<T>(target: Target<T>): Lease<T>;
   /**
-   * The value that the name is bound to now, then the newest one after each replacement, for `for await`. It skips versions that came and went,
-   * and returns none twice. The writer does nothing for it but wake it.
+   * Iterates asynchronously over the values of a name: the current one, then the latest after each replacement. A slow
+   * reader skips intermediate versions and never sees one twice. The only cost to the writer is a wake-up.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
@@ -1153,20 +1156,21 @@ export declare class Store implements Disposable {
    */
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
   /**
-   * The newest value of a name, for code that reads it often, such as a handler of requests: a read looks into shared memory, and each version is
-   * decoded once. Calls with one name return the same object as long as the program has it.
+   * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
+   * and each version is decoded once. Calls with the same name return the same object until it is collected.
    *
    * @throws BadNameError.
    * @example
    * ```ts
    * const features = await store.current<{ rows: Float64Array }>("features").ready;
-   * console.log(features.value.rows.length); // of the newest version, also in an hour
+   * console.log(features.value.rows.length); // always the latest version
    * ```
    */
   current<T = unknown>(name: string): Current<T>;
   /**
-   * Waits until `count` (by default all) of the targets are ready: a get of them would not wait, because they are sealed, bound, or gone
-   * for good. At the timeout it returns the targets as they are. Both lists keep the order; `ready` may be longer than `count`.
+   * Waits until `count` targets (default: all) are ready, meaning that `get` would not wait because they are sealed,
+   * bound or permanently gone. On timeout it resolves with the current state. Both lists preserve the input order, and
+   * `ready` may be longer than `count`.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError if `count` is not between 0 and the number of targets.
    * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeoutMs: 1000 });`
@@ -1181,22 +1185,23 @@ export declare class Store implements Disposable {
     pending: R[];
   }>;
   /**
-   * True if the object is sealed and there, or the name is bound.
+   * Whether the object is sealed and present, or the name is bound.
    *
    * @example `if (!store.contains("rows")) store.put(rows, { name: "rows" });`
    */
   contains(target: Target): boolean;
   /**
-   * A ref to the object that the name is bound to now; undefined if there is none.
+   * Returns a ref to the object currently bound to the name, or undefined if the name is unbound.
    *
-   * @example `const features = store.find("features"); // keeps this object, also when the name is bound to another`
+   * @example `const features = store.find("features"); // retains this object even if the name is rebound`
    */
   find<T = unknown>(name: string): ObjectRef<T> | undefined;
   /**
-   * The ref of an exported text, bound to this store, so that it keeps its object.
+   * Parses an exported ref string and binds the ref to this store, so that it retains its object.
    *
-   * @param options.adopt The ref replaces the pin of the text in one step: of several readers that try this, one gets the object. Default: false.
-   * @throws InvalidArgumentError; FreedError, ObjectLostError; with `adopt` NotPinnedError: the pin has ended, or another reader has it.
+   * @param options.adopt Atomically exchanges the export's pin for the ref; only one reader succeeds. Default: false.
+   * @throws InvalidArgumentError, FreedError, ObjectLostError; with `adopt`, NotPinnedError if the pin has expired or
+   * another reader adopted it.
    * @example
    * ```ts
    * const text = ref.export({ ttlMs: 60_000 }); // for another process
@@ -1210,15 +1215,14 @@ export declare class Store implements Disposable {
     },
   ): ObjectRef<T>;
   /**
-   * Adds a pin: the object stays until `unpin` was called as often, or until `free`. Pins are counted in the object and outlive every
-   * process.
+   * Pins the object until a matching `unpin`, or until `free`. Pins are counted and outlive all processes.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
-   * @example `store.pin(ref); // the object stays after all processes have ended`
+   * @example `store.pin(ref); // the object outlives all processes`
    */
   pin(target: Target): void;
   /**
-   * Removes a pin. The text of an `export` with options removes the pin of that export.
+   * Removes a pin. Given a string from `export` with options, removes that export's pin.
    *
    * @throws NotPinnedError if there is none; ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -1229,32 +1233,33 @@ export declare class Store implements Disposable {
    */
   unpin(target: Target): void;
   /**
-   * Makes the object the most recently used without reading it, so that it is evicted last. An object that somebody holds becomes that
-   * when nobody holds it any more.
+   * Marks the object as most recently used without reading it, so that it is evicted last. For an object that is still
+   * held, this takes effect when it is released.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
    * @example `store.touch("features");`
    */
   touch(target: Target): void;
-  /** @deprecated The old name of `touch`. It stays. */
+  /** @deprecated Use `touch`. This alias remains supported. */
   refresh(target: Target): void;
   /**
-   * Frees the object, even if processes or pins keep it. Its name is unbound, and gets fail with FreedError at once. Views stay good; the space is free when
-   * the last view dies. Returns false if there was nothing to free.
+   * Frees the object even if it is referenced or pinned. Its name is unbound and reads immediately fail with
+   * FreedError. Existing views remain valid, and the space is reclaimed when the last one is collected. Returns false
+   * if there was nothing to free.
    *
    * @throws NotSealedError for the ref of a draft: abort it.
    * @example `console.log(store.free(ref), store.contains("features")); // true false`
    */
   free(target: Target): boolean;
   /**
-   * Every object, read a page at a time. Changes during the iteration may or may not show.
+   * Iterates over all objects, reading a page at a time. Concurrent changes may or may not be reflected.
    *
-   * @param options.after The `ref` of an object: the iteration continues behind it. Default: from the first object.
+   * @param options.after The `ref` of an object after which to resume. Default: start at the first object.
    * @example `for (const { name, bytes } of store.objects()) console.log(name, bytes);`
    */
   objects(options?: { after?: string }): Generator<ObjectInfo, void>;
   /**
-   * The store's numbers now.
+   * Returns the store's current statistics.
    *
    * @example
    * ```ts
@@ -1264,8 +1269,8 @@ export declare class Store implements Disposable {
    */
   stats(): StoreStats;
   /**
-   * The holders of the store's objects: first pins and containment, which belong to no process (pid 0), then a row per process. With a target:
-   * the holders of that object, in any state.
+   * Reports what holds the store's objects: one row (pid 0) for pins and containing objects, then one per process.
+   * Given a target, reports the holders of that object, whatever its state.
    *
    * @throws ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -1277,18 +1282,18 @@ export declare class Store implements Disposable {
   holders(): HolderSummary[];
   holders(target: Target): Holder[];
   /**
-   * Objects, bytes and age by process and by what keeps them; with `callSites` also by the line that made them.
+   * Reports object count, bytes and age per process and kind of hold; with `callSites`, also per source line.
    *
    * @example `console.table(store.usage());`
    */
   usage(): Usage[];
   /**
-   * Reports the events of every process in order: seals, evictions, spills, frees, deaths of clients. It begins at once. A subscriber that
-   * is too slow never delays a writer: it gets a `gap` event with the number of events that it missed. While anyone subscribes, each small
-   * put takes the lock, which costs a few hundred nanoseconds.
+   * Subscribes immediately to the events of all processes, in order: seals, evictions, spills, frees and client deaths.
+   * A slow subscriber never delays writers; it gets a `gap` event with the number of missed events. While there are
+   * subscribers, each small put takes the lock, which costs a few hundred nanoseconds.
    *
-   * @throws InvalidArgumentError; LockTimeoutError also if a stopped process is in the middle of a put; SubscriptionsFullError (1,024 of a
-   * Store are open), NoSpaceError, SystemError.
+   * @throws InvalidArgumentError; LockTimeoutError, also if a process is stopped in the middle of a put;
+   * SubscriptionsFullError (the limit is 1,024 per Store), NoSpaceError, SystemError.
    * @example
    * ```ts
    * await using events = store.subscribe({ kinds: ["seal", "free"] });
@@ -1298,33 +1303,33 @@ export declare class Store implements Disposable {
    */
   subscribe(options?: SubscribeOptions): Subscription;
   /**
-   * Walks the whole segment and verifies every count. No other process can use the store meanwhile.
+   * Scans the whole segment and verifies every count. Other processes cannot use the store during the scan.
    *
-   * @throws CorruptError with the first fault, or with all `damaged` objects; InvalidArgumentError if the store has no checksums.
+   * @throws CorruptError with the first fault or all `damaged` objects; InvalidArgumentError if checksums are off.
    * @example `store.check(); // returns if the store is intact`
    */
   check(options?: CheckOptions): void;
   /**
-   * Gives the free pages at the end of the heap back to the system. Returns how many bytes that were.
+   * Returns the free pages at the end of the heap to the operating system, and reports the number of bytes released.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */
   trim(options: TrimOptions): number;
-  /** @deprecated Returns whole MiB: `trim({ unit: "bytes" })` is exact. It stays. */
+  /** @deprecated Returns whole MiB; use `trim({ unit: "bytes" })`. This form remains supported. */
   trim(): number;
   /**
-   * Raises the capacity of the store, while all processes go on using it. Programs that open it with the first capacity still can. The store may then
-   * also have more objects, up to 4 times the first `maxObjects`.
+   * Grows the store while it is in use. Opening it with the original capacity still works. The object limit may grow
+   * too, up to 4 times the original `maxObjects`.
    *
-   * @param capacity In bytes or as text: at most 16 times the first capacity, or 8 GiB if that is more. A store cannot shrink.
-   * @throws CapacityError if it is smaller than now or too large, or if a process with a limited address space (`ulimit -v`) has the store open;
-   * InvalidArgumentError, NoSpaceError.
+   * @param capacity At most 16 times the original capacity, or 8 GiB if that is more. A store cannot shrink.
+   * @throws CapacityError if it is below the current capacity or too large, or if a process with a limited address
+   * space (`ulimit -v`) has the store open; InvalidArgumentError, NoSpaceError.
    * @example `store.resize("256MiB");`
    */
   resize(capacity: Size): void;
   /**
-   * Closes this Store; a second call does nothing. Its refs no longer keep objects, its drafts are aborted, and pending promises reject.
-   * Views stay good.
+   * Closes this Store: its refs stop retaining objects, its drafts are aborted and its pending promises reject. Views
+   * remain valid. Closing twice is a no-op.
    *
    * @example `store.close();`
    */
@@ -1421,7 +1426,7 @@ export declare class StoreNotFoundError extends StoreError {
 }
 
 /**
- * The numbers of a store at one moment. The first ones, up to `metadata` and `file`, are bytes.
+ * A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes.
  *
  * @example `const { used, capacity, objects } = store.stats(); // bytes, bytes, and a number of objects`
  */
@@ -1430,7 +1435,7 @@ export interface StoreStats {
   capacity: number;
   /** The part of the heap that is reserved in the file. */
   committed: number;
-  /** The part of the heap that objects take, padding included. */
+  /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
@@ -1438,71 +1443,71 @@ export interface StoreStats {
   metadata: number;
   /** Length of the file; most of it may be a hole. */
   file: number;
-  /** Objects sealed since the store was made. */
+  /** Objects sealed since the store was created. */
   sealedTotal: number;
   /** Objects evicted. */
   evictedTotal: number;
   /** Objects freed. */
   freedTotal: number;
-  /** Rebuilds after a death under the lock. */
+  /** Recoveries after a process died while holding the lock. */
   recoveredTotal: number;
   /** Clients that died without closing. */
   reapedTotal: number;
-  /** Objects that were quarantined because of a wrong checksum. */
+  /** Objects quarantined because of a checksum mismatch. */
   quarantinedTotal: number;
-  /** The most bytes that the objects of this process may take; 0: no quota. */
+  /** Maximum bytes for this process's objects; 0 if there is no quota. */
   quota: number;
-  /** With a quota: the bytes that they take. */
+  /** Bytes counted against the quota, if there is one. */
   charged: number;
-  /** How often an object was spilled since the store was made. */
+  /** Spills since the store was created. */
   spilledTotal: number;
-  /** How often a spilled object was restored. */
+  /** Restores of spilled objects. */
   restoredTotal: number;
   /** Bytes of the objects that are only on disk now. */
   spilledBytes: number;
   /** Bytes of all spill files. Restored objects keep their copies there. */
   diskBytes: number;
-  /** Slots in use, freed objects that are still held included. */
+  /** Slots in use, including freed objects that are still held. */
   objects: number;
-  /** The number of objects that the store may evict for space. `store.usage()` has their bytes, in the row of kind `cache`. */
+  /** Number of evictable objects. `store.usage()` reports their size in the row of kind `cache`. */
   evictable: number;
   /** The number of slots. */
   maxObjects: number;
-  /** The most processes that may have the store open. */
+  /** Maximum number of processes that can have the store open. */
   maxClients: number;
-  /** The processes that have it open. */
+  /** Number of processes that have the store open. */
   clients: number;
-  /** Objects of which this process has an open lease or a view. Views that `using` or `seal` has detached do not count. */
+  /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
   leases: number;
   /** Objects that this process has handles on. */
   handles: number;
-  /** Leases, handles, drafts and subscriptions of this process that have not ended. */
+  /** This process's live leases, handles, drafts and subscriptions. */
   tokens: number;
-  /** Subscriptions to events, of all processes; those of a dead one until it is reaped. */
+  /** Event subscriptions of all processes, including dead ones that have not been reaped. */
   subscribers: number;
   /** Objects that are only on disk now. */
   spilled: number;
   /** Spill files. */
   spillFiles: number;
-  /** Directories to which the store spills; 0: it does not spill. */
+  /** Number of spill directories; 0 if spilling is off. */
   spillFolders: number;
   /** 1 if the store computes checksums of objects in memory (`checksum: true`); otherwise 0. */
   checksums: number;
 }
 
 /**
- * A lock, counter, channel or the like, which is an object of the store, too.
+ * Identifies a shared structure, such as a lock, counter or channel. Structures are listed among the store's objects.
  *
  * @example `for (const { structure } of store.objects()) if (structure?.kind === "lock") console.log(structure.name);`
  */
 export interface StructureName {
   kind: keyof typeof StructureKind;
-  /** As the program gave it. */
+  /** The name that the application chose. */
   name: string;
 }
 
 /**
- * The events that a subscriber asks for.
+ * Options for `store.subscribe`.
  *
  * @example `const options: SubscribeOptions = { kinds: ["seal"], existing: true };`
  */
@@ -1511,16 +1516,16 @@ export interface SubscribeOptions {
   signal?: AbortSignal;
   /** All kinds by default. Gaps are always reported. */
   kinds?: readonly Exclude<StoreEvent["kind"], "gap" | "existing">[];
-  /** Begins with an event `existing` for each sealed object, so that none is missed or reported twice. False by default. */
+  /** Starts with an `existing` event for each sealed object, so none is missed or reported twice. Default: false. */
   existing?: boolean;
-  /** The events that are kept for a slow subscriber, beside the 16,384 that the store keeps. 4,096 by default. */
+  /** Events buffered for a slow subscriber, in addition to the store's 16,384. Default: 4,096. */
   buffer?: number;
 }
 
 /**
- * The events of a store, for `for await`. It begins when it is made, not at the first `next`. It ends with `return()` (at the end of the
- * loop), with its signal, or with the store. Then `next` gives the remaining events, and `done`. A dropped subscription without a pending
- * `next` ends with the next garbage collection.
+ * An async iterator over a store's events. It starts on creation, not at the first `next`, and ends on `return()`
+ * (leaving the loop), when its signal aborts, or when the store closes. `next` then returns any remaining events before
+ * `done`. An unreachable subscription with no pending `next` ends when it is collected.
  *
  * @example
  * ```ts
@@ -1536,9 +1541,9 @@ export declare class Subscription implements AsyncIterableIterator<StoreEvent>, 
   /** @internal */
   constructor(internal: never);
   /**
-   * The next event, when there is one.
+   * Waits for the next event.
    *
-   * @throws (rejects) LockTimeoutError: ask again; SystemError: nothing wakes this thread.
+   * @throws (rejects) LockTimeoutError, which can be retried; SystemError if this thread can no longer be woken.
    * @example
    * ```ts
    * await using events = store.subscribe({ existing: true });
@@ -1547,7 +1552,7 @@ export declare class Subscription implements AsyncIterableIterator<StoreEvent>, 
    */
   next(): Promise<IteratorResult<StoreEvent, undefined>>;
   /**
-   * Ends the subscription, and drops unread events. A second call does nothing.
+   * Ends the subscription and discards unread events. A second call is a no-op.
    *
    * @example
    * ```ts
@@ -1593,7 +1598,7 @@ export declare class TableFullError extends StoreError {
 }
 
 /**
- * The object of a call: a ref, its exported text, or the name that is bound to it.
+ * Identifies an object: a ref, an exported ref string, or a name.
  *
  * @example `const targets: Target[] = [ref, "features"];`
  */
@@ -1610,32 +1615,29 @@ export declare class TimedOutError extends StoreError {
 }
 
 /**
- * The objects that one process keeps in one way, or that no process keeps.
+ * Totals for the objects with one holder and kind of hold.
  *
  * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
  */
 export interface Usage {
-  /** The process; 0 for pins, containment and cache, which belong to none. */
+  /** The holding process, or 0 for the kinds `pin`, `containment` and `cache`. */
   pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   elsewhere?: true;
-  /**
-   * A process has leases (views), handles (refs) and drafts. The others belong to no process: `pin`, `containment`, and `cache`, which is
-   * evicted for space.
-   */
+  /** Processes hold leases (views), handles (refs) and drafts. `cache` counts unreferenced, evictable objects. */
   kind: "lease" | "handle" | "draft" | "pin" | "containment" | "cache";
   /** The number of objects. An object may be in several rows. */
   count: number;
-  /** Their bytes in the heap. */
+  /** Heap space used, in bytes. */
   bytes: number;
-  /** Milliseconds since the oldest of them was made, to the second. */
+  /** Age of the oldest object in milliseconds, accurate to the second. */
   oldestMs: number;
-  /** Only with `callSites`, in rows of this process: the line that made them. */
+  /** The source line that created the objects. Only set with `callSites`, in this process's rows. */
   site?: string;
 }
 
 /**
- * The value of a target, or those of a list in its order.
+ * The value type of a target, or the value types of a list of targets.
  *
  * @example `type Values = ValueOf<[ObjectRef<number>, ObjectRef<Date>]>; // [number, Date]`
  */
@@ -1717,21 +1719,21 @@ export type ViewsOf<L extends DraftLayout> = {
 };
 
 /**
- * How long a call waits.
+ * Timeout and cancellation for a call that waits.
  *
  * @example `await store.get("features", { timeoutMs: 5000, signal: AbortSignal.timeout(1000) });`
  */
 export interface WaitOptions {
-  /** Milliseconds; no limit by default. 0: don't wait. */
+  /** Timeout in milliseconds; 0 means don't wait. Default: no limit. */
   timeoutMs?: number;
-  /** Ends the wait with an AbortedError when aborted. Default: none. */
+  /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
 
 /** `plasmid_hold_kind`. */
 declare const HoldKind: readonly ["draft", "lease", "handle", "pin", "containment"];
 
-/** The kinds of shared structures, each with the letter that begins its names in the store. */
+/** The kinds of shared structures, each with the letter that prefixes its names in the store. */
 declare const StructureKind: {
   readonly lock: "L";
   readonly semaphore: "S";
@@ -1743,9 +1745,9 @@ declare const StructureKind: {
 
 type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];
 
-/** What `Store.trim` returns. */
+/** Options for `Store.trim`. */
 interface TrimOptions {
-  /** `"bytes"`: how many bytes went back to the system. */
+  /** The unit of the return value; no default. */
   unit: "bytes";
 }
 

@@ -110,7 +110,7 @@ export declare class KeyvPlasmid {
  * @example `const options: KeyvPlasmidOptions = { name: "sessions", capacity: "16MiB" };`
  */
 export interface KeyvPlasmidOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. Required. */
+  /** The name of the cache, as for `Cache.open`. No default. */
   name: string;
 }
 

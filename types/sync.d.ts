@@ -204,9 +204,9 @@ export declare class RateLimiter {
  * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
  */
 export interface RateLimiterOptions {
-  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. Required. */
+  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. No default. */
   limit: number;
-  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. Required. */
+  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
   /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
   keys?: number;
@@ -259,7 +259,7 @@ export declare class Semaphore {
  */
 export interface SemaphoreOptions {
   /**
-   * The number of permits, from 1 to 1,000,000,000. Required. Each process enforces its own value, so all should pass
+   * The number of permits, from 1 to 1,000,000,000. No default. Each process enforces its own value, so all should pass
    * the same one.
    */
   permits: number;

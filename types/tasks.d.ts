@@ -208,7 +208,7 @@ export interface MapOptions {
 /**
  * An argument value, or a ref to it.
  *
- * @example `const parameter: OrRef<number> = pool.store.put(1);`
+ * @example `const argument: OrRef<number> = pool.store.put(1);`
  */
 export type OrRef<T> = T | ObjectRef<T>;
 
@@ -437,7 +437,7 @@ export interface SubmitOptions {
 /**
  * A task's arguments as `submit` accepts them: each one can be a value or a ref.
  *
- * @example `const parameters: Submitted<[number, string]> = [pool.store.put(1), "a"];`
+ * @example `const args: Submitted<[number, string]> = [pool.store.put(1), "a"];`
  */
 export type Submitted<A extends readonly unknown[]> = {
   [K in keyof A]: OrRef<A[K]>;
@@ -501,7 +501,7 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
 /**
  * The task was cancelled or exceeded its `timeoutMs`.
  *
- * @example `if (error instanceof TaskCancelledError) console.log("nobody wants it any more");`
+ * @example `if (error instanceof TaskCancelledError) console.log("cancelled or timed out");`
  */
 export declare class TaskCancelledError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
@@ -592,7 +592,7 @@ export declare class TaskQueueFullError extends PlasmidError {
 /**
  * A worker imported the task's module, but the module does not define the task.
  *
- * @example `if (error instanceof TaskUnknownError) console.error("Define tasks at the top of their module:", error.message);`
+ * @example `if (error instanceof TaskUnknownError) console.error("task not found:", error.message);`
  */
 export declare class TaskUnknownError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK_UNKNOWN";
@@ -680,7 +680,7 @@ export declare function task<A extends unknown[], R, N extends number | undefine
  */
 export declare function taskContext(): TaskContext | undefined;
 
-/** The options can be omitted if the constructor has no required parameters. */
+/** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
   ? [options?: ActorOptions<A>]
   : [
@@ -695,15 +695,15 @@ type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : fal
 /** The length of a tuple type, or `number` for other types. */
 type LengthOf<V> = V extends readonly unknown[] ? V["length"] : number;
 
+/** The longest tuple that `Repeat` builds, to stay within TypeScript's recursion limit. */
+type MaxTupleLength = 500;
+
 type Method = (...args: never[]) => unknown;
 
 type Methods<T> = {
   [K in keyof T]: T[K] extends Method ? K : never;
 }[keyof T] &
   string;
-
-/** Keeps `Repeat` within TypeScript's recursion limit. */
-type MostRefs = 500;
 
 /** The interface that every registered pool provides. */
 interface OpenPool {
@@ -723,7 +723,7 @@ type Repeat<T, N extends number, L extends T[] = []> = number extends N
   ? T[]
   : L["length"] extends N
     ? L
-    : L["length"] extends MostRefs
+    : L["length"] extends MaxTupleLength
       ? T[]
       : Repeat<T, N, [...L, T]>;
 

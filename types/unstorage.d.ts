@@ -8,7 +8,7 @@ import type { Cache, CacheOptions } from "./cache.js";
  * @example `const options: PlasmidDriverOptions = { name: "pages", capacity: "16MiB" };`
  */
 export interface PlasmidDriverOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. Required. */
+  /** The name of the cache, as for `Cache.open`. No default. */
   name: string;
 }
 

@@ -1,5 +1,5 @@
 /** Compares a put that must evict with one that finds free space, for small objects and for page-aligned ones. */
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
@@ -21,7 +21,7 @@ for (const bytes of [64, 65_536]) {
   destroyStore(full);
   destroyStore(roomy);
   report({
-    what: `put of ${sizeText(bytes, "short")} that evicts`,
+    what: `put of ${formatBytes(bytes, "short")} that evicts`,
     unit: "/s",
     measured: sampleOf(perSecond(evicting)),
     limit: { what: "put where there is space, freed at once", measured: sampleOf(perSecond(freed)) },

@@ -6,7 +6,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { openLmdb } from "../peers/lmdb.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { type Arrival, type Notice, sumOfPages, type Transport } from "../peers/transports.ts";
@@ -184,7 +184,7 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
     if (name === "plasmid") continue;
     const theirs = us.get(name);
     report({
-      what: `${sizeText(size, "short")} to a process that waits`,
+      what: `${formatBytes(size, "short")} to a process that waits`,
       unit: "µs",
       bytes: size,
       measured: sampleOf(mine),

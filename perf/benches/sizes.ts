@@ -5,7 +5,7 @@
 
 import { ptr } from "bun:ffi";
 import { do_not_optimize } from "mitata";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { destroyStore, newStore, quick } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
 import { inRounds } from "../run/rounds.ts";
@@ -66,7 +66,7 @@ async function measure(bytes: number): Promise<void> {
     ["lease", "lease of an array not held, and its end: bytes made readable"],
   ] as const) {
     report({
-      what: `${about}, ${sizeText(bytes, "short")}`,
+      what: `${about}, ${formatBytes(bytes, "short")}`,
       unit: "GB/s",
       measured: speeds(times[line]),
       limit,
@@ -81,7 +81,7 @@ async function measure(bytes: number): Promise<void> {
     ] as const) {
       const ratio = sampleOf(quotients(times[best], times[line]));
       report({
-        what: `${about}, ${sizeText(bytes, "short")}`,
+        what: `${about}, ${formatBytes(bytes, "short")}`,
         unit: "GB/s",
         measured: speeds(times[line]),
         limit,
@@ -90,7 +90,7 @@ async function measure(bytes: number): Promise<void> {
     }
   }
   report({
-    what: `memcpy, ${sizeText(bytes, "short")}`,
+    what: `memcpy, ${formatBytes(bytes, "short")}`,
     unit: "GB/s",
     measured: speeds(times.memcpy),
     point: { line: "memcpy", bytes },

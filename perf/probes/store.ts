@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { do_not_optimize } from "mitata";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import type { OpenOptions, Store } from "../../src/index.ts";
 import type { Batch } from "../run/slice.ts";
 import type { Probe, Tree } from "./probe.ts";
@@ -34,7 +34,7 @@ function withStore(
 
 /** A put of `bytes` bytes. Each object is freed immediately, so the pages stay warm. */
 function putOf(bytes: number): Probe {
-  const about = `put of ${sizeText(bytes, "short")}, freed at once`;
+  const about = `put of ${formatBytes(bytes, "short")}, freed at once`;
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };
   return withStore(
     about,
@@ -52,7 +52,7 @@ function putOf(bytes: number): Probe {
 function getOf(bytes: number): Probe {
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };
   return withStore(
-    `get of ${sizeText(bytes, "short")}, held`,
+    `get of ${formatBytes(bytes, "short")}, held`,
     options,
     store => {
       const ref = store.put(new Uint8Array(bytes).fill(7), { pin: true });

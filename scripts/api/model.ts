@@ -83,11 +83,11 @@ class ApiReader {
    */
   #ownerOf(symbol: ts.Symbol): Entry | undefined {
     const source = this.#declarations.sourceOf(symbol.declarations![0]!)!;
-    const folder = (entry: Entry) => `${dirname(entry.source)}/`;
+    const directory = (entry: Entry) => `${dirname(entry.source)}/`;
     return this.#entries
       .filter(entry => [...this.#exports.get(entry)!.values()].includes(symbol))
-      .sort((a, b) => folder(b).length - folder(a).length)
-      .find((entry, _, all) => source.startsWith(folder(entry)) || entry === all.at(-1));
+      .sort((a, b) => directory(b).length - directory(a).length)
+      .find((entry, _, all) => source.startsWith(directory(entry)) || entry === all.at(-1));
   }
 
   /** Returns the package's types that a declaration's public part refers to, and marks its other parts as hidden. */

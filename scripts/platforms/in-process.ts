@@ -119,8 +119,8 @@ const TASKS = ["spec/tasks/actors.spec.ts", "spec/tasks/pool.spec.ts", "spec/tas
 
 /** The specs that run on both kinds of stores. */
 function inProcessSpecs(): string[] {
-  const folders = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor"];
-  const specs = folders.flatMap(folder => specsBelow(`spec/${folder}`));
+  const directories = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor"];
+  const specs = directories.flatMap(directory => specsBelow(`spec/${directory}`));
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }
 

@@ -1,7 +1,7 @@
 import { copyFileSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
 import { setUpOrExit } from "../build/setup.ts";
 import { run, tail } from "../command.ts";
@@ -78,6 +78,6 @@ if (import.meta.main) {
     : ((positionals.length > 0 ? positionals : [host]) as TargetName[]);
   for (const target of targets) {
     const file = await buildBinary(target);
-    console.log(`${file}  ${sizeText(statSync(file).size)}`);
+    console.log(`${file}  ${formatBytes(statSync(file).size)}`);
   }
 }

@@ -10,7 +10,7 @@ export function testRoot(): string {
 }
 
 /** A temporary shared-memory directory. Child processes that get `env` create their stores in it. */
-export class SharedFolder implements Disposable {
+export class SharedDirectory implements Disposable {
   readonly path: string;
 
   constructor(name: string) {

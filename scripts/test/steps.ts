@@ -2,7 +2,7 @@
 
 import { setUp } from "../build/setup.ts";
 import { linters } from "../lint/main.ts";
-import { SharedFolder } from "../support/leftovers.ts";
+import { SharedDirectory } from "../support/leftovers.ts";
 import { installPrograms, type Program } from "./programs.ts";
 import { done, failed, Report } from "./report.ts";
 import { machine } from "./slots.ts";
@@ -22,7 +22,7 @@ export async function runCommand(
     programs.length > 0 && report.step("optional programs", () => installPrograms(programs)),
   ]);
   if (!report.hasFailed) {
-    const shared = new SharedFolder(`plasmid-${command}-${process.pid}`);
+    const shared = new SharedDirectory(`plasmid-${command}-${process.pid}`);
     // Clean up in an exit handler, so that it also happens after Ctrl-C.
     process.once("exit", () => shared[Symbol.dispose]());
     // Lift the listener limit, because each running child process adds signal and exit listeners.

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { ProgressLine, progressBar } from "../../src/base/progress-line.ts";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { formatTable } from "../../src/base/table.ts";
 import sources from "../../src/server/page/sources.js";
 
@@ -15,12 +15,12 @@ const SIZES: [bytes: number, long: string, short: string][] = [
 ];
 
 test.each(SIZES)("formats %d bytes", (bytes, long, short) => {
-  expect([sizeText(bytes), sizeText(bytes, "short")]).toEqual([long, short]);
+  expect([formatBytes(bytes), formatBytes(bytes, "short")]).toEqual([long, short]);
 });
 
 test("the byte formatter that is served to the browser is self-contained", async () => {
   const served = await import(`data:text/javascript;base64,${btoa(sources["size-text.ts"]!)}`);
-  for (const [bytes, , short] of SIZES) expect(served[sizeText.name](bytes, "short")).toBe(short);
+  for (const [bytes, , short] of SIZES) expect(served[formatBytes.name](bytes, "short")).toBe(short);
 });
 
 test("a table aligns wide and combining characters", () => {

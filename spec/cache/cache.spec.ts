@@ -131,7 +131,7 @@ describe("expiry", () => {
   test("a value with a ttl expires when the clock restarts, as after a restart of the machine", () => {
     const cache = freshCache<number>({ ttl: "1m" });
     using store = Store.open(`cache/${cache.name}`, { directory });
-    const figures = store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, stays: true })!;
+    const figures = store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true })!;
     const { clockLead } = new StatsRecorder(figures);
     clockLead[0] = 86_400_000;
     cache.set("key", 1);

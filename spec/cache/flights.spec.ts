@@ -21,7 +21,7 @@ const job = (run: () => Promise<unknown>, arrived: () => Outcome | undefined): C
 test.each([1, 2])("a thread that finds a value on lookup %i returns it without computing", async look => {
   const store = freshStore();
   const [owner, waiter] = [store, sameStore(store)].map(({ internals: { structures } }) => {
-    const structure = structures.open(StructureKind.cache, "computing", { bytes: claimBytes(), stays: true })!;
+    const structure = structures.open(StructureKind.cache, "computing", { bytes: claimBytes(), isPersistent: true })!;
     return new Flights(structures, structure);
   });
   const { promise, resolve } = Promise.withResolvers<unknown>();

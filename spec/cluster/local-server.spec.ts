@@ -15,7 +15,7 @@ test("a call to a server that does not answer fails with the reason", async () =
   const socket = join(folder.path, "s");
   using _ = silentServer(socket);
   const server = new LocalServer("main", { socket, answerMs: 100 });
-  const asked = server.ask("GET", "/v1/cluster");
+  const asked = server.request("GET", "/v1/cluster");
   await expect(asked).rejects.toThrow(NodeUnavailableError);
   await expect(asked).rejects.toThrow(`The server on ${socket} does not answer`);
 });
@@ -26,8 +26,8 @@ test("a request's wait time extends its timeout, and its signal aborts the wait"
   using _ = silentServer(socket);
   const server = new LocalServer("main", { socket, answerMs: 1 });
   const since = performance.now();
-  await expect(server.ask("GET", "/", { waitMs: 200 })).rejects.toThrow(NodeUnavailableError);
+  await expect(server.request("GET", "/", { waitMs: 200 })).rejects.toThrow(NodeUnavailableError);
   expect(performance.now() - since).toBeGreaterThan(190);
   const signal = AbortSignal.timeout(50);
-  await expect(server.ask("GET", "/", { waitMs: Number.POSITIVE_INFINITY, signal })).rejects.toThrow(AbortedError);
+  await expect(server.request("GET", "/", { waitMs: Number.POSITIVE_INFINITY, signal })).rejects.toThrow(AbortedError);
 });

@@ -20,7 +20,13 @@ const jobOf = (number: number) =>
 /** A node whose messages `answer` gets, and its tasks on other nodes. */
 function sender(answer: (path: string, message: CallsOf<never>) => unknown, host = {}) {
   const ask = async (_: string, path: string, message: CallsOf<never>) => answer(path, message);
-  const node = { number: "own", others: [OTHER], isDirectoryAvailable: true, explainLosses: ignore, ask } as never;
+  const node = {
+    number: "own",
+    peerIds: [OTHER],
+    isDirectoryAvailable: true,
+    explainLosses: ignore,
+    request: ask,
+  } as never;
   const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
   return {
     node,
@@ -44,7 +50,7 @@ async function receiver() {
     parse: () => "args",
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
   };
-  const node = { number: "own", others: [] };
+  const node = { number: "own", peerIds: [] };
   const guests = new RemoteExecutor(node as never, store as never, host as never, {} as never, {} as never, ignore);
   guests.callActors(OTHER, { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result: RESULT }] });
   await until(() => seen.pop() === "call");
@@ -90,8 +96,8 @@ test("tasks that another node refuses return to their original queue positions",
     waitingCount: 3,
     workers: new Set(),
     idleFor: () => 0,
-    takeAway: (count: number) => (kept > 0 ? [] : queue.splice(0, count)),
-    keep: (job: Job, { isFirst = false } = {}) => queue[isFirst ? "unshift" : "push"](job) && kept++,
+    takeForRemote: (count: number) => (kept > 0 ? [] : queue.splice(0, count)),
+    runLocally: (job: Job, { isFirst = false } = {}) => queue[isFirst ? "unshift" : "push"](job) && kept++,
   };
   const offers = new Offers(node, scheduler as never, away, { arriving: 0 } as never);
   offers.onWaiting();
@@ -111,7 +117,7 @@ test("a task declined by a node that has lost the directory waits until that nod
 
 test("a task counts as failed even if its completion message is lost", async () => {
   const ends: boolean[] = [];
-  const scheduler = { finishAway: (_: Job, hasFailed: boolean) => ends.push(hasFailed) };
+  const scheduler = { finishRemote: (_: Job, hasFailed: boolean) => ends.push(hasFailed) };
   const end = { number: 1, slots: [], hasFailed: true };
   const { away } = sender(path => [path === TaskPath.RUN ? "taken" : end], { scheduler });
   await away.send(OTHER, [jobOf(1)]);
@@ -134,7 +140,7 @@ test("sequencer steps run in join order, unless one is a second late", async () 
 test("a client's exit is reported after its calls have finished, and resent if it is lost", async () => {
   const ends: unknown[] = [];
   let state: unknown = "running";
-  const host = { hasEnded: () => true, scheduler: { finishAway: ignore } };
+  const host = { hasEnded: () => true, scheduler: { finishRemote: ignore } };
   const { away } = sender((path, { parts }) => {
     if (path === TaskPath.ENDED && ends.push(parts) === 1) throw new NodeUnavailableError("the link is cut");
     return [path === TaskPath.RUN ? "taken" : state];
@@ -155,7 +161,7 @@ test("a lost cancellation is resent", async () => {
   });
   const job = jobOf(1);
   await away.send(OTHER, [job]);
-  job.cancelAway!();
+  job.cancelRemote!();
   for (let i = 0; i < 3; i++) await away.update(new Set([OTHER]));
   expect(cancels).toEqual([[1], [1]]);
 });

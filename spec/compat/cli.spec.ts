@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { SharedFolder } from "../../scripts/support/leftovers.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { encode } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
@@ -10,7 +10,7 @@ import { temporaryFolder } from "../support/program.ts";
 
 // The commands, flags, exit codes and JSON keys that scripts written for the first release rely on.
 
-const shared = new SharedFolder(`plasmid-compat-cli-${process.pid}`);
+const shared = new SharedDirectory(`plasmid-compat-cli-${process.pid}`);
 afterAll(() => shared[Symbol.dispose]());
 
 function plasmid(...args: string[]): { code: number; out: string; err: string } {

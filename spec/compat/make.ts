@@ -2,7 +2,7 @@
 // checkout of COMMIT. The fixtures are promises: they are written once for each release, and never change afterwards.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { SharedFolder } from "../../scripts/support/leftovers.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { FIRST_RELEASE, fixtureOf, RELEASES, releaseOf } from "./releases.ts";
 
@@ -12,7 +12,7 @@ const release = releaseOf(commit);
 const checkout = resolve(given);
 const isFirst = release === FIRST_RELEASE;
 using temporary = temporaryFolder("make");
-using stores = new SharedFolder(`plasmid-compat-${process.pid}`);
+using stores = new SharedDirectory(`plasmid-compat-${process.pid}`);
 
 mkdirSync(release.fixtures, { recursive: true });
 if (isFirst) await writeBundle();

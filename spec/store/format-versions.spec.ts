@@ -12,7 +12,7 @@ cleanUpAfterEach();
 
 function plantVersion2(store: Store, kind: StructureKind, name: string, offset: number, settings?: string): Uint8Array {
   const bytes = new Uint8Array(
-    store.internals.structures.open(kind, name, { bytes: 64, stays: true, settings })!.buffer,
+    store.internals.structures.open(kind, name, { bytes: 64, isPersistent: true, settings })!.buffer,
   );
   bytes[offset] = 1;
   return bytes;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { sizeText } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/size-text.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { parseSize } from "../../src/store/size.ts";
 
@@ -19,8 +19,8 @@ test("an invalid size is refused", () => {
   }
 });
 
-test("sizeText returns a size with a readable unit", () => {
-  expect(sizeText(17)).toBe("17 bytes");
-  expect(sizeText(2 ** 31)).toBe("2.0 GiB");
-  expect(sizeText(1.5 * 2 ** 20)).toBe("1.5 MiB");
+test("formatBytes returns a size with a readable unit", () => {
+  expect(formatBytes(17)).toBe("17 bytes");
+  expect(formatBytes(2 ** 31)).toBe("2.0 GiB");
+  expect(formatBytes(1.5 * 2 ** 20)).toBe("1.5 MiB");
 });

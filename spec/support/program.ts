@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { SharedFolder } from "../../scripts/support/leftovers.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 
 export interface Ended {
   code: number | null;
@@ -30,7 +30,7 @@ export async function runProgram(
   env = process.env,
   companion?: Companion,
 ): Promise<Ended> {
-  using shared = new SharedFolder(`plasmid-program-${process.pid}-${programs++}`);
+  using shared = new SharedDirectory(`plasmid-program-${process.pid}-${programs++}`);
   const beside = await companion?.(shared.env.PLASMID_DIRECTORY!);
   const command = script.endsWith(".test.ts") ? ["test", script] : [script];
   const child = Bun.spawn([process.execPath, ...command], {

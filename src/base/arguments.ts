@@ -4,7 +4,7 @@ import type { OptionNames } from "./option-names.ts";
 const MAX_SHOWN_LENGTH = 80;
 
 /** Formats an invalid argument for an error message. Never throws. */
-export function shown(value: unknown): string {
+export function showValue(value: unknown): string {
   try {
     return Bun.inspect(value, { depth: 0 }).replace(/\n\s*/g, " ").slice(0, MAX_SHOWN_LENGTH);
   } catch {
@@ -26,13 +26,13 @@ export function checkInteger(
 ): number {
   if (isIntegerIn(value, min, max)) return value;
   const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
-  throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use an integer ${range}`);
+  throw new InvalidArgumentError(`${name} is ${showValue(value)}`, context, `use an integer ${range}`);
 }
 
 /** @throws InvalidArgumentError if `value` is not one of `choices` */
 export function checkChoice(value: unknown, name: string, choices: readonly string[], context?: FailureContext): void {
   if (choices.includes(value as string)) return;
-  throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use "${choices.join('" or "')}"`);
+  throw new InvalidArgumentError(`${name} is ${showValue(value)}`, context, `use "${choices.join('" or "')}"`);
 }
 
 /** Whether `value` is an integer from `min` to `max`, inclusive. */
@@ -61,11 +61,11 @@ export function warnOnce(subject: string, text: () => string): void {
 export function checkOptions(options: unknown, example: string, names?: OptionNames): void {
   if (options === undefined || options === null || typeof options === "number") return;
   if (isOptions(options)) names?.check(options);
-  else warnOfOptions(options, example);
+  else warnIgnoredOptions(options, example);
 }
 
-export function warnOfOptions(options: unknown, example: string): void {
-  warnOnce(example, () => `The options are ${shown(options)}, and are ignored. Pass an object such as ${example}.`);
+export function warnIgnoredOptions(options: unknown, example: string): void {
+  warnOnce(example, () => `The options are ${showValue(options)}, and are ignored. Pass an object such as ${example}.`);
 }
 
 /**
@@ -73,10 +73,10 @@ export function warnOfOptions(options: unknown, example: string): void {
  *
  * @throws InvalidArgumentError
  */
-export function checkOnlyOptions(options: unknown, example: string, names?: OptionNames): void {
+export function checkOptionsStrict(options: unknown, example: string, names?: OptionNames): void {
   if (options === undefined || options === null) return;
   if (isOptions(options)) names?.check(options);
-  else throw new InvalidArgumentError(`the options are ${shown(options)}`, {}, `pass an object such as ${example}`);
+  else throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
 }
 
 function isOptions(options: NonNullable<unknown>): options is object {
@@ -84,6 +84,6 @@ function isOptions(options: NonNullable<unknown>): options is object {
 }
 
 /** Throws when untyped code calls a private constructor. */
-export function refuseNew(advice: string): never {
+export function throwPrivateConstructor(advice: string): never {
   throw new InvalidArgumentError("the constructor is private", {}, advice);
 }

@@ -1,4 +1,4 @@
-import { shown } from "./arguments.ts";
+import { showValue } from "./arguments.ts";
 import { InvalidArgumentError } from "./errors.ts";
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -24,7 +24,7 @@ export function parseDuration(duration: Duration, what: string): number {
   const ms = typeof duration === "string" ? parseCached(duration) : duration;
   if (typeof ms === "number" && ms >= 0) return ms;
   throw new InvalidArgumentError(
-    `${what} is ${shown(duration)}`,
+    `${what} is ${showValue(duration)}`,
     {},
     'use milliseconds, or a string like "30s" or "5m"',
   );

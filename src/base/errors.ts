@@ -2,7 +2,7 @@ import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import * as exported from "./errors.ts";
 import { hideOwnFrames } from "./own-frames.ts";
-import { sizeText } from "./size-text.ts";
+import { formatBytes } from "./size-text.ts";
 
 /**
  * Where an error occurred. Unknown fields are omitted.
@@ -306,7 +306,9 @@ export class StoreFullError extends StoreError {
     super(
       "ERR_PLASMID_STORE_FULL",
       // `bytes` is 0 for a failed fetch, where only the server knows the object's size.
-      bytes === 0 ? what : `${what}: ${sizeText(bytes)} requested, ${sizeText(largest)} is the largest free extent`,
+      bytes === 0
+        ? what
+        : `${what}: ${formatBytes(bytes)} requested, ${formatBytes(largest)} is the largest free extent`,
       context,
       `${describeHolders(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
     );
@@ -352,9 +354,9 @@ function describeHolders(holders: readonly HolderSummary[]): string {
   for (const row of named) {
     const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["leased", "by refs"];
     const held = [
-      row.leasedCount > 0 && `${leased} ${row.leasedCount} (${sizeText(row.leasedBytes)})`,
-      row.handledCount > 0 && `${handled} ${row.handledCount} (${sizeText(row.handledBytes)})`,
-      row.draftCount > 0 && `drafts ${row.draftCount} (${sizeText(row.draftBytes)})`,
+      row.leasedCount > 0 && `${leased} ${row.leasedCount} (${formatBytes(row.leasedBytes)})`,
+      row.handledCount > 0 && `${handled} ${row.handledCount} (${formatBytes(row.handledBytes)})`,
+      row.draftCount > 0 && `drafts ${row.draftCount} (${formatBytes(row.draftBytes)})`,
     ].filter(Boolean);
     const process = row.pid === 0 ? "" : `pid ${row.pid}${row.elsewhere ? " in another pid namespace" : ""} `;
     if (held.length > 0) parts.push(`${process}${held.join(", ")}`);

@@ -4,7 +4,7 @@
  *
  * The server sends this function's source to the browser, so it must not refer to anything outside itself.
  */
-export function sizeText(bytes: number, style: "long" | "short" = "long"): string {
+export function formatBytes(bytes: number, style: "long" | "short" = "long"): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   let unit = 0;
   let size = bytes;

@@ -1,4 +1,4 @@
-import { checkChoice, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { isThenable, race } from "../base/race.ts";
@@ -88,7 +88,7 @@ export class Cache<T = unknown> implements Disposable {
     parent?: Cache,
     names = new EntryNames(),
   ) {
-    if (!(entries instanceof Entries)) refuseNew('call Cache.open("pages")');
+    if (!(entries instanceof Entries)) throwPrivateConstructor('call Cache.open("pages")');
     this.name = name;
     this.#entries = entries;
     this.#names = names;
@@ -111,7 +111,7 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static open<T = unknown>(name: string, options?: CacheOptions): Cache<T> {
-    checkOnlyOptions(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
+    checkOptionsStrict(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
     const settings = options ?? {};
     for (const option of ["tags", "signal"] as const) {
       if ((settings as GetOrSetOptions)[option] === undefined) continue;
@@ -122,7 +122,7 @@ export class Cache<T = unknown> implements Disposable {
     const times = durationsOf(settings);
     const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
     const entries = new Entries(name, settings);
-    if (decodedEntries.isShared) entries.store.internals.node.onNeedOfSpace(() => decodedEntries.dropArrays());
+    if (decodedEntries.isShared) entries.store.internals.node.onSpaceNeeded(() => decodedEntries.dropArrays());
     return new Cache<T>(name, entries, times, decodedEntries);
   }
 
@@ -138,7 +138,7 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
-    checkOnlyOptions(options, '{ directory: "/run/team" }');
+    checkOptionsStrict(options, '{ directory: "/run/team" }');
     Store.destroy(storeNameOf(name), options);
   }
 
@@ -211,7 +211,7 @@ export class Cache<T = unknown> implements Disposable {
     options?: GetOrSetOptions,
   ): Promise<T> {
     if (typeof compute !== "function") {
-      throw new InvalidArgumentError(`compute is ${shown(compute)}`, {}, "pass a function that returns the value");
+      throw new InvalidArgumentError(`compute is ${showValue(compute)}`, {}, "pass a function that returns the value");
     }
     const entry = this.#read(key);
     if (entry?.isFresh) {
@@ -278,7 +278,7 @@ export class Cache<T = unknown> implements Disposable {
    */
   keys(prefix = ""): Generator<string, void> {
     if (typeof prefix !== "string") {
-      throw new InvalidArgumentError(`the prefix is ${shown(prefix)}`, {}, "pass a string");
+      throw new InvalidArgumentError(`the prefix is ${showValue(prefix)}`, {}, "pass a string");
     }
     return this.#keys(prefix);
   }
@@ -336,7 +336,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   #timesOf(options: GetOrSetOptions | undefined): Durations {
-    checkOnlyOptions(options, '{ ttl: "30s" }', CALL_OPTION_NAMES);
+    checkOptionsStrict(options, '{ ttl: "30s" }', CALL_OPTION_NAMES);
     return durationsOf(options, this.#times);
   }
 
@@ -472,7 +472,7 @@ export class Cache<T = unknown> implements Disposable {
       },
       run: async (signal, hasOthers) => {
         const state = entries.stateOf(name);
-        found = { since: state.most, slots: [...tagSlots, keySlot] };
+        found = { since: state.max, slots: [...tagSlots, keySlot] };
         entries.counters.count(Stat.RUNS);
         const result = compute({ key, signal, stale: old as T | undefined });
         // Avoid `await` where possible: another computation could run meanwhile and overwrite a buffer in this value.

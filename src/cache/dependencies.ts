@@ -55,10 +55,10 @@ export class Dependencies {
   /** Records a wait, adds its cleanup function to `cleanups`, and returns all recorded waits. */
   #record(low: number, high: number, cleanups: (() => void)[]): Wait[] {
     try {
-      const layout = { bytes: claimBytes(GROUPS), stays: false };
+      const layout = { bytes: claimBytes(GROUPS), isPersistent: false };
       this.#claims ??= new Claims(this.#structures, this.#structures.open(StructureKind.cache, "waiting", layout)!);
-      const claim = this.#claims.tryTake({ low: low | 0, high: high | 0, ...SHARED });
-      if (claim !== undefined) cleanups.push(() => claim.claims.end(claim.row, claim.permits));
+      const claim = this.#claims.tryAcquire({ low: low | 0, high: high | 0, ...SHARED });
+      if (claim !== undefined) cleanups.push(() => claim.claims.release(claim.row, claim.permits));
       return this.#claims.list();
     } catch (error) {
       // The cache is full or destroyed. Keep waiting without deadlock detection.

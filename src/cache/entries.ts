@@ -139,7 +139,7 @@ export class Entries {
   /** Invalidates all entries that depend on this slot. @throws StoreClosedError, StoreDestroyedError. */
   invalidate(slot: number): void {
     // Throw if the cache is closed or destroyed. The slots stay mapped then, so the write alone would not fail.
-    this.store.internals.structures.isThere(this.#invalidationTable);
+    this.store.internals.structures.exists(this.#invalidationTable);
     this.invalidations.invalidate(slot);
   }
 
@@ -147,9 +147,9 @@ export class Entries {
   stateOf(name: string): PutCondition {
     const { invalidations, objects } = this;
     // Read the sequence number first, so that any later deletion has a greater one.
-    const most = invalidations.sequence;
+    const max = invalidations.sequence;
     const owner = objects.find(name);
-    return { owner, structure: invalidations.token, word: invalidations.slotOfKey(name), most };
+    return { owner, structure: invalidations.token, word: invalidations.slotOfKey(name), max };
   }
 
   /**
@@ -166,7 +166,7 @@ export class Entries {
   ): number | undefined {
     const ttl = jitteredTtl(times);
     const createdAt = this.clock();
-    const since = state?.most ?? this.invalidations.sequence;
+    const since = state?.max ?? this.invalidations.sequence;
     const packed = packEntry(value, createdAt, ttl, times.grace, since, slots, isHashed(name) ? key : undefined);
     return this.put(name, packed, ttl + times.grace, state) ? createdAt : undefined;
   }
@@ -334,8 +334,8 @@ export class Entries {
     }
   }
 
-  #structure(name: string, layout: Omit<StructureLayout, "stays">): SharedStructure {
-    return this.store.internals.structures.open(StructureKind.cache, name, { ...layout, stays: true })!;
+  #structure(name: string, layout: Omit<StructureLayout, "isPersistent">): SharedStructure {
+    return this.store.internals.structures.open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
   }
 }
 

@@ -1,4 +1,4 @@
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { now } from "../base/clock.ts";
 import type { Entry } from "./entry.ts";
 import { REFRESH_WARNING_INTERVAL_MS } from "./timeouts.ts";
@@ -35,8 +35,8 @@ export class Failures {
   warnOfRefresh(key: string, error: unknown): void {
     if (now() < this.#nextWarningAt) return;
     this.#nextWarningAt = now() + REFRESH_WARNING_INTERVAL_MS;
-    const what = `Refreshing ${shown(key)} in the cache ${shown(this.#cache)} failed, so callers get the old value`;
-    const reason = Error.isError(error) ? Error.prototype.toString.call(error) : shown(error);
+    const what = `Refreshing ${showValue(key)} in the cache ${showValue(this.#cache)} failed, so callers get the old value`;
+    const reason = Error.isError(error) ? Error.prototype.toString.call(error) : showValue(error);
     process.emitWarning(`${what}: ${reason}. stats().total.errors counts all failures.`, "PlasmidWarning");
   }
 }

@@ -205,7 +205,7 @@ export class Flights {
       return arrived.value;
     } finally {
       timer?.cancel();
-      if (claim !== undefined) this.#claims.end(claim.row, 0, true);
+      if (claim !== undefined) this.#claims.release(claim.row, 0, true);
     }
   }
 
@@ -221,11 +221,16 @@ export class Flights {
     hasArrived: () => boolean,
   ): Claim | undefined | Promise<Claim | undefined> {
     const request = requestFor(job.name);
-    const claim = this.#claims.tryTake(request);
+    const claim = this.#claims.tryAcquire(request);
     // If no row is free, compute without a claim. Another thread may then duplicate the work.
     if (claim !== undefined || hasArrived() || this.#claims.isFull) return claim;
     job.onWait();
-    return this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#timeoutError(), hasArrived);
+    return this.#claims.acquire(
+      request,
+      { signal, timeoutMs: job.hardTimeout },
+      () => this.#timeoutError(),
+      hasArrived,
+    );
   }
 
   async #compute(flight: Flight): Promise<unknown> {

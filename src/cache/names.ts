@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 
@@ -27,12 +27,12 @@ export class EntryNames {
 
   within(namespace: string): EntryNames {
     if (typeof namespace === "string") return new EntryNames(`${this.prefix}${namespace.length}:${namespace}`);
-    throw new InvalidArgumentError(`the namespace is ${shown(namespace)}`, {}, "pass a string");
+    throw new InvalidArgumentError(`the namespace is ${showValue(namespace)}`, {}, "pass a string");
   }
 
   /** Returns the object name for a key. @throws InvalidArgumentError if the key is not a string. */
   of(key: string): string {
-    if (typeof key !== "string") throw new InvalidArgumentError(`the key is ${shown(key)}`, {}, "pass a string");
+    if (typeof key !== "string") throw new InvalidArgumentError(`the key is ${showValue(key)}`, {}, "pass a string");
     const name = this.#begin + key;
     const isShort = name.length * MAX_BYTES_PER_UNIT < NAME_BYTES || Buffer.byteLength(name) < NAME_BYTES;
     return isShort && key.isWellFormed() ? name : hashed(name);

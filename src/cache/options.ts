@@ -1,4 +1,4 @@
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -157,7 +157,7 @@ function checkJitter(jitter: Jitter): Jitter {
   if (typeof jitter === "string") parseDuration(jitter, "jitter");
   else if (!(typeof jitter === "number" && jitter >= 0 && jitter <= 1)) {
     throw new InvalidArgumentError(
-      `jitter is ${shown(jitter)}`,
+      `jitter is ${showValue(jitter)}`,
       {},
       'pass a fraction from 0 to 1, or a duration like "5s"',
     );
@@ -176,5 +176,5 @@ export function jitteredTtl({ ttl, jitter }: Durations): number {
 export function tagsOf(options: SetOptions | undefined): readonly string[] {
   const tags: unknown = options?.tags ?? [];
   if (Array.isArray(tags) && tags.every(tag => typeof tag === "string")) return tags;
-  throw new InvalidArgumentError(`tags is ${shown(tags)}`, {}, 'pass an array of strings, such as ["users"]');
+  throw new InvalidArgumentError(`tags is ${showValue(tags)}`, {}, 'pass an array of strings, such as ["users"]');
 }

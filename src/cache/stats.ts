@@ -151,7 +151,8 @@ export class StatsRecorder extends StatsTable {
 /** Returns the statistics of the cache in a store, or undefined if the store holds no cache. */
 export function cacheStatsOf(store: Store, table?: StatsTable): CacheStats | undefined {
   const structure =
-    table === undefined && store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, stays: true });
+    table === undefined &&
+    store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
   const counters = table ?? (structure ? new StatsTable(structure) : undefined);
   if (counters === undefined) return undefined;
   const { evictedTotal, used, capacity } = store.stats();

@@ -97,7 +97,7 @@ export class ChannelCalls {
 
   /** @throws ChannelEndedError if the channel was destroyed. Calls the core only if the channel has ended. */
   checkExists(): void {
-    if (this.words[ChannelHeader.ended / 4] !== 1 || this.structures.isThere(this.#structure)) return;
+    if (this.words[ChannelHeader.ended / 4] !== 1 || this.structures.exists(this.#structure)) return;
     throw this.ended("was destroyed");
   }
 

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { checkInteger, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { backoffDelay } from "../base/backoff.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -65,7 +65,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   #closed = false;
 
   private constructor(store: Store, name: string, calls: ChannelCalls) {
-    if (!(calls instanceof ChannelCalls)) refuseNew('call Channel.open(store, "jobs")');
+    if (!(calls instanceof ChannelCalls)) throwPrivateConstructor('call Channel.open(store, "jobs")');
     this.name = name;
     this.options = optionsOf(calls.words);
     this.#store = store;
@@ -83,8 +83,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
     const { structures } = checkStore(store).internals;
     const [capacity, mode, overflow] = wordsOf(options);
-    const first = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
-    const layout = { bytes: channelBytes(capacity), references: capacity, first, stays: true };
+    const initial = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
+    const layout = { bytes: channelBytes(capacity), references: capacity, initial, isPersistent: true };
     const structure = structures.open(StructureKind.channel, name, layout)!;
     const calls = new ChannelCalls(structures, structure, name);
     const actual = optionsOf(calls.words);
@@ -156,7 +156,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     try {
       this.#open();
       checkSendOptions(options);
-      if (!Array.isArray(values)) throw this.#invalid(`the messages are ${shown(values)}`, "pass an array");
+      if (!Array.isArray(values)) throw this.#invalid(`the messages are ${showValue(values)}`, "pass an array");
       return this.#outbox.sendMany(values, options, () => this.#fullError());
     } catch (error) {
       return Promise.reject(error);
@@ -212,11 +212,11 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `await jobs.each(async job => work(job), { concurrency: 4 });`
    */
   async each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void> {
-    checkOnlyOptions(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
+    checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
     const { concurrency = 1, signal, onError = warn } = options ?? {};
-    if (typeof work !== "function") throw this.#invalid(`the work is ${shown(work)}`, "pass a function");
+    if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
     if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-    if (typeof onError !== "function") throw this.#invalid(`onError is ${shown(onError)}`, "pass a function");
+    if (typeof onError !== "function") throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
     checkSignal(options, this.#store.name);
     const inbox = this.#receive(true);
     const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
@@ -381,6 +381,6 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 }
 
 function warn(error: unknown, job: Job): void {
-  const text = error instanceof Error ? inspect(error) : shown(error);
+  const text = error instanceof Error ? inspect(error) : showValue(error);
   process.emitWarning(`attempt ${job.attempts} of a message failed; it will be redelivered: ${text}`, "PlasmidWarning");
 }

@@ -146,7 +146,7 @@ export class Inbox {
       wasHeld = this.#calls.settle(this.#row, message.row, again);
     } else if (again && !this.#isStopped) {
       this.#retries.push({ ...message, attempts: message.attempts + 1 });
-      this.#calls.structures.look();
+      this.#calls.structures.poll();
     } else {
       this.#release(message.original);
     }
@@ -161,7 +161,7 @@ export class Inbox {
     this.#dropBatch();
     this.onStop?.();
     this.#closeIfDrained();
-    if (!this.#isClosed) this.#calls.structures.look();
+    if (!this.#isClosed) this.#calls.structures.poll();
   }
 
   /** Closes the inbox, returning all unsettled messages to the other receivers. */
@@ -175,7 +175,7 @@ export class Inbox {
     if (this.#store.closed) return;
     for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
-    this.#calls.structures.look();
+    this.#calls.structures.poll();
   }
 
   #dropBatch(): void {

@@ -1,4 +1,4 @@
-import { checkInteger, checkOnlyOptions, shown } from "../base/arguments.ts";
+import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
@@ -36,12 +36,12 @@ const SEND_OPTION_NAMES = new OptionNames<WaitOptions>("send", { timeoutMs: 1, s
 
 /** Checks the options of `send`. @throws InvalidArgumentError if they are not an object. */
 export function checkSendOptions(options: WaitOptions | undefined): void {
-  checkOnlyOptions(options, "{ timeoutMs: 5000 }", SEND_OPTION_NAMES);
+  checkOptionsStrict(options, "{ timeoutMs: 5000 }", SEND_OPTION_NAMES);
 }
 
 /** Validates the options and encodes them as the first words of the shared structure. */
 export function wordsOf(options: ChannelOptions | undefined): [capacity: number, mode: number, overflow: number] {
-  checkOnlyOptions(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
+  checkOptionsStrict(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
   const { capacity = DEFAULT_CAPACITY, mode = "queue", overflow = "wait" } = options ?? {};
   checkInteger(capacity, "capacity", 1, MAX_CAPACITY);
   return [capacity, indexOf(MODES, mode, "mode"), indexOf(OVERFLOWS, overflow, "overflow")];
@@ -60,5 +60,5 @@ export function channelBytes(capacity: number): number {
 function indexOf(names: readonly string[], name: unknown, option: string): number {
   const index = names.indexOf(name as string);
   if (index >= 0) return index;
-  throw new InvalidArgumentError(`${option} is ${shown(name)}`, {}, `use one of ${names.join(", ")}`);
+  throw new InvalidArgumentError(`${option} is ${showValue(name)}`, {}, `use one of ${names.join(", ")}`);
 }

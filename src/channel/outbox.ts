@@ -297,7 +297,7 @@ export class Outbox {
     this.#leave();
     // Apply a queued `end` now, or the receivers would wait forever.
     if (this.#ending !== undefined) this.segment.core.plasmid_channel_end(this.segment.at, this.calls.token);
-    if (this.#waiting.length > 0) this.calls.structures.look();
+    if (this.#waiting.length > 0) this.calls.structures.poll();
   }
 
   /** Sends an object, and hands its ownership to the channel. */
@@ -353,7 +353,7 @@ export class Outbox {
       const index = this.#waiting.indexOf(batch);
       if (index >= 0) this.#waiting.splice(index, 1);
       if (this.#waiting.length === 0) this.#leave();
-      else if (index === 0) structures.look();
+      else if (index === 0) structures.poll();
     }
   }
 
@@ -404,7 +404,7 @@ export class Outbox {
     const end = (error?: unknown) => {
       batch.isBusy = false;
       batch.error ??= error;
-      this.calls.structures.look();
+      this.calls.structures.poll();
     };
     work.then(() => end(), end);
   }

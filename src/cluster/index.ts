@@ -1,6 +1,6 @@
 /** Cluster client: read objects stored on other machines as if they were local. */
 
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { now } from "../base/clock.ts";
 import {
   FreedError,
@@ -64,7 +64,7 @@ export class NodeConnection implements Disposable {
     this.#server = server;
     store.internals.publisher = async (name, ref, replace) => {
       const body = { ref: ref.toString(), replace };
-      await server.ask("PUT", pathOf(name), { body });
+      await server.request("PUT", pathOf(name), { body });
     };
   }
 
@@ -104,14 +104,14 @@ export class NodeConnection implements Disposable {
   prefetch(refs: readonly ObjectRef[]): void {
     if (typeof refs?.[Symbol.iterator] !== "function")
       throw new InvalidArgumentError(
-        `the refs are ${shown(refs)}`,
+        `the refs are ${showValue(refs)}`,
         { store: this.store.name },
         "pass an array of refs",
       );
     for (const ref of refs) {
       if (typeof ref === "string")
         throw new InvalidArgumentError(
-          `${shown(ref)} is not a ref`,
+          `${showValue(ref)} is not a ref`,
           { store: this.store.name },
           "use store.parse(text)",
         );
@@ -131,7 +131,7 @@ export class NodeConnection implements Disposable {
    * @example `for (const { name } of await node.locations(ref)) console.log(name);`
    */
   async locations(ref: ObjectRef): Promise<NodeInfo[]> {
-    return await this.#server.ask("GET", `/v1/cluster/objects?ref=${encodeURIComponent(String(ref))}`);
+    return await this.#server.request("GET", `/v1/cluster/objects?ref=${encodeURIComponent(String(ref))}`);
   }
 
   /**
@@ -141,7 +141,7 @@ export class NodeConnection implements Disposable {
    * @example `console.table(await node.nodes());`
    */
   async nodes(): Promise<NodeInfo[]> {
-    return (await this.#server.ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster")).nodes;
+    return (await this.#server.request<{ nodes: NodeInfo[] }>("GET", "/v1/cluster")).nodes;
   }
 
   /**
@@ -166,7 +166,7 @@ export class NodeConnection implements Disposable {
       const waitMs = Math.min(Math.ceil(timeUntil(deadline)), NAME_WAIT_ROUND_MS);
       const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
       try {
-        const { ref } = await this.#server.ask<{ ref: string }>("GET", path, { waitMs, signal });
+        const { ref } = await this.#server.request<{ ref: string }>("GET", path, { waitMs, signal });
         return this.store.parse<T>(ref);
       } catch (error) {
         if (closing.aborted)
@@ -206,7 +206,7 @@ export async function connect(store: string, options: ConnectOptions = {}): Prom
   checkShared("a node of a cluster");
   const { socket, ...opening } = options;
   const server = new LocalServer(store, { ...(socket !== undefined && { socket }), ...opening });
-  const { store: served } = await server.ask<{ store: string }>("GET", "/v1/cluster");
+  const { store: served } = await server.request<{ store: string }>("GET", "/v1/cluster");
   if (served !== store) throw new NodeUnavailableError(`the local node serves the store "${served}"`, { store });
   return new NodeConnection(Store.open(store, { ...opening, mustExist: true }), server);
 }

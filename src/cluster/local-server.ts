@@ -67,7 +67,7 @@ export class LocalServer {
   }
 
   /** Sends a request. @throws NodeUnavailableError, AbortedError, or the error that the server reports */
-  async ask<T>(method: string, path: string, { body, signal, waitMs = 0 }: RequestOptions = {}): Promise<T> {
+  async request<T>(method: string, path: string, { body, signal, waitMs = 0 }: RequestOptions = {}): Promise<T> {
     const timeout = timeoutSignal(Math.min(waitMs + this.#answerMs, MAX_TIMER_MS));
     const init = {
       method,

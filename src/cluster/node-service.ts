@@ -162,7 +162,7 @@ export class NodeService {
   }
 
   /** Ids of the other live nodes. */
-  get others(): string[] {
+  get peerIds(): string[] {
     return this.#directory.nodes().flatMap(({ id }) => (id === this.number ? [] : [id]));
   }
 
@@ -193,7 +193,7 @@ export class NodeService {
   }
 
   /** Sends a message to a peer and returns the reply. @throws (rejects) NodeUnavailableError, LinkError */
-  ask(node: string, path: string, message: unknown): Promise<unknown> {
+  request(node: string, path: string, message: unknown): Promise<unknown> {
     return this.#peers.send(node, path, message);
   }
 
@@ -218,7 +218,7 @@ export class NodeService {
       const presence = other === this.number ? this.presence({ refs }) : await askPresence(this.#peers, other, refs);
       return [other, presence] as const;
     };
-    const presences = new Map(await Promise.all([this.number, ...this.others].map(ask)));
+    const presences = new Map(await Promise.all([this.number, ...this.peerIds].map(ask)));
     const home = presences.get(node) === "ended" ? [] : [node];
     const here = this.#store.contains(ref) ? [this.number] : [];
     const unlisted = presences.keys().filter(other => presences.get(other) === "unlisted");
@@ -361,7 +361,7 @@ export class NodeService {
     });
     this.#peers.use(this.#directory);
     for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
-    this.#store.internals.node.onNeedOfSpace(() => this.#askForCollections());
+    this.#store.internals.node.onSpaceNeeded(() => this.#askForCollections());
     this.#fetcher.run().catch(error => this.#log("fetcher stopped", error));
     this.#timer = startInterval(() => void this.#update(), REFERENCE_UPDATE_INTERVAL_MS);
   }
@@ -393,7 +393,7 @@ export class NodeService {
   // objects after its leave event, and no second event would clean up after it.
   #forgetUnlisted(): void {
     for (const [node, messageAt] of this.#lastMessageAt)
-      if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, messageAt)) this.#forget(node);
+      if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.isGone(node, messageAt)) this.#forget(node);
   }
 
   #forget(node: string): void {

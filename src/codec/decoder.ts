@@ -1,4 +1,4 @@
-import { shown, warnOnce } from "../base/arguments.ts";
+import { showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import type { Callable, Name } from "./classes/callable.ts";
 import { showName } from "./classes/names.ts";
@@ -527,8 +527,11 @@ function readLimit(options: DecoderOptions | undefined, name: Limit): number | u
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
   const number = Number(limit);
-  if (number < 0) throw new InvalidArgumentError(`${name} is ${shown(limit)}`, {}, "pass a non-negative number");
+  if (number < 0) throw new InvalidArgumentError(`${name} is ${showValue(limit)}`, {}, "pass a non-negative number");
   const isIgnored = Number.isNaN(number);
-  warnOnce(name, () => `${name} is ${shown(limit)}${isIgnored ? ", and is ignored" : ""}. Pass a non-negative number.`);
+  warnOnce(
+    name,
+    () => `${name} is ${showValue(limit)}${isIgnored ? ", and is ignored" : ""}. Pass a non-negative number.`,
+  );
   return isIgnored ? undefined : number;
 }

@@ -1,4 +1,4 @@
-import { checkOptions, shown, warnOnce } from "../base/arguments.ts";
+import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
 import { Encoder } from "./encoder.ts";
@@ -127,7 +127,7 @@ function isList(list: unknown): boolean {
 
 function listOf<T>(name: string, list: T[] | undefined): T[] | undefined {
   if (isList(list)) return list;
-  warnOnce(name, () => `${name} is ${shown(list)}, and is ignored. Pass an array to receive the buffers.`);
+  warnOnce(name, () => `${name} is ${showValue(list)}, and is ignored. Pass an array to receive the buffers.`);
   return undefined;
 }
 

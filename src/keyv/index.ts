@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { checkOnlyOptions } from "../base/arguments.ts";
+import { checkOptionsStrict } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 
 /**
@@ -38,7 +38,7 @@ export class KeyvPlasmid {
   readonly #cache: Cache;
 
   constructor(options: KeyvPlasmidOptions) {
-    checkOnlyOptions(options, '{ name: "sessions" }');
+    checkOptionsStrict(options, '{ name: "sessions" }');
     const { name, ...settings } = options ?? {};
     this.#cache = Cache.open(name, settings);
     // Keyv 5 supports iteration only if the adapter's URL mentions a backend that it knows.

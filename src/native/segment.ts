@@ -10,7 +10,7 @@ import { type Symbols, symbols } from "./symbols.ts";
 /** The settings for spilling. Sizes are in bytes; 0 selects the default. */
 export interface SpillSettings {
   /** Absolute paths. */
-  folders: readonly string[];
+  directories: readonly string[];
   /** Maximum total size of the spill files. */
   limit: number;
   /** Size of a file that holds several objects. */
@@ -45,11 +45,11 @@ function cString(text: string): Uint8Array {
   return utf8.encode(`${text}\0`);
 }
 
-function setSpill(options: Uint32Array, spill: SpillSettings, folders: Uint8Array): void {
-  setU64(options, Options.spillFolders, Number(ptr(folders)));
+function setSpill(options: Uint32Array, spill: SpillSettings, directories: Uint8Array): void {
+  setU64(options, Options.spillFolders, Number(ptr(directories)));
   setU64(options, Options.spillLimit, spill.limit);
   setU64(options, Options.spillFileBytes, spill.fileBytes);
-  options[Options.spillCount / 4] = spill.folders.length;
+  options[Options.spillCount / 4] = spill.directories.length;
 }
 
 // Backing memory for handle buffers, which need a valid address but are never read or written.
@@ -111,8 +111,8 @@ export class Segment {
     options[Options.lockTimeoutMs / 4] = settings.lockTimeoutMs;
     options[Options.flags / 4] = settings.flags | OpenFlag.WARN;
     setU64(options, Options.quota, settings.quota ?? 0);
-    const folders = cString(settings.spill?.folders.join("\0") ?? "");
-    if (settings.spill !== undefined) setSpill(options, settings.spill, folders);
+    const directories = cString(settings.spill?.directories.join("\0") ?? "");
+    if (settings.spill !== undefined) setSpill(options, settings.spill, directories);
     const out = new BigUint64Array(1);
     const code = core.plasmid_open(cString(directory), cString(name), options, out);
     if (code < 0) throw failure(code, { store: name });

@@ -33,7 +33,11 @@ export function copiedLeases(segment: Segment): ArrayBuffer[] {
 }
 
 /** Releases these buffers and refs now, instead of at garbage collection. They must no longer be in use. */
-export function endLeases(segment: Segment, buffers: readonly ArrayBuffer[], references: readonly ObjectRef[]): void {
+export function releaseLeases(
+  segment: Segment,
+  buffers: readonly ArrayBuffer[],
+  references: readonly ObjectRef[],
+): void {
   for (const buffer of buffers) segment.detachAndRelease(buffer);
   // Refs may share a handle.
   for (const { handle } of references) if (handle !== null && !handle.detached) segment.detachAndRelease(handle);

@@ -8,12 +8,12 @@ const HEAD_BYTES = 5;
 export class LongText {
   readonly bytes: Uint8Array;
 
-  /** `message` must satisfy `isWholeOf`. */
+  /** `message` must satisfy `isSingleString`. */
   constructor(message: Uint8Array) {
     this.bytes = message.subarray(HEAD_BYTES);
   }
 
-  static isWholeOf(message: Uint8Array): boolean {
+  static isSingleString(message: Uint8Array): boolean {
     if (message[0] !== STR_32 || message.length < HEAD_BYTES) return false;
     const length = new DataView(message.buffer, message.byteOffset).getUint32(1);
     return length === message.length - HEAD_BYTES && isUtf8(message.subarray(HEAD_BYTES));

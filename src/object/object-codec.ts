@@ -6,7 +6,7 @@ import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes } from "./item.ts";
-import { copiedLeases, endLeases, leasedBuffers, leasedReferences } from "./lease-rows.ts";
+import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases } from "./lease-rows.ts";
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
@@ -48,7 +48,7 @@ export class ObjectCodec {
   /** True while a value is being encoded into, or decoded from, the exchange area. */
   busy = false;
   /** If true, leasing a long string returns a `LongText` instead of decoding it. */
-  keepsTexts = false;
+  returnsLongText = false;
   #runsNoCode = false;
   readonly #segment: Segment;
   /** Counts this process's writes through views; see `Segment.privatized`. */
@@ -73,7 +73,7 @@ export class ObjectCodec {
    * Declares that this process runs no application code. The buffers of a value that fails to decode can then be
    * released at once, and instances of unknown classes are left opaque.
    */
-  runNoCode(): void {
+  disallowUserCode(): void {
     this.#runsNoCode = true;
     this.#decoder = newDecoder(this.#mode, true);
   }
@@ -321,7 +321,7 @@ export class ObjectCodec {
       }
       return { value, buffers, contexts, references };
     } catch (error) {
-      if (this.#runsNoCode) endLeases(segment, buffers, references);
+      if (this.#runsNoCode) releaseLeases(segment, buffers, references);
       throw error;
     } finally {
       this.busy = false;
@@ -331,7 +331,7 @@ export class ObjectCodec {
 
   // Whether the value is returned as a view of its in-band bytes, which then need a lease like a buffer.
   #staysInPlace(message: Uint8Array): boolean {
-    return this.#mode === "messages" || (this.keepsTexts && LongText.isWholeOf(message));
+    return this.#mode === "messages" || (this.returnsLongText && LongText.isSingleString(message));
   }
 }
 

@@ -1,4 +1,4 @@
-import { checkOptions, shown } from "../base/arguments.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
@@ -253,7 +253,7 @@ function matchText(text: string): RegExpExecArray {
   const match = typeof text === "string" || isTextLike(text) ? TEXT.exec(text) : null;
   if (match !== null) return match;
   throw new InvalidArgumentError(
-    `this is not an ObjectRef string: ${shown(text)}`,
+    `this is not an ObjectRef string: ${showValue(text)}`,
     {},
     "Pass the result of ref.export().",
   );

@@ -3,7 +3,7 @@ import { Code, OpenFlag } from "../native/code.ts";
 import { Stats, u64 } from "../native/layout.ts";
 import { Segment } from "../native/segment.ts";
 import { holderRows } from "../store/admin/holders.ts";
-import { requirePayloads } from "../store/admin/payloads.ts";
+import { verifyPayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";
 import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
 
@@ -80,7 +80,7 @@ export class Housekeeper {
   #check(): void {
     try {
       this.#segment.check(this.#segment.core.plasmid_check(this.#segment.at));
-      if (statsOf(this.#segment).checksums !== 0) requirePayloads(this.#segment);
+      if (statsOf(this.#segment).checksums !== 0) verifyPayloads(this.#segment);
     } catch (error) {
       this.#listener.failed({ store: this.#config.store, reason: (error as Error).message });
     }

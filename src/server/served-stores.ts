@@ -1,5 +1,5 @@
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
-import { sizeText } from "../base/size-text.ts";
+import { formatBytes } from "../base/size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
 import { POOL_CLIENTS } from "../tasks/process/child.ts";
@@ -113,7 +113,7 @@ function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, l
   const report = (option: string, advice: string) =>
     log.write("option not applied", { store: store.name, option, advice });
   if (stats.capacity < capacity)
-    report("capacity", `the store exists with ${sizeText(stats.capacity)}: raise that with plasmid resize`);
+    report("capacity", `the store exists with ${formatBytes(stats.capacity)}: raise that with plasmid resize`);
   if (spill.length > 0 && stats.spillFolders === 0)
     report("spill", "the store exists without spilling: save and destroy it, then load it with --spill");
 }

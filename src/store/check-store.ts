@@ -1,4 +1,4 @@
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { isOfClass, isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Store } from "./store.ts";
@@ -8,6 +8,6 @@ export function checkStore(store: Store): Store {
   if (isOfClass(store, Store.prototype)) return store;
   const [what, advice] = isOfOtherCopy(store, Store.prototype)
     ? [`the store belongs to another copy of plasmid-store`, "open it again with Store.open() of this copy"]
-    : [`the store is ${shown(store)}`, "pass the result of Store.open()"];
+    : [`the store is ${showValue(store)}`, "pass the result of Store.open()"];
   throw new InvalidArgumentError(what, {}, advice);
 }

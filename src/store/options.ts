@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { checkChoice, checkInteger, shown } from "../base/arguments.ts";
+import { checkChoice, checkInteger, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isInProcess } from "../native/backend.ts";
@@ -184,7 +184,7 @@ function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   const directories = directoriesOf(given);
   checkDistinct(directories);
   return {
-    folders: directories,
+    directories,
     limit: given.limit === undefined ? 0 : positiveSize("spill.limit", given.limit, "no limit"),
     fileBytes: given.fileBytes === undefined ? 0 : positiveSize("fileBytes", given.fileBytes, "the default"),
   };
@@ -203,7 +203,7 @@ function directoriesOf({ directories, folders }: SpillOptions): readonly string[
   const bad = Array.isArray(list) ? list.findIndex(isInvalidPath) : -1;
   if (Array.isArray(list) && bad < 0 && list.length > 0 && list.length <= MAX_DIRECTORIES) return list;
   const count = Array.isArray(list) ? list.length : "no list of";
-  const what = bad >= 0 ? `spill to ${shown(list![bad])}` : `${count} directories to spill to`;
+  const what = bad >= 0 ? `spill to ${showValue(list![bad])}` : `${count} directories to spill to`;
   throw new InvalidArgumentError(what, {}, "use one to eight absolute paths of at most 255 bytes each");
 }
 

@@ -1,4 +1,4 @@
-import { shown, warnOnce } from "../base/arguments.ts";
+import { showValue, warnOnce } from "../base/arguments.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
 import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
@@ -7,7 +7,7 @@ import { BareRef } from "../object/bare-ref.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome } from "../object/ref.ts";
 import { checkObjectName } from "./name.ts";
 import { RemoteRows } from "./remote/rows.ts";
-import { type Target, targetFailure, targetOf, targetText } from "./target.ts";
+import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts";
 
 /** A core function that takes a ref as five words: the slot and the id. */
 type RefCall = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) => number;
@@ -188,7 +188,7 @@ export class Refs {
     const { slot, a, b, c, d } = this.tryBind(target);
     const code = this.#segment.core.plasmid_state(this.#segment.at, slot, a, b, c, d);
     if (code === Code.NOT_SEALED || code === Code.FREED || code === Code.LOST) return false;
-    if (code < 0) throw this.#segment.failure(code, targetText(target));
+    if (code < 0) throw this.#segment.failure(code, formatTarget(target));
     return true;
   }
 
@@ -203,10 +203,10 @@ export class Refs {
     )
       warnOnce(
         "free",
-        () => `free(${targetText(target)}) does nothing, because a draft has reserved that name. Abort the draft.`,
+        () => `free(${formatTarget(target)}) does nothing, because a draft has reserved that name. Abort the draft.`,
       );
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
-    if (code < 0) throw this.#segment.failure(code, targetText(target));
+    if (code < 0) throw this.#segment.failure(code, formatTarget(target));
     return true;
   }
 
@@ -240,7 +240,7 @@ export class Refs {
       throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass it as a string: String(ref)");
     }
     throw new InvalidArgumentError(
-      `neither an ObjectRef nor a name: ${shown(ref)}`,
+      `neither an ObjectRef nor a name: ${showValue(ref)}`,
       { store: this.#segment.name },
       "pass a ref from put() or ObjectRef.parse(), or the object's name",
     );

@@ -1,4 +1,4 @@
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 
 const UNITS: Record<string, number> = {
@@ -31,5 +31,9 @@ export function parseSize(size: Size): number {
   } else if (typeof size === "number" && size >= 0 && Number.isSafeInteger(size)) {
     return size;
   }
-  throw new InvalidArgumentError(`not a size: ${shown(size)}`, {}, 'use a number of bytes or a string like "512MiB"');
+  throw new InvalidArgumentError(
+    `not a size: ${showValue(size)}`,
+    {},
+    'use a number of bytes or a string like "512MiB"',
+  );
 }

@@ -1,4 +1,4 @@
-import { checkOptions, refuseNew, shown, warnOnce } from "../base/arguments.ts";
+import { checkOptions, showValue, throwPrivateConstructor, warnOnce } from "../base/arguments.ts";
 import type { HolderSummary } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { markClass } from "../engine/hot-reload.ts";
@@ -11,7 +11,7 @@ import { keepIfDropped } from "./admin/dropped-stores.ts";
 import { type Holder, holderRows, holdersOf, holdersOfTarget } from "./admin/holders.ts";
 import { type ObjectInfo, printableObjectsOf } from "./admin/object-info.ts";
 import { openSegment } from "./admin/open.ts";
-import { CHECK_OPTION_NAMES, type CheckOptions, requirePayloads } from "./admin/payloads.ts";
+import { CHECK_OPTION_NAMES, type CheckOptions, verifyPayloads } from "./admin/payloads.ts";
 import { resizeStore } from "./admin/resize.ts";
 import { type StoreStats, statsOf } from "./admin/stats.ts";
 import { type TrimOptions, trimHeap } from "./admin/trim.ts";
@@ -89,7 +89,7 @@ export class Store implements Disposable {
   readonly #internals: StoreInternals;
 
   private constructor(segment: Segment, settings: StoreSettings, callSites: boolean) {
-    if (!(segment instanceof Segment)) refuseNew('call Store.open("main")');
+    if (!(segment instanceof Segment)) throwPrivateConstructor('call Store.open("main")');
     const internals = new StoreInternals(this, segment, settings);
     this.name = segment.name;
     this.#segment = segment;
@@ -204,7 +204,7 @@ export class Store implements Disposable {
     checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES);
     const { names = [], ...rest } = options ?? {};
     if (names !== null && !Array.isArray(names))
-      warnOnce("names", () => `names is ${shown(names)}. Pass an array with one name per value.`);
+      warnOnce("names", () => `names is ${showValue(names)}. Pass an array with one name per value.`);
     if (names?.length > values?.length) {
       const text = `putMany got ${names.length} names for ${values.length} values. The extra names are ignored.`;
       PUT_MANY_OPTION_NAMES.warnOnce("names", text);
@@ -626,7 +626,7 @@ export class Store implements Disposable {
   check(options?: CheckOptions): void {
     checkOptions(options, "{ payloads: true }", CHECK_OPTION_NAMES);
     this.#segment.check(this.#segment.core.plasmid_check(this.#segment.at));
-    if (options?.payloads === true) requirePayloads(this.#segment);
+    if (options?.payloads === true) verifyPayloads(this.#segment);
   }
 
   /**

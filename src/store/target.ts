@@ -41,13 +41,13 @@ export function parseTarget(store: { parse(text: string): ObjectRef }, text: str
 }
 
 /** Formats a target for error messages. */
-export function targetText(target: Target): string {
+export function formatTarget(target: Target): string {
   return typeof target === "string" ? JSON.stringify(target) : String(target);
 }
 
 /** Builds the error for a failed call on a target. `detailed` appends the core's detail message. */
 export function targetFailure(segment: Segment, code: number, target: Target, detailed?: boolean): StoreError {
-  const object = targetText(target);
+  const object = formatTarget(target);
   const home = typeof target === "string" ? null : target.home;
   const remoteError = code === Code.LOST && typeof target !== "string" ? remoteLossError(segment, target) : undefined;
   if (remoteError !== undefined) return remoteError;

@@ -1,4 +1,4 @@
-import { checkInteger, checkOnlyOptions } from "../base/arguments.ts";
+import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
@@ -12,7 +12,7 @@ const ACQUIRE_OPTION_NAMES = new OptionNames<WaitOptions & { permits?: number }>
 
 /** Checks the options of `acquire`. @throws InvalidArgumentError if they are not an object. */
 export function checkAcquireOptions(options: unknown): void {
-  checkOnlyOptions(options, "{ timeoutMs: 5000 }", ACQUIRE_OPTION_NAMES);
+  checkOptionsStrict(options, "{ timeoutMs: 5000 }", ACQUIRE_OPTION_NAMES);
 }
 
 /** @throws InvalidArgumentError if `value` is not an integer from 1 to 1,000,000,000. */

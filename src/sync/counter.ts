@@ -1,10 +1,10 @@
-import { shown } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
-const LAYOUT = { bytes: 8, stays: true };
+const LAYOUT = { bytes: 8, isPersistent: true };
 
 /**
  * A 64-bit integer shared by all processes of the store. It starts at 0, and persists when no process has it open.
@@ -67,7 +67,7 @@ export class Counter {
 
   #cell(): BigInt64Array {
     // If the counter was freed, it is recreated at 0.
-    if (!this.#store.internals.structures.isThere(this.#structure)) this.#open();
+    if (!this.#store.internals.structures.exists(this.#structure)) this.#open();
     return this.#number;
   }
 
@@ -81,7 +81,7 @@ export class Counter {
     if (typeof integer === "bigint" && BigInt.asIntN(64, integer) === integer) return integer;
     const context = { store: this.#store.name };
     throw new InvalidArgumentError(
-      `the number for the counter ${JSON.stringify(this.name)} is ${shown(value)}`,
+      `the number for the counter ${JSON.stringify(this.name)} is ${showValue(value)}`,
       context,
       "pass a signed 64-bit integer, such as 1n",
     );

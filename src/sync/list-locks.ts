@@ -44,7 +44,7 @@ export function listLocks(store: Store): LockInfo[] {
   for (const { structure: found } of store.objects()) {
     if (found?.kind !== "lock" && found?.kind !== "semaphore") continue;
     const { kind, name } = found;
-    const structure = structures.open(StructureKind[kind], name, { bytes: 0, stays: false });
+    const structure = structures.open(StructureKind[kind], name, { bytes: 0, isPersistent: false });
     if (structure === undefined) continue;
     const claims = new Claims(structures, structure).list().sort((a, b) => a.token - b.token);
     const usersOf = (owns: boolean) => claims.filter(claim => claim.owns === owns).map(userOf);

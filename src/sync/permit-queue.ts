@@ -105,10 +105,10 @@ export class PermitQueue {
     if (this.#callers !== 0) return undefined;
     let claim: Claim | undefined;
     try {
-      claim = this.#claims.tryTake(request);
+      claim = this.#claims.tryAcquire(request);
     } catch (error) {
       this.#reopen(error);
-      claim = this.#claims.tryTake(request);
+      claim = this.#claims.tryAcquire(request);
     }
     if (claim !== undefined) this.#onGranted();
     return claim;
@@ -133,7 +133,7 @@ export class PermitQueue {
       leave();
       // Leave the shared wait queue if this was the last caller. Otherwise the next caller takes over the position.
       if (--this.#callers === 0 && this.#row !== 0) {
-        this.#claims.end(this.#row);
+        this.#claims.release(this.#row);
         this.#row = 0;
       }
     }
@@ -160,17 +160,17 @@ export class PermitQueue {
 
   release({ claims, row, permits }: Claim): void {
     this.#claimed--;
-    claims.end(row, permits);
-    if (this.#callers !== 0) this.store.internals.structures.look();
+    claims.release(row, permits);
+    if (this.#callers !== 0) this.store.internals.structures.poll();
   }
 
   #request(request: ClaimRequest): Claim | undefined {
     let claim: Claim | undefined;
     try {
-      claim = this.#claims.ask(this.#row, request);
+      claim = this.#claims.acquireOrEnqueue(this.#row, request);
     } catch (error) {
       this.#reopen(error);
-      claim = this.#claims.ask(0, request);
+      claim = this.#claims.acquireOrEnqueue(0, request);
     }
     this.#row = claim === undefined ? this.#claims.waiting : 0;
     if (claim !== undefined) this.#onGranted();
@@ -193,7 +193,7 @@ export class PermitQueue {
 
   #open(): void {
     const { structures } = this.store.internals;
-    const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), stays: false })!;
+    const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), isPersistent: false })!;
     this.#claims = new Claims(structures, structure);
     this.#row = 0;
     this.id = structure.ref.subarray(1).join();

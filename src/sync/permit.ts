@@ -1,4 +1,4 @@
-import { refuseNew } from "../base/arguments.ts";
+import { throwPrivateConstructor } from "../base/arguments.ts";
 import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
 import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../engine/await-flow.ts";
@@ -35,7 +35,7 @@ export class Permit implements Disposable {
 
   /** @internal */
   constructor(queue: PermitQueue, claim: Claim, flow?: Flow) {
-    if (typeof claim !== "object") refuseNew('call Lock.acquire(store, "migrate")');
+    if (typeof claim !== "object") throwPrivateConstructor('call Lock.acquire(store, "migrate")');
     this.name = queue.name;
     this.token = claim.token;
     this.#queue = queue;

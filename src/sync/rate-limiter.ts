@@ -1,4 +1,4 @@
-import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
@@ -74,7 +74,7 @@ export class RateLimiter {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
-    checkOnlyOptions(options, '{ limit: 100, window: "1m" }');
+    checkOptionsStrict(options, '{ limit: 100, window: "1m" }');
     this.limit = checkCount(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
     this.#groups = groupsOf(options.keys ?? 8192);
@@ -91,7 +91,7 @@ export class RateLimiter {
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses = 1): RateLimit {
-    if (typeof key !== "string") this.#throwInvalid(`the key is ${shown(key)}`, "pass a string");
+    if (typeof key !== "string") this.#throwInvalid(`the key is ${showValue(key)}`, "pass a string");
     if (uses !== 1 && checkCount(uses, "uses") > this.limit)
       this.#throwInvalid(`uses is ${uses}`, `the limit is ${this.limit}`);
     const { segment } = this.#store.internals.structures;
@@ -123,7 +123,7 @@ export class RateLimiter {
   // these settings at any time.
   #open(): void {
     const settings = `${this.windowMs}/${this.#groups}`;
-    const layout = { bytes: this.#groups * GROUP.bytes, stays: false, settings };
+    const layout = { bytes: this.#groups * GROUP.bytes, isPersistent: false, settings };
     const { structures } = this.#store.internals;
     this.#structure = structures.open(StructureKind.limiter, this.name, layout)!;
     const { ref, buffer } = this.#structure;
@@ -139,7 +139,7 @@ export class RateLimiter {
 function windowOf(window: Duration): number {
   const ms = Math.ceil(parseDuration(window, "window"));
   if (ms >= 1 && ms <= MAX_WINDOW_MS) return ms;
-  throw new InvalidArgumentError(`window is ${shown(window)}`, {}, "use a duration between 1 ms and 24 days");
+  throw new InvalidArgumentError(`window is ${showValue(window)}`, {}, "use a duration between 1 ms and 24 days");
 }
 
 function groupsOf(keys: number): number {

@@ -1,4 +1,4 @@
-import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
@@ -40,7 +40,7 @@ export class Semaphore {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions) {
-    checkOnlyOptions(options, "{ permits: 2 }");
+    checkOptionsStrict(options, "{ permits: 2 }");
     this.permits = checkCount(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;
@@ -87,7 +87,7 @@ export class Semaphore {
     if (checkCount(permits, "permits") <= this.permits)
       return { low: 0, high: 0, permits, limit: this.permits, joins: true };
     throw new InvalidArgumentError(
-      `permits is ${shown(permits)}`,
+      `permits is ${showValue(permits)}`,
       { store: this.#store.name },
       `the semaphore ${JSON.stringify(this.name)} has ${this.permits}`,
     );

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { checkInteger, checkOnlyOptions } from "../base/arguments.ts";
+import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
@@ -130,7 +130,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
-    checkOnlyOptions(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
+    checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const {
       workers: requested = availableParallelism(),
       queue,
@@ -170,7 +170,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
     checkNotWorker(name);
     checkShared("Pool.connect");
-    checkOnlyOptions(options, "{ queue: 1000 }");
+    checkOptionsStrict(options, "{ queue: 1000 }");
     checkLimits(name, { queue: options.queue });
     return await ConnectedPool.open(name, options);
   }

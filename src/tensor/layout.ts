@@ -1,4 +1,4 @@
-import { isCount, shown } from "../base/arguments.ts";
+import { isCount, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 
 /** The same limit as in numpy. */
@@ -101,5 +101,7 @@ export function reshaped(
 
 /** Formats a shape, strides or an index for an error message. */
 export function show(numbers: unknown): string {
-  return Array.isArray(numbers) ? `[${numbers.slice(0, MAX_DIMENSIONS).map(shown).join(", ")}]` : shown(numbers);
+  return Array.isArray(numbers)
+    ? `[${numbers.slice(0, MAX_DIMENSIONS).map(showValue).join(", ")}]`
+    : showValue(numbers);
 }

@@ -3,7 +3,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 
 /** An object being copied. `K` is the type of the key that identifies a finished copy. */
-export interface Passing<K> {
+export interface CopiedObject<K> {
   ref: ObjectRef;
   /** The encoded value. Its views are valid only until the copy completes. */
   message: EncodedValue;
@@ -24,12 +24,12 @@ export function idOf(ref: ObjectRef | string): string {
  */
 export class ObjectCopier<K> {
   readonly #store: Store;
-  readonly #copy: (object: Passing<K>) => Promise<K>;
+  readonly #copy: (object: CopiedObject<K>) => Promise<K>;
   /** Copies that other objects may contain. */
   readonly #copies = new Map<string, K>();
 
   /** `store` must have been opened with `openMessages`. */
-  constructor(store: Store, copy: (object: Passing<K>) => Promise<K>) {
+  constructor(store: Store, copy: (object: CopiedObject<K>) => Promise<K>) {
     this.#store = store;
     this.#copy = copy;
   }

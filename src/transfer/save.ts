@@ -4,7 +4,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { ObjectInfo } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
-import { idOf, ObjectCopier, type Passing } from "./copy-objects.ts";
+import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
 import {
   Checksum,
   type EndHeader,
@@ -92,7 +92,7 @@ class Saver {
     await this.#to.write(wordOf(sum.value));
   }
 
-  async #write({ ref, message, contained, isContained }: Passing<number>): Promise<number> {
+  async #write({ ref, message, contained, isContained }: CopiedObject<number>): Promise<number> {
     await this.record(
       {
         ...this.#bindings.get(idOf(ref)),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { checkOnlyOptions, shown, warnOnce } from "../base/arguments.ts";
+import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 
 /**
@@ -30,14 +30,14 @@ export interface PlasmidDriverOptions extends CacheOptions {
  * ```
  */
 export function plasmidDriver(options: PlasmidDriverOptions) {
-  checkOnlyOptions(options, '{ name: "pages" }');
+  checkOptionsStrict(options, '{ name: "pages" }');
   const { name, ...settings } = options ?? {};
   const cache = Cache.open(name, settings);
   // unstorage's ttl is in seconds, and 0 means none.
   const set = (key: string, value: unknown, setOptions?: { ttl?: number }): void => {
     if (cache.set(key, value, setOptions?.ttl ? { ttl: setOptions.ttl * 1000 } : undefined)) return;
     // unstorage has no way to report a rejected write to the caller.
-    const what = `The cache ${shown(name)} has no space for ${shown(key)}, so that key has no value`;
+    const what = `The cache ${showValue(name)} has no space for ${showValue(key)}, so that key has no value`;
     warnOnce(`unstorage ${name}`, () => `${what}. Raise its capacity.`);
   };
   const get = (key: string) => (cache.get(key) ?? null) as string | number | boolean | object | null;

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { toLittleEndian } from "./byte-order.ts";
@@ -63,7 +63,7 @@ export class IpcReader {
   read(): StoredBatch[] {
     if ((this.convertedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
       throw new InvalidArgumentError(
-        `the Arrow data expands to ${sizeText(this.convertedBytes!)}, and the limit is ${sizeText(MAX_DECOMPRESSED_BYTES)}`,
+        `the Arrow data expands to ${formatBytes(this.convertedBytes!)}, and the limit is ${formatBytes(MAX_DECOMPRESSED_BYTES)}`,
         {},
         "Split the table.",
       );

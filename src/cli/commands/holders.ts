@@ -1,4 +1,4 @@
-import { commandOf } from "../../base/process-command.ts";
+import { processCommand } from "../../base/process-command.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
@@ -27,7 +27,7 @@ function showHolders(store: Store, name: string, { json }: StoreOptions): void {
   const rows = store
     .holders(parseTarget(store, name))
     .filter(({ pid }) => pid !== process.pid)
-    .map(row => ({ ...row, command: row.pid === 0 || row.elsewhere ? null : commandOf(row.pid) }));
+    .map(row => ({ ...row, command: row.pid === 0 || row.elsewhere ? null : processCommand(row.pid) }));
   if (json) printJson({ name, holders: rows });
   else print(rows.length === 0 ? "no holders: the object can be evicted" : rows.map(line).join("\n"));
 }
@@ -46,7 +46,7 @@ function showLocks(store: Store, { json }: StoreOptions): void {
 function lockLines({ kind, name, owners, waiters }: LockInfo): string[] {
   const lineOf = (verb: string) => (user: LockUser) => {
     const permits = kind === "lock" ? "" : ` ${user.permits}`;
-    const command = printable(commandOf(user.pid) ?? "");
+    const command = printable(processCommand(user.pid) ?? "");
     return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${formatAge(user.ms).padStart(9)}  ${command}`.trimEnd();
   };
   return [`${kind} ${printable(name)}`, ...owners.map(lineOf("has")), ...waiters.map(lineOf("waits"))];

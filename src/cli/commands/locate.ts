@@ -15,7 +15,10 @@ export const locate = clusterCommand("locate", {
   .argument("<ref>")
   .action(async (ref: string, options: ClusterOptions) => {
     if (!isRefText(ref)) throw new UsageError(`"${ref}" is not a ref: pass the string returned by ref.export()`);
-    const found = await serverOf(options).ask<NodeInfo[]>("GET", `/v1/cluster/objects?ref=${encodeURIComponent(ref)}`);
+    const found = await serverOf(options).request<NodeInfo[]>(
+      "GET",
+      `/v1/cluster/objects?ref=${encodeURIComponent(ref)}`,
+    );
     if (options.json) for (const node of found) printJson(node);
     else if (found.length > 0) print(formatNodes(found));
     else throw new Failure("no live node has the object");

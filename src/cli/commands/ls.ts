@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { UsageError } from "../shared/command.ts";
@@ -54,7 +54,7 @@ function listStores({ directory, json }: Options): void {
 
 function storeLine(name: string, store: { used: number; capacity: number; objects: number; clients: number }): string {
   const { used, capacity, objects, clients } = store;
-  const sizes = `${sizeText(used).padStart(10)} ${sizeText(capacity).padStart(10)}`;
+  const sizes = `${formatBytes(used).padStart(10)} ${formatBytes(capacity).padStart(10)}`;
   return `${sizes} ${String(objects).padStart(9)} ${String(clients).padStart(7)}  ${printable(name)}`;
 }
 
@@ -92,6 +92,6 @@ function objectLine(info: ObjectInfo): string {
   const { bytes, made, state, pins, leases, handles } = info;
   const age = formatAge(Math.max(0, Date.now() - made.getTime()));
   const held = String(Math.max(leases, handles)).padStart(4);
-  const numbers = `${sizeText(bytes).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
+  const numbers = `${formatBytes(bytes).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
   return `${numbers} ${held}  ${objectLabel(info)}`;
 }

@@ -8,7 +8,7 @@ export const nodes = clusterCommand("nodes", {
   about: "Lists the live nodes in the local server's cluster. An asterisk marks this machine.",
   examples: ["plasmid nodes", "plasmid nodes --json | jq -r .address"],
 }).action(async (options: ClusterOptions) => {
-  const { nodes: found } = await serverOf(options).ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
+  const { nodes: found } = await serverOf(options).request<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
   if (options.json) for (const node of found) printJson(node);
   else print(formatNodes(found));
 });

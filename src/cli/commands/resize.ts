@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
 import { print, printable, printJson } from "../shared/output.ts";
 import { parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
@@ -20,5 +20,5 @@ export const resize = storeCommand("resize", {
     store.resize(size);
     const { capacity, maxObjects } = store.stats();
     if (json) printJson({ name, capacity, maxObjects });
-    else print(printable(`${name}: ${sizeText(capacity)}, for up to ${maxObjects} objects`));
+    else print(printable(`${name}: ${formatBytes(capacity)}, for up to ${maxObjects} objects`));
   });

@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { openMessages } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
 import { writingFile } from "../shared/files.ts";
@@ -36,6 +36,6 @@ export const save = storeCommand("save", {
     const others = left === 0 ? "" : `, without ${left} that have no name`;
     const text = json
       ? jsonText(saved)
-      : `${printable(name)}: ${formatObjectCount(objects)} saved, ${sizeText(bytes)}${others}`;
+      : `${printable(name)}: ${formatObjectCount(objects)} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
   });

@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import { print, printable, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
@@ -32,7 +32,7 @@ export const stat = storeCommand("stat", {
     }
     const lines = Object.entries(stats).map(([key, value]: [string, number]) => {
       const isSize = BYTES.has(key as keyof StoreStats) && value >= 1024;
-      return `  ${key.padEnd(16)} ${value}${isSize ? ` (${sizeText(value)})` : ""}`;
+      return `  ${key.padEnd(16)} ${value}${isSize ? ` (${formatBytes(value)})` : ""}`;
     });
     print([printable(store.name), ...lines].join("\n"));
   });

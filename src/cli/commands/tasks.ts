@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { reportOf, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";
 import { printableTable } from "../shared/text.ts";
@@ -21,7 +21,7 @@ export const tasks = taskCommand("tasks", {
     String(pid),
     String(count),
     String(finished),
-    rss === 0 ? "–" : sizeText(rss),
+    rss === 0 ? "–" : formatBytes(rss),
   ];
   print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;

@@ -1,5 +1,5 @@
 import { pause } from "../../base/race.ts";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
@@ -105,7 +105,7 @@ async function textOf(names: string[], options: Options): Promise<string> {
 
 async function clusterText({ directory, json }: Options): Promise<string> {
   const server = serverOf({ directory });
-  const { nodes } = await server.ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
+  const { nodes } = await server.request<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
   return json ? nodes.map(node => jsonText(node)).join("\n") : formatNodes(nodes);
 }
 
@@ -113,15 +113,15 @@ function linesOf(store: Store, { json, sort }: Options): string[] {
   const { used, capacity, objects, clients, diskBytes } = store.stats();
   const usage = store.usage().sort(ORDERS[sort]);
   if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage })];
-  const disk = diskBytes === 0 ? "" : `, ${sizeText(diskBytes)} on disk`;
+  const disk = diskBytes === 0 ? "" : `, ${formatBytes(diskBytes)} on disk`;
   // Exclude this process from the client count.
-  const what = `${sizeText(used)} of ${sizeText(capacity)}, ${objects} objects, ${clients - 1} clients${disk}`;
+  const what = `${formatBytes(used)} of ${formatBytes(capacity)}, ${objects} objects, ${clients - 1} clients${disk}`;
   return [`${printable(store.name)}: ${what}`, ...usage.map(line)];
 }
 
 function line({ pid, elsewhere, kind, count, bytes, oldestMs }: Usage): string {
   const who = pid === 0 ? "-" : String(pid);
-  return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${sizeText(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
+  return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${formatBytes(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
 }
 
 /** Formats the statistics of caches as tables or JSON Lines. `names` are cache or store names; empty means all. */
@@ -151,5 +151,5 @@ function formatCache(store: Store, json: true | undefined): string | undefined {
     ["  process", ...COUNTERS],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
   );
-  return `${printable(name)}: ${sizeText(bytes)} of ${sizeText(capacity)}, ${evicted} values evicted\n${table}`;
+  return `${printable(name)}: ${formatBytes(bytes)} of ${formatBytes(capacity)}, ${evicted} values evicted\n${table}`;
 }

@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
 import { collect } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
@@ -42,5 +42,5 @@ function lineOf(event: StoreEvent): string {
   if (event.kind === "gap") return `gap: ${event.missed} events were dropped`;
   const start = `${event.time.toISOString()} ${event.kind.padEnd(8)} ${String(event.pid).padStart(8)}`;
   if (event.kind === "death") return start;
-  return `${start} ${sizeText(event.bytes).padStart(10)}  ${objectLabel(event)}`;
+  return `${start} ${formatBytes(event.bytes).padStart(10)}  ${objectLabel(event)}`;
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { NodeUnavailableError } from "../../base/errors.ts";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import { command, type Description, DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
@@ -37,7 +37,7 @@ export function formatNodes(nodes: readonly NodeInfo[]): string {
     `${isSelf ? "*" : " "} ${name}`,
     id,
     address,
-    `${sizeText(used)} of ${sizeText(capacity)}`,
+    `${formatBytes(used)} of ${formatBytes(capacity)}`,
   ]);
   return printableTable(["  NAME", "NODE", "ADDRESS", "USED"], rows);
 }
@@ -55,9 +55,9 @@ export function taskCommand(name: string, description: Description): Command {
 /** Asks the server for its tasks and actors. @throws NodeUnavailableError, or an error from the server */
 export async function reportOf(options: TaskOptions): Promise<HostReport> {
   const server = serverOf(options);
-  const { stores } = await server.ask<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
+  const { stores } = await server.request<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
   const store = options.store ?? process.env.PLASMID_STORE ?? stores[0]!.name;
-  return await server.ask<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
+  return await server.request<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
 }
 
 // Adds a hint to a "server unavailable" error: the user may be expecting to see an application's own pool.

@@ -1,6 +1,6 @@
 import { now, startInterval } from "../../base/clock.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { printable } from "./output.ts";
 
 /** Delay before progress is shown, so that quick commands print nothing. */
@@ -18,8 +18,8 @@ export function showProgress(what: string, read: () => { bytes: number; of?: num
     const ms = now() - since;
     if (ms < QUIET_MS) return;
     const { bytes, of } = read();
-    const total = of === undefined ? "" : ` of ${sizeText(of)}`;
-    line.update(`${printable(what)}: ${sizeText(bytes)}${total}, ${sizeText(Math.round((bytes / ms) * 1000))}/s`);
+    const total = of === undefined ? "" : ` of ${formatBytes(of)}`;
+    line.update(`${printable(what)}: ${formatBytes(bytes)}${total}, ${formatBytes(Math.round((bytes / ms) * 1000))}/s`);
   };
   const timer = process.stderr.isTTY ? startInterval(redraw, REDRAW_MS) : undefined;
   return {

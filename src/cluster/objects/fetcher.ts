@@ -19,7 +19,7 @@ import { isFull } from "../../native/failure.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
-import { nodeText } from "../../store/remote/origins.ts";
+import { formatNode } from "../../store/remote/origins.ts";
 import { FETCH_BACKOFF_MS, FETCH_SPACE_SLICE_MS, SILENT_NODE_RETRY_MS } from "../timeouts.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";
@@ -156,7 +156,7 @@ export class Fetcher {
       for (const [i, { words, remote, priority }] of requests.entries()) {
         // Reuse the previous request's node id if possible: consecutive objects usually come from the same node.
         const before = requests[i - 1]?.remote;
-        if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = nodeText(remote[5]!, remote[6]!);
+        if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = formatNode(remote[5]!, remote[6]!);
         this.#enqueue({ words, remote, priority, home, retries: 0 });
       }
     }
@@ -446,7 +446,7 @@ export class Fetcher {
   #checkHome(wanted: PendingFetch): void {
     this.#stop.signal.throwIfAborted();
     wanted.silentSince ??= now();
-    if (this.#peers.hasEnded(wanted.home, wanted.silentSince))
+    if (this.#peers.isGone(wanted.home, wanted.silentSince))
       throw new ObjectLostError("the object's node is gone, and no other node has a copy");
     if (now() - wanted.silentSince >= timeouts.fetchSilenceMs)
       throw wanted.silence ?? new NodeUnavailableError("the object's node does not answer");

@@ -3,7 +3,7 @@ import { backoffDelay } from "../../base/backoff.ts";
 import { nextTurn, now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
-import { nodeText } from "../../store/remote/origins.ts";
+import { formatNode } from "../../store/remote/origins.ts";
 import { REFERENCE_BACKOFF_MS, REFERENCE_UPDATE_TIMEOUT_MS } from "../timeouts.ts";
 import { REF_WORDS, REMOTE_WORDS, type ReferencesRequest } from "./messages.ts";
 import type { Peers } from "./peers.ts";
@@ -152,7 +152,7 @@ export class HeldReferences {
   }
 
   #listedHome(low: number, high: number, found: Map<string, HeldByKey>): ListedHome {
-    const name = nodeText(low, high);
+    const name = formatNode(low, high);
     return { low, high, found: found.getOrInsert(name, new Map()), known: this.#homes.get(name)?.refs };
   }
 
@@ -201,7 +201,7 @@ export class HeldReferences {
     const added = new Map<string, Uint32Array[]>();
     const own = this.#access.number;
     for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
-      const home = nodeText(remotes[i + 5]!, remotes[i + 6]!);
+      const home = formatNode(remotes[i + 5]!, remotes[i + 6]!);
       if (home === own || this.#homeOf(home).refs.get(refKey(remotes, i))?.kept) continue;
       added.getOrInsert(home, []).push(remotes.slice(i, i + REF_WORDS));
     }
@@ -223,7 +223,7 @@ export class HeldReferences {
     const at = this.next();
     this.#isStale = true;
     for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
-      const refs = this.#homes.get(nodeText(remotes[i + 5]!, remotes[i + 6]!))?.refs;
+      const refs = this.#homes.get(formatNode(remotes[i + 5]!, remotes[i + 6]!))?.refs;
       const key = refKey(remotes, i);
       const known = refs?.get(key);
       if (known !== undefined) refs!.set(key, { ...known, at });

@@ -55,7 +55,7 @@ export class Peers {
   }
 
   /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
-  hasEnded(node: string, since: number): boolean {
+  isGone(node: string, since: number): boolean {
     // Require a fresh list: the node may have returned since the last renewal.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
     const time = now();

@@ -47,7 +47,7 @@ export class AbsentNodes {
 
   async #acceptsTasks(node: string): Promise<boolean> {
     try {
-      return checkLoad(await this.#node.ask(node, TaskPath.IDLE, ASK_LOAD)).workers > 0;
+      return checkLoad(await this.#node.request(node, TaskPath.IDLE, ASK_LOAD)).workers > 0;
     } catch (error) {
       // A node started without --workers rejects the message. Treat it as present, so that jobs stop waiting for it.
       return !(error instanceof NodeUnavailableError);

@@ -48,7 +48,7 @@ export class ClusterTasks implements Placement {
     this.#offers = new Offers(node, host.scheduler, this.#dispatcher, this.#executor);
     node.onActorLost = name => host.loseActorName(name);
     this.#timer = startInterval(() => {
-      const live = new Set(node.others);
+      const live = new Set(node.peerIds);
       this.#executor.removeOthers(live);
       this.#offers.update(live);
       this.#dispatcher.absent.update(live, job => void this.#place(job, node.number));
@@ -83,8 +83,8 @@ export class ClusterTasks implements Placement {
       const node = await this.#node.actorNames.nodeOfActor(name);
       if (node === undefined) return undefined;
       if (node === this.#node.number) return this.#host.findOwnActor(name);
-      if (this.#node.others.includes(node)) {
-        const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]));
+      if (this.#node.peerIds.includes(node)) {
+        const [number] = checkNumbers(await this.#node.request(node, TaskPath.FIND_ACTOR, [name]));
         return number === undefined ? undefined : { number, node };
       }
       // The node has only just joined. Wait for the next directory renewal to provide its address.
@@ -109,17 +109,17 @@ export class ClusterTasks implements Placement {
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#node.ask(node!, TaskPath.END_ACTOR, [number]);
+    await this.#node.request(node!, TaskPath.END_ACTOR, [number]);
   }
 
   neededBy(ref: ObjectRef): string[] {
     return this.#node.neededBy(ref);
   }
 
-  async keep(refs: readonly ObjectRef[]): Promise<boolean> {
+  async isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean> {
     const nodes = new Set(refs.flatMap(ref => this.neededBy(ref)));
     const texts = refs.map(localText);
-    const answers = await Promise.all([...nodes].map(node => this.#node.ask(node, TaskPath.KEEP, texts)));
+    const answers = await Promise.all([...nodes].map(node => this.#node.request(node, TaskPath.KEEP, texts)));
     return answers.some(isKept => isKept !== false);
   }
 
@@ -129,8 +129,8 @@ export class ClusterTasks implements Placement {
 
   // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
   async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
-    while (!this.#isStopped && this.#node.others.includes(node)) {
-      const isOpen = await this.#node.ask(node, TaskPath.GATE, { gate, goesOn }).then(
+    while (!this.#isStopped && this.#node.peerIds.includes(node)) {
+      const isOpen = await this.#node.request(node, TaskPath.GATE, { gate, goesOn }).then(
         () => true,
         () => false,
       );
@@ -162,13 +162,13 @@ export class ClusterTasks implements Placement {
     [TaskPath.FIND_ACTOR]: names => names.flatMap(name => this.#host.findOwnActor(name)?.number ?? []),
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#executor.callActors(peer, calls),
     [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
-    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.keeps(ObjectRef.parse(ref))),
+    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(ObjectRef.parse(ref))),
   };
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     const { scheduler } = this.#host;
     // Register the job before placing it, because later calls that use its results wait for it.
-    const job = scheduler.addAway(call, owner, parent);
+    const job = scheduler.addRemote(call, owner, parent);
     const ends = decidingRefs(call)
       .filter(ref => this.#isPending(ref))
       .map(ref => this.#dispatcher.callEnded(ref) ?? scheduler.ended(ref));
@@ -192,7 +192,7 @@ export class ClusterTasks implements Placement {
     const { absent } = this.#dispatcher;
     const canRun = scheduler.canRun(job.call);
     const others = canRun ? [best] : [best, ...this.#rotatedPeers().filter(node => node !== best)];
-    const isPossible = (node: string) => this.#node.others.includes(node) && this.#dispatcher.isPossible(node, job);
+    const isPossible = (node: string) => this.#node.peerIds.includes(node) && this.#dispatcher.isPossible(node, job);
     for (const node of others) {
       if (job.state !== "away" || job.isCancelled) break;
       if (!isPossible(node) || absent.has(node)) continue;
@@ -201,12 +201,12 @@ export class ClusterTasks implements Placement {
     }
     if (!canRun && !job.isCancelled && others.some(node => isPossible(node) && absent.has(node)))
       return absent.postpone(job);
-    scheduler.keep(job, { refusal: canRun ? "" : noNodeFor(job, this.#dispatcher.refusalOf(job)) });
+    scheduler.runLocally(job, { refusal: canRun ? "" : noNodeFor(job, this.#dispatcher.refusalOf(job)) });
     this.onWaiting();
   }
 
   #rotatedPeers(): string[] {
-    const { others } = this.#node;
+    const { peerIds: others } = this.#node;
     const first = this.#turn++ % Math.max(1, others.length);
     return [...others.slice(first), ...others.slice(0, first)];
   }

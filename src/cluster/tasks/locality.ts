@@ -37,7 +37,7 @@ export async function bestNodeFor(call: TaskCall, store: Store, node: NodeServic
   if (call.near !== undefined) return [...elsewhere.keys()][0] ?? own;
   await Promise.all(
     [...elsewhere].map(async ([other, refs]) => {
-      const sizes = checkNumbers(await node.ask(other, TaskPath.BYTES, refs.map(String)));
+      const sizes = checkNumbers(await node.request(other, TaskPath.BYTES, refs.map(String)));
       const bytes = sizes.reduce((sum, size) => sum + size, 0);
       if (bytes > best.bytes) best = { node: other, bytes };
     }),

@@ -74,7 +74,7 @@ export class ModuleTexts {
    * Rescans a module and returns the number of edits seen in all modules. The count is global because modules can share
    * imports that a worker has already loaded.
    */
-  editsWith(module: string): number {
+  countEdits(module: string): number {
     this.versionOf(module);
     return this.#edits;
   }

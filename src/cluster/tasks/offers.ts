@@ -92,7 +92,7 @@ export class Offers {
     this.#timer ??= startTimeout(() => {
       this.#timer = undefined;
       this.#isQueueDue = this.#scheduler.waitingCount > 0;
-      if (this.#hasJobs) for (const node of [this.#node.number, ...this.#node.others]) this.#targetOf(node);
+      if (this.#hasJobs) for (const node of [this.#node.number, ...this.#node.peerIds]) this.#targetOf(node);
     }, OFFER_DELAY_MS).unref();
   }
 
@@ -127,7 +127,7 @@ export class Offers {
   // Polls one node's load and sends it jobs. Each node has its own loop, so that a slow node delays no others.
   async #serve(node: string, target: Target): Promise<void> {
     const isOwn = node === this.#node.number;
-    while (!this.#isStopped && this.#hasJobs && (isOwn || this.#node.others.includes(node))) {
+    while (!this.#isStopped && this.#hasJobs && (isOwn || this.#node.peerIds.includes(node))) {
       const { promise, resolve } = Promise.withResolvers<void>();
       target.wake = resolve;
       const load = isOwn ? this.ownLoad : await this.#loadOf(node);
@@ -168,7 +168,7 @@ export class Offers {
   }
 
   #takeQueued(node: string, count: number): Job[] {
-    return this.#isQueueDue ? this.#scheduler.takeAway(count, job => this.#canSend(node, job)) : [];
+    return this.#isQueueDue ? this.#scheduler.takeForRemote(count, job => this.#canSend(node, job)) : [];
   }
 
   // Whether a job may go to `node`. Jobs received from a peer stay here, where that peer expects the result.
@@ -179,19 +179,19 @@ export class Offers {
   // Sends jobs to a node. Rejected jobs run locally; those from `queued` return to the front of the local queue.
   async #send(node: string, jobs: readonly Job[], queued: readonly Job[]): Promise<void> {
     const rejected = new Set(await this.#dispatcher.send(node, [...jobs, ...queued]));
-    for (const job of queued.toReversed()) if (rejected.delete(job)) this.#scheduler.keep(job, { isFirst: true });
+    for (const job of queued.toReversed()) if (rejected.delete(job)) this.#scheduler.runLocally(job, { isFirst: true });
     this.#runLocally([...rejected]);
   }
 
   #runLocally(jobs: readonly Job[]): void {
-    for (const job of jobs) this.#scheduler.keep(job);
+    for (const job of jobs) this.#scheduler.runLocally(job);
     if (jobs.length > 0) this.onWaiting();
   }
 
   async #loadOf(node: string): Promise<Load> {
     if (!this.#node.isDirectoryAvailable) return NO_LOAD;
     const load = await this.#node
-      .ask(node, TaskPath.IDLE, ASK_LOAD)
+      .request(node, TaskPath.IDLE, ASK_LOAD)
       .then(checkLoad)
       .catch(() => NO_LOAD);
     // A node reports 0 workers while it accepts no tasks. Keep its old count, which nothing would refresh later.

@@ -69,11 +69,11 @@ export class RemoteDispatcher {
   readonly #remoteCalls = new Map<number, RemoteCall>();
   /** The clients that have sent tasks to each peer. When a client disconnects, those peers are notified. */
   readonly #clients = new RetryOutbox((node, parts) =>
-    this.#node.ask(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
+    this.#node.request(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
   );
   /** Tasks to cancel on nodes that were presumed dead. Each is listed twice, which kills its worker. */
   readonly #orphans = new RetryOutbox((node, parts) =>
-    this.#node.ask(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
+    this.#node.request(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
   );
   readonly #bundles: StoredBundles;
   /**
@@ -219,7 +219,7 @@ export class RemoteDispatcher {
     this.#orphans.update(live);
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
-        const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+        const states = checkStates(await this.#node.request(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
         for (const [i, state] of states.entries()) {
           if (state === "unknown") this.#lose(parts[i]!, `node ${this.#node.nameOf(node)} was restarted or cut off`);
           else if (state !== "running") this.#finish(node, parts[i]!, state.slots, state.hasFailed === true);
@@ -240,14 +240,14 @@ export class RemoteDispatcher {
       isSent: false,
       cancels: 0,
       isCancelDue: false,
-      finish: hasFailed => this.#host.scheduler.finishAway(job, hasFailed),
+      finish: hasFailed => this.#host.scheduler.finishRemote(job, hasFailed),
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
-        if (this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 })) this.#placeAgain(job);
+        if (this.#host.scheduler.takeBackRemote(job, { kind: "died", message, pid: 0 })) this.#placeAgain(job);
         else this.#orphans.add(node, number);
       },
     });
-    job.cancelAway = () => this.#cancel(number);
+    job.cancelRemote = () => this.#cancel(number);
   }
 
   #cancel(number: number): void {
@@ -263,7 +263,7 @@ export class RemoteDispatcher {
     if (!remote?.isSent || !remote.isCancelDue) return;
     remote.isCancelDue = false;
     const message = { epoch: this.#epoch, parts: Array(remote.cancels).fill(number) };
-    this.#node.ask(remote.node, TaskPath.CANCEL, message).catch(() => (remote.isCancelDue = true));
+    this.#node.request(remote.node, TaskPath.CANCEL, message).catch(() => (remote.isCancelDue = true));
   }
 
   #sent(numbers: readonly number[]): void {
@@ -334,7 +334,7 @@ export class RemoteDispatcher {
   async #ask(node: string, parts: readonly SentCall[]): Promise<Reply[]> {
     if (parts.length === 0) return [];
     try {
-      return checkReplies(await this.#node.ask(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
+      return checkReplies(await this.#node.request(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
     } catch (error) {
       this.#log("sending tasks to another node failed", error);
       // The node may have received the calls anyway, so count them as accepted. `update` will query their states.
@@ -381,7 +381,7 @@ export class RemoteDispatcher {
   #forget(jobs: readonly Job[]): void {
     for (const job of jobs) {
       this.#remoteCalls.delete(job.number);
-      job.cancelAway = undefined;
+      job.cancelRemote = undefined;
     }
   }
 
@@ -391,7 +391,7 @@ export class RemoteDispatcher {
     while (unsent.length > 0) {
       const parts = unsent.splice(0);
       try {
-        await this.#node.ask(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
+        await this.#node.request(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
         this.#sent(parts.map(({ number }) => number));
       } catch (error) {
         for (const { number } of parts) this.#lose(number, `node ${this.#node.nameOf(node)} does not answer: ${error}`);

@@ -201,7 +201,7 @@ export class RemoteExecutor {
       this.#rules.check({ module, task, code });
       if (code) return undefined;
       if (this.#texts.versionOf(module) === version) {
-        this.#host.lookForEdit(module);
+        this.#host.checkForEdits(module);
         return undefined;
       }
     } catch {
@@ -328,7 +328,7 @@ export class RemoteExecutor {
     const known = this.#peers.get(peer);
     if (known?.epoch === epoch) return known;
     if (known !== undefined) this.#remove(peer);
-    const newUntil = this.#node.others.includes(peer) ? 0 : now() + LIFE_MS;
+    const newUntil = this.#node.peerIds.includes(peer) ? 0 : now() + LIFE_MS;
     const state = {
       epoch,
       programs: new Map(),
@@ -389,7 +389,7 @@ export class RemoteExecutor {
     const { parts, lines } = state.outbox!;
     state.outbox = undefined;
     try {
-      await this.#node.ask(peer, TaskPath.DONE, { epoch: state.epoch, parts, lines } satisfies DoneCalls);
+      await this.#node.request(peer, TaskPath.DONE, { epoch: state.epoch, parts, lines } satisfies DoneCalls);
       this.#onReported(
         state,
         parts.map(({ number }) => number),

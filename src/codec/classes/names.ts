@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { type CallSite, callSite } from "../../engine/call-site.ts";
 import type { Callable, Name } from "./callable.ts";
@@ -123,7 +123,7 @@ export function registerModule(specifier: string, namespace: object): void {
   }
   if (typeof namespace !== "object" || namespace === null) {
     throw new InvalidArgumentError(
-      `the module ${JSON.stringify(specifier)} is ${shown(namespace)}`,
+      `the module ${JSON.stringify(specifier)} is ${showValue(namespace)}`,
       {},
       "Pass its namespace: await import(…).",
     );

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
@@ -134,7 +134,7 @@ export async function readBody(
     throw new HttpError(
       413,
       "ERR_PLASMID_BODY",
-      `the body is larger than ${sizeText(limit)}: see --max-body, or send an octet stream, a .npy file or an Arrow stream with a Content-Length`,
+      `the body is larger than ${formatBytes(limit)}: see --max-body, or send an octet stream, a .npy file or an Arrow stream with a Content-Length`,
     );
   };
   check(lengthOf(request) ?? 0);

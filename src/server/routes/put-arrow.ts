@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { type ArrowInput, openArrow, StoredStream } from "../../forms/arrow.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -61,6 +61,6 @@ function memoryFor({ context }: ServerCall, body: Uint8Array, convertedBytes: nu
   throw new HttpError(
     413,
     "ERR_PLASMID_BODY",
-    `the Arrow body must be converted and has ${sizeText(larger)}, more than ${sizeText(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
+    `the Arrow body must be converted and has ${formatBytes(larger)}, more than ${formatBytes(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
   );
 }

@@ -1,4 +1,4 @@
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
@@ -75,7 +75,7 @@ class Header {
     const head = Buffer.concat(this.#chunks);
     this.#needed = asBodyOf(NPY, head, () => npyHeaderEnd(head, this.bodyBytes));
     if (this.#needed > this.limit) {
-      const message = `the header of the .npy file is larger than ${sizeText(this.limit)}: see --max-body`;
+      const message = `the header of the .npy file is larger than ${formatBytes(this.limit)}: see --max-body`;
       throw new HttpError(413, "ERR_PLASMID_BODY", message);
     }
     if (this.#bytes < this.#needed) return undefined;

@@ -96,7 +96,7 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
 function leaseOf(store: Store, text: string): Leased {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: store.internals.server.keepingTexts(() => store.lease(ref)) };
+    return { ref, lease: store.internals.server.withLongTexts(() => store.lease(ref)) };
   } catch (error) {
     if (lookUp(store, text).equals(ref)) throw error;
     return leaseOf(store, text);

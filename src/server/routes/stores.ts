@@ -1,4 +1,4 @@
-import { commandOf } from "../../base/process-command.ts";
+import { processCommand } from "../../base/process-command.ts";
 import { heapMapOf } from "../../store/admin/heap-map.ts";
 import { holderSteps, holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
@@ -99,7 +99,7 @@ async function processesOf(call: ServerCall): Promise<object> {
     .map(holder => ({
       ...holder,
       waitsFor: waits.get(holder.pid) ?? [],
-      command: commandOf(holder.pid)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
+      command: processCommand(holder.pid)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
       isServer: holder.pid === process.pid,
     }));
   return { processes };

@@ -45,7 +45,7 @@ export class ServedTasks {
       workers,
       directory: directoryOf({ directory }),
       rules: this.#rules,
-      editsWith: (module: string) => this.#texts.editsWith(module),
+      countEdits: (module: string) => this.#texts.countEdits(module),
       isNode: cluster !== undefined,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),

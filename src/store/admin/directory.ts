@@ -10,9 +10,9 @@ import {
   statfsSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { shown, warnOnce } from "../../base/arguments.ts";
+import { showValue, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
-import { sizeText } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
 import { memoryLimit } from "./memory-limit.ts";
@@ -42,7 +42,7 @@ export function directoryOf(options: { directory?: string } | undefined): string
     return isShared(directory) ? join(directory, `plasmid-${userId()}`) : directory;
   }
   throw new InvalidArgumentError(
-    `the directory ${shown(directory)} is not an absolute path`,
+    `the directory ${showValue(directory)} is not an absolute path`,
     {},
     "use an absolute path, preferably in /dev/shm",
   );
@@ -126,7 +126,7 @@ export function warnIfBeyondMemory(name: string, capacity: number, memory = memo
   warnOnce(
     "memory",
     () =>
-      `the store "${name}" can grow to ${sizeText(capacity)}, but this process is limited to ${sizeText(memory)} of memory ` +
+      `the store "${name}" can grow to ${formatBytes(capacity)}, but this process is limited to ${formatBytes(memory)} of memory ` +
       "and will be killed if it uses more. Use a smaller capacity, or raise the limit",
   );
 }

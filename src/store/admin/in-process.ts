@@ -1,5 +1,5 @@
 import { isAbsolute } from "node:path";
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, NoSpaceError, PlatformError, SystemError } from "../../base/errors.ts";
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
@@ -45,7 +45,7 @@ export function checkInProcess(name: string, settings: OpenSettings): void {
 export function inProcessDirectory(directory: unknown): string {
   if (typeof directory === "string" && isAbsolute(directory) && !directory.includes("\0")) return directory;
   throw new InvalidArgumentError(
-    `the directory ${shown(directory)} is not an absolute path`,
+    `the directory ${showValue(directory)} is not an absolute path`,
     {},
     "pass an absolute path",
   );

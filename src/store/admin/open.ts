@@ -34,7 +34,7 @@ export function openSegment(name: string, options: OpenOptions): Segment {
       openWith(options, directory, name, { ...settings, capacity }, IN_PROCESS_CAPACITY),
     );
   }
-  if (!options.mustExist) for (const path of [directory, ...(settings.spill?.folders ?? [])]) createParents(path);
+  if (!options.mustExist) for (const path of [directory, ...(settings.spill?.directories ?? [])]) createParents(path);
   const segment = openWith(options, directory, name, settings);
   warnIfOnDisk(directory);
   if (segment.isCopiedInUse) warnCopiedInUse(name);

@@ -60,15 +60,15 @@ function withoutChecksums(store: string): InvalidArgumentError {
 }
 
 /** Quarantines the objects with damaged payloads. @throws CorruptError if there are any */
-export function requirePayloads(segment: Segment): void {
+export function verifyPayloads(segment: Segment): void {
   const { damaged } = checkPayloads(segment, true);
   if (damaged.length === 0) return;
   const what = damaged.length === 1 ? "the bytes of an object" : `the bytes of ${damaged.length} objects`;
-  throw new CorruptError(`${what} changed in memory: ${listOf(damaged)}`, { store: segment.name }, damaged);
+  throw new CorruptError(`${what} changed in memory: ${formatDamaged(damaged)}`, { store: segment.name }, damaged);
 }
 
 /** Formats the first few damaged objects, by name or ref. */
-export function listOf(damaged: readonly DamagedObject[]): string {
+export function formatDamaged(damaged: readonly DamagedObject[]): string {
   const shown = damaged
     .slice(0, MAX_LISTED)
     .map(

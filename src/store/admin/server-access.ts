@@ -1,7 +1,7 @@
 import { ServerChange, Waits } from "../../native/code.ts";
 import { Ref, WaitRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import { endLeases } from "../../object/lease-rows.ts";
+import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
@@ -29,7 +29,7 @@ export class ServerAccess {
 
   /** Makes this process the store's server. Returns 0, or the pid of the process that already is. */
   claim(): number {
-    this.#codec.runNoCode();
+    this.#codec.disallowUserCode();
     return this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
   }
 
@@ -84,18 +84,18 @@ export class ServerAccess {
   }
 
   /** Runs `lease` in a mode where a long string is returned as a `LongText` instead of being decoded. */
-  keepingTexts<R>(lease: () => R): R {
-    this.#codec.keepsTexts = true;
+  withLongTexts<R>(lease: () => R): R {
+    this.#codec.returnsLongText = true;
     try {
       return lease();
     } finally {
-      this.#codec.keepsTexts = false;
+      this.#codec.returnsLongText = false;
     }
   }
 
   /** Releases the refs' handles now instead of at the next garbage collection. */
   release(refs: readonly ObjectRef[]): void {
-    endLeases(this.#segment, [], refs);
+    releaseLeases(this.#segment, [], refs);
   }
 
   /** Releases everything held by dead processes. */

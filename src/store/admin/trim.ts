@@ -1,4 +1,4 @@
-import { checkOptions, shown } from "../../base/arguments.ts";
+import { checkOptions, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 
@@ -15,7 +15,7 @@ export function trimHeap(segment: Segment, options: TrimOptions | undefined): nu
   if (options?.unit === undefined) return segment.check(core.plasmid_trim(at));
   if (options.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
   throw new InvalidArgumentError(
-    `the options of trim are ${shown(options)}`,
+    `the options of trim are ${showValue(options)}`,
     { store: segment.name },
     'use { unit: "bytes" }',
   );

@@ -1,4 +1,4 @@
-import { checkChoice, checkOnlyOptions } from "../../base/arguments.ts";
+import { checkChoice, checkOptionsStrict } from "../../base/arguments.ts";
 import { AbortedError, FreedError, ObjectLostError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -58,7 +58,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>,
     options: FollowOptions | undefined,
   ) {
-    checkOnlyOptions(options, '{ whenUnbound: "end" }', OPTION_NAMES);
+    checkOptionsStrict(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
     checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store });
     const signal = signalOf(options, store);

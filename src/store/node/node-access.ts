@@ -331,7 +331,7 @@ export class NodeAccess {
   }
 
   /** Registers a callback for when another process needs space and requests a garbage collection. */
-  onNeedOfSpace(callback: () => void): void {
+  onSpaceNeeded(callback: () => void): void {
     this.#reclaimer.onNeed(callback);
   }
 

@@ -1,8 +1,8 @@
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { isThenable } from "../../base/race.ts";
 import type { Segment } from "../../native/segment.ts";
-import { endLeases } from "../../object/lease-rows.ts";
+import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 
@@ -68,7 +68,7 @@ export class Lease<T = unknown> implements Disposable {
     this.#check();
     if (typeof work !== "function") {
       throw new InvalidArgumentError(
-        `the callback is ${shown(work)}`,
+        `the callback is ${showValue(work)}`,
         { store: this.#segment.name },
         "pass a function",
       );
@@ -119,7 +119,7 @@ export class Lease<T = unknown> implements Disposable {
     // A context of 0 marks a buffer that was copied out of the store. Such copies need no detaching.
     if (this.#contexts.every(context => context === 0)) this.#buffers = [];
     this.release();
-    endLeases(this.#segment, [], this.#references);
+    releaseLeases(this.#segment, [], this.#references);
   }
 
   /** @internal The buffers that are detached on release. The value's other buffers are copies made by the decoder. */

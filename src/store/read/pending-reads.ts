@@ -1,11 +1,11 @@
-import { isIntegerIn, shown } from "../../base/arguments.ts";
+import { isIntegerIn, showValue } from "../../base/arguments.ts";
 import { coalesced, now } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { areRefs, type Target, targetOf, targetText } from "../target.ts";
+import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";
@@ -104,14 +104,14 @@ export class PendingReads {
     options: (WaitOptions & { count?: number }) | undefined,
   ): Promise<{ ready: R[]; pending: R[] }> {
     if (!Array.isArray(list)) {
-      const what = `the targets are ${shown(list)}`;
+      const what = `the targets are ${showValue(list)}`;
       throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass an array of refs and names");
     }
     // Copy the list, because the caller may modify it during the wait.
     const targets: readonly R[] = list.slice();
     const count = options?.count ?? targets.length;
     if (!isIntegerIn(count, 0, targets.length)) {
-      throw new InvalidArgumentError(`count is ${shown(count)} of ${targets.length} targets`, {
+      throw new InvalidArgumentError(`count is ${showValue(count)} of ${targets.length} targets`, {
         store: this.#segment.name,
       });
     }
@@ -214,7 +214,7 @@ export class PendingReads {
       if (code === Code.LOST && read.spilled !== undefined && this.#resolver.isRebound(target, read.spilled)) code = 0;
       const isFull = SpaceReclaimer.isOutOfSpace(code) || code === Code.NO_VIEW;
       if (code < 0 && !isFull && code !== Code.FREED && code !== Code.NOT_SEALED) {
-        throw this.#segment.failure(code, targetText(target), true);
+        throw this.#segment.failure(code, formatTarget(target), true);
       }
       // The store is full, but values from other completed reads may be holding the space. Let the caller drop them.
       if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
@@ -268,14 +268,14 @@ export class PendingReads {
   // Builds the error for a `getSync` that could never finish: an in-process store has no other writer thread.
   #unreachable(target: Target): TimedOutError {
     const what = "the object does not exist, and cannot be put while getSync blocks the store's only thread";
-    const context = { store: this.#segment.name, object: targetText(target) };
+    const context = { store: this.#segment.name, object: formatTarget(target) };
     return new TimedOutError(what, context, "Use `await store.get(…)`, or put the object first.");
   }
 
   #timedOut(target: Target): TimedOutError {
     return new TimedOutError("timed out waiting for the object", {
       store: this.#segment.name,
-      object: targetText(target),
+      object: formatTarget(target),
     });
   }
 }

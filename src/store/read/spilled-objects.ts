@@ -3,7 +3,7 @@ import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { type Target, targetText } from "../target.ts";
+import { formatTarget, type Target } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
@@ -61,7 +61,7 @@ export class SpilledObjects {
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, 0);
     if (isRefused) return false;
     if (code >= 0 || code === Code.FREED || code === Code.NOT_SEALED) return true;
-    throw this.#segment.failure(code, targetText(target), true);
+    throw this.#segment.failure(code, formatTarget(target), true);
   }
 
   // Copies an object to this process's private memory and decodes it. Returns null if it changed concurrently.
@@ -76,6 +76,6 @@ export class SpilledObjects {
       return copy;
     }
     if (code === Code.SPILLED || code === Code.FREED || code === Code.NOT_SEALED) return null;
-    throw this.#segment.failure(code, targetText(target), true);
+    throw this.#segment.failure(code, formatTarget(target), true);
   }
 }

@@ -3,7 +3,7 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef, Origin } from "../../object/ref.ts";
 
 /** Formats a node number as it appears in ref strings. */
-export function nodeText(low: number, high: number): string {
+export function formatNode(low: number, high: number): string {
   return `${(high >>> 0).toString(16).padStart(8, "0")}${(low >>> 0).toString(16).padStart(8, "0")}`;
 }
 
@@ -20,7 +20,7 @@ export class Origins {
   get node(): string | undefined {
     const { core, at } = this.#segment;
     if (core.plasmid_node(at, this.#words) !== 1) return undefined;
-    return nodeText(this.#words[0]!, this.#words[1]!);
+    return formatNode(this.#words[0]!, this.#words[1]!);
   }
 
   /** The origin of an object; undefined if the store is not a node of a cluster. */
@@ -31,6 +31,6 @@ export class Origins {
     const words = this.#words;
     const isLocal = core.plasmid_home_of(at, slot, a, b, c, d, words) < 0 || u64(words, Home.node) === 0;
     if (isLocal) return { node, slot: slot >>> 0, isHere: true };
-    return { node: nodeText(words[0]!, words[1]!), slot: words[Home.slot >> 2]! };
+    return { node: formatNode(words[0]!, words[1]!), slot: words[Home.slot >> 2]! };
   }
 }

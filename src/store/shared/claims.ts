@@ -71,7 +71,7 @@ export class Claims {
   }
 
   /** Acquires the permits if they are free and no other thread is queued for them. */
-  tryTake(request: ClaimRequest): Claim | undefined {
+  tryAcquire(request: ClaimRequest): Claim | undefined {
     return this.#take(0, request, 0) ? this.#claimed(request) : undefined;
   }
 
@@ -79,7 +79,7 @@ export class Claims {
    * Waits for the permits; `onTimeout` creates the timeout error. Up to 64 threads per key queue in order, and further
    * ones wait unordered. Returns undefined if `isOver` returns true before the permits are acquired.
    */
-  async take(
+  async acquire(
     request: ClaimRequest,
     options: WaitOptions | undefined,
     onTimeout: () => unknown,
@@ -89,13 +89,13 @@ export class Claims {
     let claim: Claim | undefined;
     const endIfOver = () => {
       const over = isOver();
-      if (over) this.end(row);
+      if (over) this.release(row);
       return over;
     };
     const poll = () => {
       // Check `isOver` first, so that threads that no longer need the permits don't each acquire them in turn.
       if (row !== 0 && endIfOver()) return true;
-      claim = this.ask(row, request);
+      claim = this.acquireOrEnqueue(row, request);
       if (claim !== undefined) return true;
       row = this.waiting;
       // The core has already registered this thread as a waiter, so this check cannot miss a wake-up.
@@ -105,8 +105,8 @@ export class Claims {
       await this.#structures.until(poll, options, onTimeout);
       return claim;
     } catch (error) {
-      if (claim !== undefined) this.end(claim.row, request.permits);
-      else if (row !== 0) this.end(row);
+      if (claim !== undefined) this.release(claim.row, request.permits);
+      else if (row !== 0) this.release(row);
       throw error;
     }
   }
@@ -118,7 +118,7 @@ export class Claims {
   }
 
   /** Acquires the permits or joins the queue. Pass row 0 at first, then `waiting` after each wake-up. */
-  ask(row: number, request: ClaimRequest): Claim | undefined {
+  acquireOrEnqueue(row: number, request: ClaimRequest): Claim | undefined {
     if (this.#take(row, request, Flag.WAIT)) return this.#claimed(request);
     this.waiting = this.#structures.segment.counts[Claimed.row / 4]!;
     return undefined;
@@ -145,7 +145,7 @@ export class Claims {
   }
 
   /** Releases `permits` permits; 0 releases all and ends the claim. With `all`, wakes every waiter, not just one. */
-  end(row: number, permits = 0, all = false): void {
+  release(row: number, permits = 0, all = false): void {
     const { core, at } = this.#structures.segment;
     core.plasmid_claim_end(at, this.#structure.token, row, permits, all ? Flag.ALL : 0);
   }

@@ -20,9 +20,9 @@ export interface StructureLayout {
   /** The number of objects that it can contain. Default: 0. */
   references?: number;
   /** Initial contents; the remaining bytes are 0. Default: none. */
-  first?: Uint8Array;
+  initial?: Uint8Array;
   /** If false, the structure is evictable while no process has it open. */
-  stays: boolean;
+  isPersistent: boolean;
   /** Structures with the same name but different settings are distinct. Default: none. */
   settings?: string;
   /** False if the structure has no format version word, because a related structure holds it. Default: true. */
@@ -66,13 +66,13 @@ export class SharedStructures {
     const row = this.#row;
     const attempt = () => {
       const nameBytes = this.#refs.writeBytes(encoded);
-      const { bytes, references = 0, first, stays } = layout;
+      const { bytes, references = 0, initial, isPersistent } = layout;
       row.fill(0);
       row[Structure.bytes / 4] = bytes;
       row[Structure.references / 4] = references;
-      row[Structure.first / 4] = first?.length ?? 0;
-      row[Structure.flags / 4] = stays ? ItemFlag.PIN_NAME : 0;
-      if (first !== undefined) data.set(first);
+      row[Structure.first / 4] = initial?.length ?? 0;
+      row[Structure.flags / 4] = isPersistent ? ItemFlag.PIN_NAME : 0;
+      if (initial !== undefined) data.set(initial);
       return core.plasmid_structure_open(at, nameBytes, row);
     };
     let code = attempt();
@@ -99,7 +99,7 @@ export class SharedStructures {
   }
 
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
-  isThere({ ref }: SharedStructure): boolean {
+  exists({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
     return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;
   }
@@ -111,7 +111,7 @@ export class SharedStructures {
 
   /** Calls `last` with the structure, then frees it and releases its objects. Returns false if it does not exist. */
   destroy(kind: StructureKind, name: string, last: (structure: SharedStructure) => void): boolean {
-    const structure = this.open(kind, name, { bytes: 0, stays: false });
+    const structure = this.open(kind, name, { bytes: 0, isPersistent: false });
     if (structure === undefined) return false;
     const { core, at } = this.segment;
     const [slot, a, b, c, d] = structure.ref;
@@ -128,7 +128,7 @@ export class SharedStructures {
   }
 
   /** Polls all pending waits. */
-  look(): void {
+  poll(): void {
     this.#waits.poll();
   }
 

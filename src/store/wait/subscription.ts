@@ -1,4 +1,4 @@
-import { checkInteger, shown } from "../../base/arguments.ts";
+import { checkInteger, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, type PlasmidError } from "../../base/errors.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
@@ -195,13 +195,13 @@ function bufferOf({ buffer = DEFAULT_BUFFER }: SubscribeOptions): number {
 function kindsOf({ kinds }: SubscribeOptions): number {
   const requested: readonly unknown[] = kinds ?? EventKind.slice(2);
   if (!Array.isArray(requested))
-    throw new InvalidArgumentError(`kinds is ${shown(kinds)}`, {}, "pass an array of event kinds");
+    throw new InvalidArgumentError(`kinds is ${showValue(kinds)}`, {}, "pass an array of event kinds");
   let bits = 0;
   for (const kind of requested) {
     const bit = EventKind.indexOf(kind);
     if (bit < 2) {
       const all = EventKind.slice(2).join(", ");
-      throw new InvalidArgumentError(`unknown event kind ${shown(kind)}`, {}, `use one of ${all}`);
+      throw new InvalidArgumentError(`unknown event kind ${showValue(kind)}`, {}, `use one of ${all}`);
     }
     bits |= 1 << bit;
   }

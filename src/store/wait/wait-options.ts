@@ -1,4 +1,4 @@
-import { checkOptions, shown, warnOfOptions, warnOnce } from "../../base/arguments.ts";
+import { checkOptions, showValue, warnIgnoredOptions, warnOnce } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
 import type { OptionNames } from "../../base/option-names.ts";
@@ -20,7 +20,11 @@ export interface WaitOptions {
 export function timeoutOf(options: { timeoutMs?: number } | undefined, fallback = Infinity): number {
   const timeoutMs = options?.timeoutMs ?? fallback;
   if (isTimeout(timeoutMs)) return timeoutMs;
-  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "use a non-negative number of milliseconds");
+  throw new InvalidArgumentError(
+    `timeoutMs is ${showValue(timeoutMs)}`,
+    {},
+    "use a non-negative number of milliseconds",
+  );
 }
 
 function isTimeout(timeoutMs: unknown): boolean {
@@ -32,7 +36,7 @@ export function checkTimeout(options: WaitOptions | null): void {
   const timeoutMs = options?.timeoutMs ?? 0;
   if (isTimeout(timeoutMs)) return;
   const advice = "A get that has to wait will fail. Use a non-negative number of milliseconds.";
-  warnOnce("timeoutMs", () => `timeoutMs is ${shown(timeoutMs)}. ${advice}`);
+  warnOnce("timeoutMs", () => `timeoutMs is ${showValue(timeoutMs)}. ${advice}`);
 }
 
 /**
@@ -40,7 +44,7 @@ export function checkTimeout(options: WaitOptions | null): void {
  * there, so no warning is emitted if `list`, the third argument of a `map` callback, is set.
  */
 export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
-  if (typeof options === "number" && list === undefined) warnOfOptions(options, "{ timeoutMs: 5000 }");
+  if (typeof options === "number" && list === undefined) warnIgnoredOptions(options, "{ timeoutMs: 5000 }");
   else checkOptions(options, "{ timeoutMs: 5000 }", names);
 }
 
@@ -48,7 +52,7 @@ export function checkWaitOptions(options: unknown, list: unknown, names: OptionN
 export function signalOf(options: { signal?: AbortSignal } | undefined, store: string): AbortSignal | undefined {
   const signal = options?.signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
-  throw new InvalidArgumentError(`signal is ${shown(signal)}`, { store }, "pass an AbortSignal");
+  throw new InvalidArgumentError(`signal is ${showValue(signal)}`, { store }, "pass an AbortSignal");
 }
 
 /** Like `signalOf`, but throws AbortedError if the signal is already aborted. */

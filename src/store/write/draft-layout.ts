@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/buffers/typed-array.ts";
 import { isSerialized } from "../../codec/classes/serializers.ts";
@@ -118,5 +118,5 @@ function invalid(path: string, value: unknown): InvalidArgumentError {
 
 function nameOf(value: unknown): string {
   if (typeof value === "function") return value.name;
-  return typeof value === "object" && value !== null ? "an object without arrays" : shown(value);
+  return typeof value === "object" && value !== null ? "an object without arrays" : showValue(value);
 }

@@ -1,5 +1,5 @@
 import type { Pointer } from "bun:ffi";
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -184,7 +184,7 @@ export class Drafts implements DraftHome {
       if (bytes <= MAX_VIEW_BYTES) return bytes;
     }
     throw new InvalidArgumentError(
-      `cannot allocate ${shown(length)} elements of ${type?.name ?? typeof type}`,
+      `cannot allocate ${showValue(length)} elements of ${type?.name ?? typeof type}`,
       { store: this.segment.name },
       "pass a typed array constructor and a length of at most 4 GiB; split larger data into several objects",
     );

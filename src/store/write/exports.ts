@@ -1,4 +1,4 @@
-import { checkInteger, shown } from "../../base/arguments.ts";
+import { checkInteger, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { ExportFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -30,7 +30,7 @@ export class Exports {
     const { ttlMs = 0, owner } = options;
     if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, MAX_TTL_MS);
     if (owner !== undefined && owner !== "process") {
-      throw new InvalidArgumentError(`owner is ${shown(owner)}`, {}, 'use "process", or omit it');
+      throw new InvalidArgumentError(`owner is ${showValue(owner)}`, {}, 'use "process", or omit it');
     }
     this.#pin(target, owner === undefined ? 0 : ExportFlag.OWNED, ttlMs);
     const { words } = this.#segment;

@@ -12,12 +12,12 @@ export interface PutCondition {
   readonly structure: number;
   /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `most`. */
   readonly word: number;
-  readonly most: number;
+  readonly max: number;
 }
 
 /** Requires that the name is still bound to `owner`, or still unbound if `owner` is undefined. */
 export function stillBoundTo(owner: ObjectRef | undefined): PutCondition {
-  return { owner, isBound: owner !== undefined, structure: 0, word: 0, most: 0 };
+  return { owner, isBound: owner !== undefined, structure: 0, word: 0, max: 0 };
 }
 
 /** A condition that never holds. */
@@ -34,7 +34,7 @@ export interface ConditionalPutOptions extends PutOptions {
 /** Attaches the condition, if any, to the next put or seal. */
 export function setCondition(segment: Segment, condition: PutCondition | undefined): void {
   if (condition === undefined) return;
-  const { owner, isBound, structure, word, most } = condition;
+  const { owner, isBound, structure, word, max } = condition;
   const { slot = 0, a = 0, b = 0, c = 0, d = 0 } = owner ?? {};
-  segment.core.plasmid_put_if(segment.at, structure, word, most, isBound ? 1 : 0, slot, a, b, c, d);
+  segment.core.plasmid_put_if(segment.at, structure, word, max, isBound ? 1 : 0, slot, a, b, c, d);
 }

@@ -1,4 +1,4 @@
-import { shown, warnOnce } from "../../base/arguments.ts";
+import { showValue, warnOnce } from "../../base/arguments.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { checkObjectName } from "../name.ts";
 import type { PutOptions } from "../options.ts";
@@ -15,7 +15,10 @@ function pinFlagOf({ pin, name }: PutOptions): number {
   if (pin === "name" && name !== undefined) return ItemFlag.PIN_NAME;
   if (pin !== true) {
     const advice = 'Use true, or "name" for a named object.';
-    warnOnce("pin", () => `pin is ${shown(pin)}, which is treated as true: the object stays until unpin(). ${advice}`);
+    warnOnce(
+      "pin",
+      () => `pin is ${showValue(pin)}, which is treated as true: the object stays until unpin(). ${advice}`,
+    );
   }
   return ItemFlag.PIN;
 }

@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
@@ -173,7 +173,7 @@ export class Writer {
   putMany(values: readonly unknown[], names: readonly (string | undefined)[], options?: PutOptions): ObjectRef[] {
     if (this.codec.busy) return this.codec.reentrant(() => this.putMany(values, names, options));
     if (!Array.isArray(values)) {
-      const what = `the values are ${shown(values)}`;
+      const what = `the values are ${showValue(values)}`;
       throw new InvalidArgumentError(what, { store: this.segment.name }, "pass an array");
     }
     if (values.length === 0) return [];

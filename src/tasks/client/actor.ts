@@ -1,4 +1,4 @@
-import { checkOnlyOptions } from "../../base/arguments.ts";
+import { checkOptionsStrict } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
@@ -195,7 +195,7 @@ export class Actor<C extends ActorType> {
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
-    checkOnlyOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
+    checkOptionsStrict(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     if (!Array.isArray(options.args ?? []))
       throw new InvalidArgumentError("args is not an array", {}, "write create({ args: [first, second] })");
     const actor = await actorPool().createActor(this.module, this.identity.key, options);

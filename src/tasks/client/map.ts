@@ -1,4 +1,4 @@
-import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -89,7 +89,7 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
 /** Validates the arguments of `map` and returns the chunk size. @throws InvalidArgumentError */
 export function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
   if (typeof (task as Task | undefined)?.run !== "function")
-    throw new InvalidArgumentError(`map needs a task, but got ${shown(task)}`, {}, "define one with task()");
+    throw new InvalidArgumentError(`map needs a task, but got ${showValue(task)}`, {}, "define one with task()");
   if (isGenerator((task as Task).run))
     throw new InvalidArgumentError(
       `map cannot run the generator "${(task as Task).name}"`,
@@ -98,8 +98,8 @@ export function checkMap(task: unknown, items: unknown, options: MapOptions | un
     );
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
-    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "pass an array or another iterable");
-  checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
+    throw new InvalidArgumentError(`the items are ${showValue(items)}`, {}, "pass an array or another iterable");
+  checkOptionsStrict(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
   const chunk = options?.chunk ?? 1;
   return chunk === Infinity ? chunk : checkInteger(chunk, "chunk", 1);
 }

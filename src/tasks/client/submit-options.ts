@@ -1,4 +1,4 @@
-import { checkInteger, shown } from "../../base/arguments.ts";
+import { checkInteger, showValue } from "../../base/arguments.ts";
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { JobOptions } from "../protocol/messages.ts";
@@ -9,13 +9,13 @@ import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
-  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "pass a number of milliseconds");
+  throw new InvalidArgumentError(`timeoutMs is ${showValue(timeoutMs)}`, {}, "pass a number of milliseconds");
 }
 
 /** @throws InvalidArgumentError unless `resources` is a non-iterable object */
 export function checkResources(resources: unknown): void {
   if (typeof resources === "object" && resources !== null && !(Symbol.iterator in resources)) return;
-  throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "pass an object, such as { gpu: 1 }");
+  throw new InvalidArgumentError(`resources is ${showValue(resources)}`, {}, "pass an object, such as { gpu: 1 }");
 }
 
 /** Shared by all calls with default options, to save an allocation per queued task. */

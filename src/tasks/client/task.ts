@@ -1,4 +1,4 @@
-import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
 import { startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -230,9 +230,13 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
    * ```
    */
   with(options: SubmitOptions): BoundTask<A, R, N> {
-    checkOnlyOptions(options, "{ timeoutMs: 5000 }", SUBMIT_OPTION_NAMES);
+    checkOptionsStrict(options, "{ timeoutMs: 5000 }", SUBMIT_OPTION_NAMES);
     if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
-      throw new InvalidArgumentError(`pool is ${shown(options.pool)}`, {}, "pass the result of await Pool.open(name)");
+      throw new InvalidArgumentError(
+        `pool is ${showValue(options.pool)}`,
+        {},
+        "pass the result of await Pool.open(name)",
+      );
     const self = this as unknown as Task;
     const pool = () => options?.pool ?? taskPool();
     return {
@@ -268,9 +272,9 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
     throw new InvalidArgumentError("the first argument must be import.meta", {}, usage);
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
-  checkOnlyOptions(options, "{ retries: 3 }", TASK_OPTION_NAMES);
+  checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);
   if (options.retryOn !== undefined && typeof options.retryOn !== "function")
-    throw new InvalidArgumentError(`retryOn is ${shown(options.retryOn)}`, {}, "pass a function");
+    throw new InvalidArgumentError(`retryOn is ${showValue(options.retryOn)}`, {}, "pass a function");
   if (options.returns !== undefined && isGenerator(run))
     throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
   for (const [option, min] of [

@@ -58,7 +58,7 @@ export interface OtherNodes {
   /** The nodes that hold a reference to this local object. */
   neededBy(ref: ObjectRef): readonly string[];
   /** Whether another node uses, not just caches, any of these objects. @throws (rejects) if a node doesn't reply */
-  keep(refs: readonly ObjectRef[]): Promise<boolean>;
+  isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean>;
   /** Claims an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
   claimName(name: string): Promise<boolean>;
   releaseName(name: string): Promise<void>;
@@ -261,14 +261,14 @@ export class Actors {
 
   async #askOthers(number: number, entry: Entry, needed: readonly ObjectRef[]): Promise<void> {
     entry.isAsking = true;
-    const isRetained = await this.others!.keep(needed).catch(() => true);
+    const isRetained = await this.others!.isAnyInUse(needed).catch(() => true);
     entry.isAsking = false;
     entry.denials = isRetained ? 0 : entry.denials + 1;
     if (entry.denials >= REQUIRED_DENIALS && !isRetainedByCall(entry)) await this.end(number);
   }
 
   /** Whether this node really uses another node's object, rather than only holding it in evictable objects. */
-  keeps(ref: ObjectRef): boolean {
+  isInUse(ref: ObjectRef): boolean {
     this.#store.internals.server.reap();
     const here = this.#store.internals.server.localRef(ref);
     const needed: ObjectRef[] = [];

@@ -75,8 +75,9 @@ export class Clients {
 
   #reportRunning(): void {
     const counts = new Map<number, number>();
-    for (const { owner, parent, worker, cancelAway } of this.#jobs().values())
-      if (parent === undefined && (worker ?? cancelAway) !== undefined) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    for (const { owner, parent, worker, cancelRemote } of this.#jobs().values())
+      if (parent === undefined && (worker ?? cancelRemote) !== undefined)
+        counts.set(owner, (counts.get(owner) ?? 0) + 1);
     for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;
       if (running !== entry.running) entry.client.send({ running });

@@ -44,7 +44,7 @@ export interface HostOptions extends WorkerLimits {
   /** See `WorkerSettings`. */
   readonly program?: WorkerProgram;
   /** Returns the number of source edits seen so far. Workers are replaced when it changes. Default: no watching. */
-  readonly editsWith?: (module: string) => number;
+  readonly countEdits?: (module: string) => number;
   /** See `OpenMessage`. Default: false. */
   readonly forwardsLines?: boolean;
   /** Set if all clients are other processes, so the host can release finished results. Default: false. */
@@ -103,7 +103,7 @@ export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
   readonly #rules: ModuleRules | undefined;
-  readonly #countEdits: HostOptions["editsWith"];
+  readonly #countEdits: HostOptions["countEdits"];
   #edits = 0;
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
@@ -128,7 +128,7 @@ export class TaskHost {
       directory,
       rules,
       program,
-      editsWith,
+      countEdits,
       isNode = false,
       code = false,
       forwardsLines = false,
@@ -138,7 +138,7 @@ export class TaskHost {
     this.#store = store;
     this.#rules = rules;
     this.program = program;
-    this.#countEdits = editsWith;
+    this.#countEdits = countEdits;
     this.welcome = { workers, isNode };
     const settings: WorkerSettings = {
       open: {
@@ -186,9 +186,9 @@ export class TaskHost {
     let running = 0;
     // Jobs sent to another node are counted in that node's report.
     let sent = 0;
-    for (const { worker, cancelAway } of jobs.values()) {
+    for (const { worker, cancelRemote } of jobs.values()) {
       if (worker !== undefined) running++;
-      else if (cancelAway !== undefined) sent++;
+      else if (cancelRemote !== undefined) sent++;
     }
     const { doneCount: done, failedCount: failed } = this.#history;
     return {
@@ -271,9 +271,9 @@ export class TaskHost {
     if (found !== undefined) void this.#actors.end(found.number, why);
   }
 
-  /** See `Actors.keeps`. */
-  keeps(ref: ObjectRef): boolean {
-    return this.#actors.keeps(ref);
+  /** See `Actors.isInUse`. */
+  isInUse(ref: ObjectRef): boolean {
+    return this.#actors.isInUse(ref);
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
@@ -342,7 +342,7 @@ export class TaskHost {
       // Tasks submitted from a bundle are loaded from the same bundle.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
       if (file === undefined || call.code) this.#rules?.check(call);
-      if (!call.code) this.lookForEdit(call.module);
+      if (!call.code) this.checkForEdits(call.module);
       this.#add(file === undefined || call.code ? call : { ...call, file }, owner, parent);
     });
     if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
@@ -357,7 +357,7 @@ export class TaskHost {
   }
 
   /** Replaces the workers if they may have loaded an outdated version of a module. */
-  lookForEdit(module: string): void {
+  checkForEdits(module: string): void {
     const edits = this.#countEdits?.(module) ?? 0;
     if (edits !== this.#edits) this.scheduler.replaceWorkers();
     this.#edits = edits;

@@ -32,7 +32,7 @@ export interface Job {
   claim: number;
   timer: Timeout | undefined;
   /** Cancels the job on the node that runs it. Set only while the job is on another node. */
-  cancelAway: (() => void) | undefined;
+  cancelRemote: (() => void) | undefined;
   /** The job was cancelled while it was on another node. */
   isCancelled: boolean;
   /** The job exceeded its `timeoutMs`. */

@@ -124,7 +124,7 @@ export class Scheduler {
   }
 
   /** Creates a job that will run on another node. */
-  addAway(call: TaskCall, owner: number, parent?: number): Job {
+  addRemote(call: TaskCall, owner: number, parent?: number): Job {
     if (parent === undefined) this.#ownCount++;
     const job = this.#jobFor(call, owner, parent);
     job.state = "away";
@@ -135,7 +135,7 @@ export class Scheduler {
    * Queues a remote job locally instead, at the front if `isFirst`. If this node lacks the workers or resources, the
    * job fails with `refusal` as its message.
    */
-  keep(job: Job, { refusal = "", isFirst = false } = {}): void {
+  runLocally(job: Job, { refusal = "", isFirst = false } = {}): void {
     if (job.state !== "away") return; // It was cancelled.
     if (job.isCancelled) {
       this.#end(job, cancelledJob(job));
@@ -173,7 +173,7 @@ export class Scheduler {
   }
 
   /** Dequeues up to `count` jobs to run on another node. */
-  takeAway(count: number, isPossible: (job: Job) => boolean): Job[] {
+  takeForRemote(count: number, isPossible: (job: Job) => boolean): Job[] {
     // Keep the jobs here if all workers run short tasks. Forwarding one would take longer than running many.
     if (this.workers.size > 0 && this.workers.values().every(({ hasShortTasks }) => hasShortTasks)) return [];
     const taken = this.#queue.take(count);
@@ -209,14 +209,14 @@ export class Scheduler {
   }
 
   /** Completes a job that ran on another node and whose results are stored. */
-  finishAway(job: Job, hasFailed: boolean): void {
+  finishRemote(job: Job, hasFailed: boolean): void {
     job.hasFailed = hasFailed;
     this.#remove(job);
   }
 
   /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
-  takeBackAway(job: Job, failure: JobFailure): boolean {
-    job.cancelAway = undefined;
+  takeBackRemote(job: Job, failure: JobFailure): boolean {
+    job.cancelRemote = undefined;
     if (job.state !== "away") return false;
     const again = !job.isCancelled && this.#canRetryAfterCrash(job);
     if (again) job.retries--;
@@ -238,7 +238,7 @@ export class Scheduler {
       worker: undefined,
       claim: 0,
       timer: undefined,
-      cancelAway: undefined,
+      cancelRemote: undefined,
       isCancelled: false,
       hasTimedOut: false,
       hasFailed: false,
@@ -304,9 +304,9 @@ export class Scheduler {
   }
 
   #cancel(job: Job): void {
-    if (job.cancelAway !== undefined) {
+    if (job.cancelRemote !== undefined) {
       job.isCancelled = true;
-      job.cancelAway();
+      job.cancelRemote();
     } else if (job.state === "cancelled") {
       this.#kill(job);
     } else if (job.worker !== undefined && !job.worker.takeBack(job)) {
@@ -323,7 +323,7 @@ export class Scheduler {
     this.#cancel(job);
     job.timer?.cancel();
     if (job.worker !== undefined) job.timer = startTimeout(() => this.#kill(job), TIMEOUT_GRACE_MS);
-    else if (job.cancelAway !== undefined) job.timer = startTimeout(() => job.cancelAway?.(), TIMEOUT_GRACE_MS);
+    else if (job.cancelRemote !== undefined) job.timer = startTimeout(() => job.cancelRemote?.(), TIMEOUT_GRACE_MS);
   }
 
   // Cancels the subtasks of a cancelled job. With `isEnforced`, workers that keep running them are killed.

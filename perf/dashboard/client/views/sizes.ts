@@ -1,5 +1,5 @@
 import type uPlot from "uplot";
-import { sizeText } from "../../../../src/base/size-text.ts";
+import { formatBytes } from "../../../../src/base/size-text.ts";
 import { environmentOf, type RecordedRow } from "../../../history/recording.ts";
 import { color, el, emptyState, heading } from "../elements.ts";
 import { axis, logAxis, plot } from "../plot.ts";
@@ -48,7 +48,7 @@ function optionsOf(
       axis("size of the object", {
         splits: chart => bytes.filter((_, i) => i % (chart.width < 600 ? 4 : 2) === 0),
         filter: (_, splits) => splits,
-        values: (_, splits) => splits.map(split => sizeText(split, "short")),
+        values: (_, splits) => splits.map(split => formatBytes(split, "short")),
       }),
       logAxis(10, "GB/s", {
         size: 70,
@@ -56,7 +56,7 @@ function optionsOf(
       }),
     ],
     series: [
-      { label: "size", value: (_, at) => (at == null ? "" : sizeText(at, "short")) },
+      { label: "size", value: (_, at) => (at == null ? "" : formatBytes(at, "short")) },
       ...names.map(name => ({
         label: NAMES[name],
         stroke: color(LINES[name]),

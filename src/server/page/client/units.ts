@@ -1,9 +1,9 @@
-import { sizeText } from "../../../base/size-text.ts";
+import { formatBytes } from "../../../base/size-text.ts";
 
 const number = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 export function bytesText(bytes: number): string {
-  return sizeText(bytes, "short");
+  return formatBytes(bytes, "short");
 }
 
 export function countText(count: number): string {
