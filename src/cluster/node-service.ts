@@ -52,7 +52,7 @@ export interface ClusterSettings {
 /** A node as shown in status output. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
   readonly isSelf: boolean;
-  /** Number of this server's objects that the described node references or has copies of. */
+  /** How many of this server's objects the listed node references or has copies of. */
   readonly references: number;
 }
 
@@ -176,7 +176,7 @@ export class NodeService {
     return this.#exported.neededBy(ref);
   }
 
-  /** Asks local processes to collect garbage. Their unreachable refs may be keeping objects alive on a full peer. */
+  /** Asks local processes to run a GC, since their unreachable refs may pin objects on a peer whose store is full. */
   collect(): void {
     this.#collectedAt = now();
     this.#store.internals.node.collectAll();
@@ -187,7 +187,7 @@ export class NodeService {
     return this.#names.get(node) ?? node;
   }
 
-  /** Sets a hook that stores a descriptive error in place of a lost object, and returns whether it did. */
+  /** Sets a hook for objects that were lost. It may store a more specific error for readers, and then returns true. */
   explainLosses(explain: (words: ArrayLike<number>) => boolean): void {
     this.#fetcher.explainLoss = explain;
   }
@@ -245,7 +245,7 @@ export class NodeService {
     return await this.#directory.unpublish(name);
   }
 
-  /** Returns the ref published under `name`, or undefined. With a signal, waits for the name until it aborts. */
+  /** Returns the ref published under `name`, or undefined. Given a signal, waits for the name until aborted. */
   async lookUp(name: string, signal?: AbortSignal): Promise<string | undefined> {
     if (signal === undefined) return await this.#directory.lookUp(name);
     try {
@@ -271,7 +271,7 @@ export class NodeService {
   /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
     const { refs, at } = checkObjectsRequest(body);
-    // Record the peer's references, but only to objects that originated here. It sends a slot only for those.
+    // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
     const own = this.#ownRefs(refs);
     this.#exported.add(peer, at, own);
     const answers = await this.#reader.describe(refs);
@@ -390,7 +390,7 @@ export class NodeService {
   }
 
   // Drops the state of silent nodes that the directory does not list. A node cut off from the directory can request
-  // objects after its leave event, and no second event would clean up after it.
+  // objects after it was reported as having left, and no second report would clean up after it.
   #forgetUnlisted(): void {
     for (const [node, messageAt] of this.#lastMessageAt)
       if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.isGone(node, messageAt)) this.#forget(node);

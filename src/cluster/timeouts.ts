@@ -7,7 +7,7 @@ import { timeouts } from "../base/timeouts.ts";
 /** Timeout of a directory command. Bun's Redis client would wait forever. */
 export const DIRECTORY_REPLY_TIMEOUT_MS = 2000;
 
-/** If a reply timeout fires this late, the process was busy, so it gets this much more time to read the reply. */
+/** Extra time to read a reply when its timeout fired at least this late, which means that this process was busy. */
 export const DIRECTORY_REPLY_GRACE_MS = 100;
 
 /** Interval between two attempts to reach the directory. */
@@ -16,10 +16,10 @@ export const DIRECTORY_RETRY_MS = 200;
 /** A directory outage longer than this may have let the entries of live nodes expire. */
 export const DIRECTORY_OUTAGE_MS = timeouts.nodeLifeMs - 1.2 * timeouts.renewalMs;
 
-/** How long nodes get to restore entries that the directory lost. Meanwhile, publishes and failed lookups wait. */
+/** Time for nodes to rewrite their entries after the directory lost them. Publishes and lookup misses wait for it. */
 export const DIRECTORY_SETTLE_MS = timeouts.renewalMs + 2 * DIRECTORY_RETRY_MS;
 
-/** Interval between two attempts of a command while the directory settles. */
+/** Delay before a command is retried while the nodes are still rewriting entries that the directory lost. */
 export const SETTLING_RETRY_MS = 50;
 
 /** How often a wait for a name polls the directory, because a notification can be lost. */
@@ -28,7 +28,7 @@ export const NAME_POLL_MS = 1000;
 /** A subscription reconnects after this long without data, because its connection may have died unnoticed. */
 export const SUBSCRIPTION_IDLE_TIMEOUT_MS = 30_000;
 
-/** Minimum interval between two renewals, however many callers need a fresh node list. */
+/** Minimum interval between two refreshes of the node list, however many callers ask for one. */
 export const MIN_RENEWAL_INTERVAL_MS = 20;
 
 /** Timeout for removing a closing node's entry. It is short because the entry expires anyway. */
@@ -36,7 +36,7 @@ export const LEAVE_TIMEOUT_MS = 500;
 
 // Requests to the local server
 
-/** Time allowed for a response on top of the requested wait. A stopped server process never responds. */
+/** Timeout of a request, added to any wait that it asks for. Without it, a suspended server would hang the caller. */
 export const LOCAL_SERVER_TIMEOUT_MS = 10_000;
 
 /** A wait for a name is split into requests of this duration, because `fetch` and the server time out longer ones. */
@@ -50,7 +50,7 @@ export const PEER_REQUEST_TIMEOUT_MS = 10_000;
 /** A session expires after this long without a request. */
 export const SESSION_IDLE_TIMEOUT_MS = 3_600_000;
 
-/** A new session expires if it gets no request within this time. Anyone can create one by replaying a login. */
+/** A new session expires if unused for this long. This is short because a replayed login also creates a session. */
 export const FIRST_REQUEST_TIMEOUT_MS = 10_000;
 
 /** A client logs in again after this long without a request, well before its session expires. */
@@ -88,13 +88,13 @@ export const UPLOAD_STALL_TIMEOUT_MS = 10_000;
 /** A download is aborted when no data arrives for this long. */
 export const DOWNLOAD_STALL_TIMEOUT_MS = 5000;
 
-/** How long a response may wait for spilled objects. */
+/** How long a reply to a peer may wait for spilled objects to be read from disk. */
 export const SPILLED_DESCRIBE_TIMEOUT_MS = 1000;
 
 /** How long the verification of a spill file stays valid. */
 export const SPILL_VERIFICATION_TTL_MS = 10_000;
 
-/** How long a node watches a pending object for another node, which then asks again. */
+/** How long a node waits for a requested object to become ready, in order to notify the peer that asked for it. */
 export const READY_WATCH_TIMEOUT_MS = 30_000;
 
 /** Timeout for notifying a node that objects are ready. */
@@ -108,7 +108,7 @@ export const REFERENCE_UPDATE_INTERVAL_MS = 200;
 /** How often a node with a full store asks the others to collect garbage. */
 export const COLLECTION_REQUEST_INTERVAL_MS = 500;
 
-/** Timeout of a reference update. A node that misses it is sent the whole list later. */
+/** Timeout for sending ref changes to a node. After a timeout, that node is sent the full list of refs instead. */
 export const REFERENCE_UPDATE_TIMEOUT_MS = 3000;
 
 /** Delay before a failed reference update is retried. */
@@ -131,7 +131,7 @@ export const PUBLISHED_OBJECT_POLL_MS = 1000;
 
 // Tasks on other nodes
 
-/** How often task placement checks which nodes are alive, and retries messages. */
+/** How often a server that runs tasks checks which nodes are alive, and resends undelivered messages. */
 export const NODE_POLL_MS = 500;
 
 /** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
@@ -140,7 +140,7 @@ export const OFFER_DELAY_MS = 10;
 /** Delay before a request to another node is repeated. */
 export const PEER_RETRY_MS = 50;
 
-/** If a node has no free worker for this long, jobs that prefer it are sent anyway and wait in its queue. */
+/** Jobs wait this long for a free worker on the node that holds their arguments, then join that node's queue. */
 export const FREE_WORKER_TIMEOUT_MS = 200;
 
 /** How long a module is not offered to a node that refused it. The node's files or options may change meanwhile. */
@@ -149,10 +149,10 @@ export const MODULE_REFUSAL_TTL_MS = 10_000;
 /** How long a module bundle waits for space in the store. Task results wait equally long. */
 export const BUNDLE_SPACE_TIMEOUT_MS = 30_000;
 
-/** How long a worker is reserved for a call that awaits its arguments. Other tasks may need it to produce them. */
+/** How long a worker is kept free for a call awaiting its arguments. Limited, as it may be needed to compute them. */
 export const ARGUMENT_ARRIVAL_MS = 1000;
 
-/** How long results are held after the calling node has learned of them, so that it can register its refs. */
+/** How long a node keeps results alive after reporting them, to give the calling node time to register its refs. */
 export const RESULT_HOLD_MS = 3000;
 
 /** How often a node that holds results checks whether the calling node has registered its refs to them. */

@@ -22,7 +22,7 @@ export function routeUpgrades(server: Server): void {
     try {
       response.assignSocket(socket);
     } catch {
-      // The request was pipelined after one whose response is still in progress.
+      // The socket is still sending the response to an earlier, pipelined request, so it cannot be upgraded.
       return void socket.destroy();
     }
     if (head.length > 0) socket.unshift(head);

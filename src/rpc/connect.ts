@@ -35,7 +35,7 @@ export async function connect(endpoint: Endpoint, signal: AbortSignal): Promise<
       });
       request.on("response", response => {
         if (response.statusCode !== 200) return void errorOf(response).then(reject, reject).finally(abort);
-        // Write directly to the socket. `request` defers writes to the next tick, and the caller may block before then.
+        // Write to the socket, because `request` defers writes to the next tick and the caller may block before then.
         if (handshake === LEGACY_HEADERS) return resolve(new Connection(response, socket, signal));
         // An older server ignored the Upgrade header and handled an empty request. Retry with the legacy handshake.
         response.on("error", () => undefined);

@@ -7,7 +7,7 @@ export type MessageTable<Table> = { [Tag in keyof Table]: Record<Tag, unknown> }
 /** The union of a table's messages. */
 export type Message<Table extends MessageTable<Table>> = Readonly<Table[keyof Table]>;
 
-/** One handler per tag, so the compiler rejects a table that misses a message. */
+/** A handler for each message type in `Table`. All are required, so the compiler catches a missing one. */
 export type Handlers<Table, Args extends unknown[] = [], Result = void> = {
   readonly [Tag in keyof Table]: (message: Table[Tag], ...args: Args) => Result;
 };

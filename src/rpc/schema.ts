@@ -63,7 +63,7 @@ export function object<T>(fields: Schemas<T>): Schema<T> {
   return (value): value is T => isObject(value) && entries.every(([key, schema]) => schema(value[key]));
 }
 
-/** Returns a schema that accepts any message of a table. It finds the tag in the same way as `dispatcher`. */
+/** Returns a schema for a union of messages. A message's first key that appears in `schemas` selects its schema. */
 export function tagged<Table extends MessageTable<Table>>(schemas: Schemas<Table>): Schema<Message<Table>> {
   const byTag = new Map(Object.entries<Schema<unknown>>(schemas));
   return (value): value is Message<Table> => isObject(value) && lookUpTag(byTag, value)?.(value) === true;

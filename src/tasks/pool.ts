@@ -47,7 +47,7 @@ export interface PoolOptions extends OpenOptions {
   progress?: boolean;
 }
 
-/** The remaining options are validated by `Store.open`. */
+/** The option names that `Pool.open` adds. `Store.open` validates all others. */
 const OPEN_OPTION_NAMES = new OptionNames<Omit<PoolOptions, keyof OpenOptions>>("Pool.open", {
   workers: 1,
   queue: 1,
@@ -147,7 +147,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     for (const [resource, amount] of Object.entries(resources ?? {}))
       if (!(Number.isFinite(amount) && amount >= 0))
         throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
-    // If other processes cannot open the store, the same application still works, one task at a time.
+    // If other processes cannot open the store, fall back to running tasks in this process, one at a time.
     const workers = isInProcess() ? 0 : requested;
     if (workers > 0) checkWorkerScript(name);
     return new Pool(
@@ -264,7 +264,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     await this.close();
   }
 
-  /** @internal True unless tasks run inline: the scheduler creates the full ref itself when it needs one. */
+  /** @internal True if there are workers, because their scheduler can turn a `BareRef` into a full ref on demand. */
   protected override get acceptsBareRefs(): boolean {
     return this.#inline === undefined;
   }

@@ -36,7 +36,7 @@ export const FAILURE_RETRY_MS = 100;
 
 // Reports from workers and hosts
 
-/** Maximum time from the start of a short task to its report. */
+/** How long a worker may hold back the report of a finished task, counted from the task's start, to batch reports. */
 export const TASK_REPORT_DELAY_MS = 1;
 
 /** How long an actor delays a report to batch it with further calls. */
@@ -71,7 +71,7 @@ export const PROXY_POLL_MS = 1000;
 /** How often the host checks for actors that can no longer be called. */
 export const UNREACHABLE_ACTOR_POLL_MS = 500;
 
-/** Delay after a worker failed to start, if other workers are running. */
+/** Delay before replacing a worker that failed to start, provided that other workers are running. */
 export const WORKER_START_RETRY_MS = 1000;
 
 /** Timeout for connecting to a server's pool. */

@@ -86,7 +86,7 @@ export class Connection {
     args: readonly string[],
     timeoutMs = DIRECTORY_REPLY_TIMEOUT_MS,
   ): Promise<unknown> {
-    // Sending a command would make Bun's client reconnect.
+    // Fail here if the connection is closed: sending a command would make Bun's client reconnect.
     if (!this.isOpen)
       throw new DirectoryUnavailableError(`the connection to the directory at ${this.#displayAddress} has ended`);
     const rest = [String(keys.length), ...keys, ...args];
@@ -126,7 +126,7 @@ export class Connection {
       throw new DirectoryUnavailableError(`the directory at ${this.#displayAddress} does not reply`);
     };
     const due = now() + timeoutMs;
-    // If this process was busy, the reply may have arrived but not been read yet.
+    // A late timer means this process was busy and may not have read the reply yet, so allow some extra time.
     const onTimeout = () =>
       now() - due < DIRECTORY_REPLY_GRACE_MS
         ? fail()

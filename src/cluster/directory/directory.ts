@@ -61,7 +61,7 @@ export class Directory {
     return directory;
   }
 
-  /** Whether the directory replied to the last renewal. */
+  /** Whether the directory is reachable and this node is registered in it. */
   get isAvailable(): boolean {
     return this.#registration.isAvailable;
   }

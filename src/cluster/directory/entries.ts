@@ -38,7 +38,7 @@ const copyField = (id: string) => `${COPY}${id}`;
 export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
-  /** Number of `publish` calls in progress for each name. Syncing skips these names. */
+  /** Number of `publish` calls in progress for each name. `settle` does not write these names meanwhile. */
   readonly #busy = new Map<string, number>();
   /** Fields whose state in the directory may differ from the local state. */
   readonly #dirty = new Set<string>();
@@ -48,7 +48,7 @@ export class Entries {
     this.#onLost = onLost;
   }
 
-  /** Publishes a name by running `work`. If `work` fails after its write took effect, a later sync undoes it. */
+  /** Publishes a name by running `work`. If `work` fails after it wrote to Redis, `settle` undoes that write. */
   async publish(name: string, ref: string, work: () => Promise<number>): Promise<void> {
     this.#busy.set(name, (this.#busy.get(name) ?? 0) + 1);
     try {
@@ -72,7 +72,7 @@ export class Entries {
   /** Drops names that other nodes have taken over. Each entry is "VERSION NAME", with the version this node had. */
   async lose(entries: readonly string[]): Promise<void> {
     if (entries.length === 0) return;
-    // The reply to a publish of the same name may have arrived too. Wait a turn, so that it is processed first.
+    // Wait one event loop turn, so that a reply already received for a `publish` of these names is handled first.
     await nextTurn();
     for (const entry of entries) {
       const space = entry.indexOf(" ");
@@ -80,7 +80,7 @@ export class Entries {
       const own = this.#names.get(name);
       if (own === undefined || own.version > Number(entry.slice(0, space))) continue;
       this.#names.delete(name);
-      // Sync the name again, because a concurrent sync may have restored it in the directory.
+      // Queue the name for removal from the directory, because a concurrent write may have restored it there.
       this.#dirty.add(name);
       queueMicrotask(() => this.#onLost(name));
     }

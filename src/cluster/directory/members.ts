@@ -12,7 +12,7 @@ export interface MemberEvents {
   onReturned?: (() => void) | undefined;
 }
 
-/** Tracks the other nodes. After a directory outage, an unlisted node has `LIFE_MS` to return before it is dropped. */
+/** Tracks the other nodes. After a directory outage, a missing node gets `LIFE_MS` to register again. */
 export class Members {
   readonly #nodes = new Map<string, ClusterNode>();
   readonly #events: MemberEvents;

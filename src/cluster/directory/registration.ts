@@ -25,7 +25,7 @@ export class Registration {
   #connection: Connection | undefined;
   /** Incremented on each registration, so that delayed commands from an earlier one have no effect. */
   #session = 0;
-  /** Resolves once this node is registered; undefined while it is registered. */
+  /** Lets callers wait until this node is registered. Undefined if it already is. */
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
   /** Monotonic time of the directory's last reply. */
   #repliedAt = now();
@@ -33,7 +33,7 @@ export class Registration {
   #listedAt = Number.NEGATIVE_INFINITY;
   /** Number of names that the directory's last reply reported as taken over by other nodes. */
   #lostNames = 0;
-  /** The directory's last reported `origin` and `version` keys, used to detect that it restarted from old data. */
+  /** The last `origin` and `version` read from Redis. A lower version later means Redis restarted from old data. */
   #origin = "";
   #version = 0;
   /** Set, with the reason, once this node has left the cluster. */
@@ -122,7 +122,7 @@ export class Registration {
     const fence = `${this.node.epoch}/${this.#session}`;
     const own = [this.#prefix, this.node.id, fence];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // Track the directory's change counter, which every script with a numeric reply returns.
+    // A numeric reply is the directory's change counter. Remember the highest value seen.
     if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
     return reply;
   }
@@ -207,7 +207,7 @@ export class Registration {
     if (first === "0") this.#members.returned();
   }
 
-  /** Writes pending changes to the directory. Avoids `run`, whose retries could resend outdated state. */
+  /** Writes pending changes to the directory. Uses `#send`, because `run` retries and could resend outdated state. */
   #write(): Promise<void> {
     return this.#entries.settle(async (script, args) => {
       const reply = await this.#send(script, args);

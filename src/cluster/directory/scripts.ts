@@ -128,7 +128,7 @@ end
 return { records, redis.call('LRANGE', lost, 0, -1), redis.call('GET', origin) or '', latest() }
 `);
 
-/** Removes the node immediately. */
+/** Removes this node's entry from the directory, instead of leaving it to expire. */
 export const LEAVE = script(`
 if not is_current() then return 'STALE' end
 redis.call('DEL', own, lost)
@@ -137,7 +137,7 @@ if redis.call('EXISTS', nodes) == 0 then redis.call('DEL', versions, settling, o
 return 'OK'
 `);
 
-/** Publishes a name. Arguments: name, ref, TTL, 1 to replace. Returns the version, or the holder and ref if taken. */
+/** Arguments: name, ref, TTL, 1 to replace. Returns the name's new version or, if it is taken, its node and ref. */
 export const PUBLISH = script(`
 local name, ref, life, replace = ARGV[4], ARGV[5], ARGV[6], ARGV[7]
 if not is_current() then return 'STALE' end

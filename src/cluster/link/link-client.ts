@@ -157,7 +157,7 @@ export class LinkClient implements Disposable {
   }
 
   async #openChannel(): Promise<void> {
-    // Concurrent sends may all get here before the channel is open.
+    // Open at most one channel, even though concurrent sends may all call this method.
     if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || now() < this.#nextChannelMs) return;
     this.#isOpening = true;
     const timeout = new AbortController();
@@ -176,7 +176,7 @@ export class LinkClient implements Disposable {
       this.#channel = new ChannelClient(connection, key, host);
       if (this.#isClosed) this.#channel.close();
     } catch {
-      // The next message falls back to an HTTP request, which reports the error.
+      // Ignore the failure: without a channel, the next message is sent over HTTP, which reports any error.
     } finally {
       timer?.cancel();
       this.#isOpening = false;
@@ -211,7 +211,7 @@ export class LinkClient implements Disposable {
 
   async #send(method: string, path: string, body: Uint8Array, signal: AbortSignal) {
     for (let isRetry = false; ; isRetry = true) {
-      // Do not start a login that nothing awaits: an unhandled rejection would terminate the process.
+      // If already aborted, do not start a login: nothing would await it, and its failure would crash the process.
       signal.throwIfAborted();
       const session = await race(this.#ensureSession(), { signal });
       const { counter, headers } = this.#sign(session, method, this.#pathOf(path), body);

@@ -19,7 +19,7 @@ import {
 } from "./protocol.ts";
 import { type Session, Sessions } from "./sessions.ts";
 
-/** What a signature covers, in addition to the body. */
+/** The parts of an HTTP request, other than its body, that are needed to verify its signature. */
 export type SignedRequest = Pick<IncomingMessage, "method" | "url" | "headers">;
 
 /** The body and the headers of a response. */

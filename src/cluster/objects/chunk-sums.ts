@@ -7,7 +7,7 @@ const MAX_OBJECTS = 32;
 
 /** The checksums of one object's chunks. */
 export class ObjectSums {
-  /** One per chunk. 0 means not computed yet; 1 means a core thread is computing it. */
+  /** One checksum per chunk. 0 means not computed yet; 1 means that a native thread is computing it. */
   readonly words: BigUint64Array;
 
   constructor(bytes: number) {
@@ -26,7 +26,7 @@ export class ObjectSums {
 export class ChunkSums {
   readonly #objects = new Map<string, ObjectSums>();
 
-  /** Returns an object's cached checksums, or an empty set for a payload of size `bytes`. */
+  /** Returns an object's cache entry, creating an empty one if needed. `bytes` is the size of its payload. */
   of(id: string, bytes: number): ObjectSums {
     const sums = this.#objects.get(id) ?? new ObjectSums(bytes);
     this.#objects.delete(id);

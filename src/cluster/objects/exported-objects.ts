@@ -23,9 +23,9 @@ interface Interest {
 
 interface Exported {
   readonly words: Uint32Array;
-  /** One per peer. An array, because allocating a Map per object would cost more than fetching the object. */
+  /** One entry per peer. This is an array because creating a Map per object would take longer than the fetch. */
   interests: readonly Interest[];
-  /** Set while some peer needs the object. */
+  /** The pin that keeps the object alive. Set only while some peer needs the object. */
   pin: PinName | undefined;
   pinnedAt: number;
 }
@@ -35,7 +35,7 @@ export class ExportedObjects {
   readonly #access: NodeAccess;
   readonly #objects = new Map<string, Exported>();
   readonly #restoring = new Set<string>();
-  /** Whether the next `update` starts a new scan. */
+  /** Whether the next `update` starts a new scan for freed objects, instead of continuing the current one. */
   #isStart = true;
   /** When the last scan started, and the store's count of freed objects at that time. */
   #startedAt = 0;
@@ -58,7 +58,7 @@ export class ExportedObjects {
     return this.#objects.values().reduce((sum, { pin }) => sum + Number(pin !== undefined), 0);
   }
 
-  /** The peers for which an object is pinned. */
+  /** Returns the peers on whose behalf this object is pinned. */
   neededBy(ref: ObjectRef): string[] {
     const object = this.#objects.get(refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]));
     return object?.pin === undefined ? [] : object.interests.flatMap(({ node, keeps }) => (keeps ? [node] : []));
@@ -72,7 +72,7 @@ export class ExportedObjects {
     return counts;
   }
 
-  /** Records that a peer needs `refs` (five words each) or, if `keeps` is false, caches them. Skips lost objects. */
+  /** Records that a peer needs the objects in `refs` or, if `keeps` is false, only caches them. Skips lost objects. */
   add(node: string, at: number, refs: Uint32Array, keeps = true): void {
     const alone = [{ node, at, keeps }];
     for (let i = 0; i < refs.length; i += REF_WORDS) {
@@ -99,7 +99,7 @@ export class ExportedObjects {
     this.add(node, at, cache, false);
     if (whole && at > (this.#fullListAt.get(node) ?? -1)) {
       this.#fullListAt.set(node, at);
-      // Force a scan: objects that the peer has cached may have been freed while it was away.
+      // Force a scan for freed objects: the peer may have missed notices for its cached copies while it was away.
       this.#freedTotal = -1;
       this.#dropOthers(node, at, [add, cache]);
     }
@@ -148,7 +148,7 @@ export class ExportedObjects {
     for (const [i, [key, object]] of objects.entries()) {
       if (this.#objects.get(key) !== object) continue;
       if (states[i] === Code.LOST && this.#restoring.has(key)) {
-        // The restore may have failed. Force another scan, and decide once the restore has finished.
+        // The object is being restored from disk, and that may have failed. Decide in a later scan, once it is over.
         this.#freedTotal = -1;
       } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);

@@ -60,9 +60,9 @@ type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
 interface PendingFetch extends FetchRequest {
   readonly home: string;
-  /** Number of times the request has been postponed. */
+  /** How many retries have been scheduled for this fetch. */
   retries: number;
-  /** The time since which no node that holds the object has responded. */
+  /** When the nodes that hold the object stopped responding. Undefined while one of them responds. */
   silentSince?: number | undefined;
   /** The error from the last failed request to the home node. */
   silence?: NodeUnavailableError;
@@ -90,9 +90,9 @@ export class Fetcher {
   readonly #stop = new AbortController();
   readonly #queues = new Map<string, PendingFetch[]>();
   readonly #messages = new Map<string, number>();
-  /** Objects waiting for a retry. Calling the function retries immediately. */
+  /** For each object whose fetch is waiting to be retried, a function that retries it immediately. */
   readonly #retries = new Map<string, () => void>();
-  /** Objects whose ready notice arrived before the reply to their request. */
+  /** Objects that a peer announced as ready while our request was in flight. They are retried without a delay. */
   readonly #ready = new Set<string>();
   readonly #copies: Copies;
   readonly #capacity: () => number;
@@ -104,7 +104,7 @@ export class Fetcher {
 
   readonly #log: ErrorLog;
 
-  /** Hook that stores a descriptive error in place of a lost object, and returns whether it did. */
+  /** Called for a lost object. It may store a more specific error for the object's readers, and then returns true. */
   explainLoss: (words: ArrayLike<number>) => boolean = () => false;
 
   /** `capacity` is a function because the store can grow. */
@@ -182,7 +182,7 @@ export class Fetcher {
   #enqueue(wanted: PendingFetch): void {
     const queue = this.#queues.get(wanted.home);
     if (queue !== undefined) {
-      // No need to schedule a send: a node's queue exists only while one is already pending.
+      // The queue exists, so a message to this node is already scheduled and will pick up this request.
       queue.push(wanted);
       return;
     }
@@ -208,7 +208,7 @@ export class Fetcher {
     this.#next(home);
   }
 
-  // Requests a batch from its home node. Resolves on the reply; large objects continue downloading afterwards.
+  // Requests objects from the node that created them. Resolves on its reply; large objects download afterwards.
   async #ask(home: string, batch: readonly PendingFetch[]): Promise<void> {
     let answers: PackedAnswers;
     const since = now();
@@ -250,14 +250,14 @@ export class Fetcher {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
       if (isHome) this.#held.markReported(home, at, refs);
-      // The reply implies that the node now counts us as referencing those of its objects that these values contain.
+      // The objects may contain refs to other objects of that node. By replying, it has registered those refs for us.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
           this.#held.markReported(node, at, refsOf(node, answer.references));
       }
       return checked;
     } catch (error) {
-      // The node may still have received the message, so resend the full reference list.
+      // The node may have registered our refs despite the error, so send it our full list of refs next time.
       this.#held.reset(node);
       if (isHome && error instanceof NodeUnavailableError) for (const wanted of batch) wanted.silence = error;
       throw error;
@@ -306,7 +306,7 @@ export class Fetcher {
       if (wanted.priority < 2) return;
       this.#log("fetching an object failed", error);
     }
-    // If another request has already fetched the object, keep it, unless its home node has freed it.
+    // Don't fail an object that another request has fetched meanwhile, unless the error says that it was freed.
     if (code !== Code.FREED && !this.#access.isPromised(wanted.words)) return;
     if (code !== Code.LOST || !this.explainLoss(wanted.words)) this.#access.fail(wanted.words, code);
   }
@@ -335,13 +335,13 @@ export class Fetcher {
     else this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
   }
 
-  // Allocates space for an object and fills it. Waits for space in short slices, so that small objects can go first.
+  // Allocates and fills an object. In a full store it retries in short waits, so that small objects can go first.
   async #receive(wanted: PendingFetch, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
     const { inband, buffers } = answer;
     const bytes = buffers.reduce((sum, length) => sum + length, inband);
     const end = now() + timeouts.fetchSpaceMs;
     for (;;) {
-      // A prefetch only uses space that is free now.
+      // Prefetches (priority 1 or lower) never wait for store space.
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#stop.signal };
       try {
@@ -376,7 +376,7 @@ export class Fetcher {
         this.#traffic.addReceived(source, bytes);
       }
     } catch (error) {
-      // Record the failure before aborting, or waiters would immediately request the object again.
+      // Record the failure before discarding the draft, or its waiters would immediately request the object again.
       this.#fail(wanted, error);
       object.abort();
       return;
@@ -393,7 +393,7 @@ export class Fetcher {
     this.#copies.add(wanted.words, bytes);
   }
 
-  // Downloads the payload. If a source node fails, resumes from the next one. After all fail, pauses and starts over.
+  // Downloads the payload, switching to another node if one fails. If all of them fail, it tries them again.
   async #fill(object: ArrivingObject, wanted: PendingFetch, bytes: number, source: string): Promise<void> {
     const { signal } = this.#stop;
     const id = idOf(wanted);
@@ -442,7 +442,7 @@ export class Fetcher {
     this.#retryLater(wanted, SILENT_NODE_RETRY_MS);
   }
 
-  /** Throws unless the home node may still respond later. @throws ObjectLostError, NodeUnavailableError */
+  /** Gives up if the object's node is gone or silent for too long. @throws ObjectLostError, NodeUnavailableError */
   #checkHome(wanted: PendingFetch): void {
     this.#stop.signal.throwIfAborted();
     wanted.silentSince ??= now();

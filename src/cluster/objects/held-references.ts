@@ -35,7 +35,7 @@ interface ListedHome {
 /** The references that this node has reported to one other node, and the state of its updates to that node. */
 interface Home {
   readonly refs: HeldByKey;
-  /** Sequence number of the last full list. The home node ignores older requests. */
+  /** Sequence number of the last update that listed all of our refs. The receiver ignores older updates. */
   wholeAt: number;
   /** A request is in flight. */
   isBusy: boolean;
@@ -103,13 +103,13 @@ export class HeldReferences {
     this.#resets.add(home);
   }
 
-  /** Drops the state for a home node that is permanently gone. */
+  /** Forgets which refs were reported to a node. Call it when that node is permanently gone. */
   forget(home: string): void {
     this.#homes.delete(home);
     this.#resets.delete(home);
   }
 
-  /** Sends each home node the changes since the last report, without waiting for replies. */
+  /** Tells each node which refs to its objects were added or dropped here. Does not wait for the replies. */
   async update(): Promise<void> {
     const changes = this.#access.remoteChanges;
     if (changes === this.#changes && !this.#isStale && !this.#resets.values().some(home => this.#isReady(home))) return;
@@ -135,7 +135,7 @@ export class HeldReferences {
     let home: ListedHome | undefined;
     const note = (refs: Uint32Array, start: number, kept: boolean) => {
       const [low, high] = [refs[start + 5]!, refs[start + 6]!];
-      // Consecutive objects usually share a home node.
+      // Reuse the previous lookup if possible: consecutive refs usually point to objects of the same node.
       if (home === undefined || low !== home.low || high !== home.high) home = this.#listedHome(low, high, found);
       const key = refKey(refs, start);
       const known = home.known?.get(key);
@@ -160,7 +160,7 @@ export class HeldReferences {
     const known = this.#homeOf(home);
     const { refs } = known;
     const isWhole = this.#resets.delete(home);
-    // A full list must include the refs that arrived during the scan.
+    // When sending the complete list of refs, include those that were added while the store was being scanned.
     if (isWhole) for (const [key, ref] of refs) if (ref.at > at && !found.has(key)) found.set(key, ref);
     const changed = [...found].filter(([key, { kept }]) => {
       const old = refs.get(key);
@@ -218,7 +218,7 @@ export class HeldReferences {
     await Promise.all(requests);
   }
 
-  // Bumps the refs' sequence numbers, so that an update that scanned the store earlier does not drop them.
+  // Gives the refs a new sequence number, so that an update based on an older scan does not report them as dropped.
   #renew(remotes: Uint32Array): void {
     const at = this.next();
     this.#isStale = true;

@@ -8,10 +8,10 @@ export const MAX_REFS = 1_048_576;
 /** Objects up to this size are sent inline, in the reply that describes them. */
 export const INLINE_BYTES = 65_536;
 
-/** 32-bit words in a ref to an object on any node: its slot on its home node, its id, and the home node's number. */
+/** Length in 32-bit words of a ref that names its node: slot (1 word), object id (4) and node id (2). */
 export const REMOTE_WORDS = 7;
 
-/** 32-bit words in a ref whose node is implied by the message: slot and id. */
+/** Length in 32-bit words of a ref without a node id: slot (1 word) and object id (4). */
 export const REF_WORDS = 5;
 
 const isRefs = (words: number) =>
@@ -20,7 +20,7 @@ const refs = isRefs(REF_WORDS);
 
 const isSealed = is.object({
   state: is.oneOf("sealed"),
-  /** Bytes of the encoded value. */
+  /** Size of the encoded value in bytes, excluding its buffers. */
   inband: is.count,
   /** The lengths of the buffers. */
   buffers: is.array(is.count),
@@ -71,7 +71,7 @@ const isReferencesRequest = is.object({
 });
 export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
 
-/** Validates `POST /v1/cluster/objects`, which requests and references objects. `at` is a sequence number. */
+/** Validates `POST /v1/cluster/objects`, with which a peer asks for objects. `at` is the request's sequence number. */
 export const checkObjectsRequest = validator("a request for objects", is.object({ refs, at: is.count }));
 
 /** Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. */

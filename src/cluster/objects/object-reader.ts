@@ -12,16 +12,16 @@ import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_
 /** Maximum bytes of small objects concatenated into one reply. Any further objects are described individually. */
 const PACKED_BYTES = 1 << 20;
 
-/** Maximum refs and buffers per reply. Millions would block both servers until the cluster considered them dead. */
+/** Maximum refs and buffers per reply. Handling millions would stall both servers until peers presumed them dead. */
 const MAX_PARTS = 32_768;
 
-/** Objects that contain more refs are not sent. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
+/** Maximum refs in an object sent to a peer. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
 const MAX_REFERENCES = 262_144;
 
-/** An object's encoded value and buffers: in memory, or in a file that has been verified. */
+/** An object's encoded value and buffers: either in memory, or in a spill file that passed its integrity check. */
 export type Payload = Uint8Array[] | SpilledFile;
 
-/** Reads local objects for peers. Spilled objects are read from disk without restoring them, so nothing is evicted. */
+/** Reads local objects for peers. Spilled ones are streamed from disk, so that reading them evicts nothing. */
 export class ObjectReader {
   readonly #store: Store;
   readonly #exported: ExportedObjects;

@@ -13,7 +13,7 @@ import type { Traffic } from "./traffic.ts";
 
 const SUM_BYTES = 8;
 
-/** Payloads of at least this size are sent by a thread in the core. */
+/** Payloads of at least this size are sent by a native thread instead of the event loop. */
 const THREAD_BYTES = 2 * CHUNK_BYTES;
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -53,7 +53,7 @@ export class PayloadSender {
     });
   }
 
-  // Sends the payload from a thread in the core. Returns false if that thread cannot use this socket.
+  // Sends the payload from a native thread. Returns false if that thread cannot use this socket.
   async #sendByThread(
     node: string,
     response: ServerResponse,

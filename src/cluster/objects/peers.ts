@@ -18,7 +18,7 @@ function pathOf({ id, slot, from }: Download): string {
   return `/v1/cluster/objects/${id}?slot=${slot}&from=${from}`;
 }
 
-/** Access to the other nodes that the directory lists, by node id. */
+/** Sends requests to the other nodes of the cluster, and tracks whether they are alive. */
 export class Peers {
   readonly #access: NodeAccess;
   readonly #options: LinkOptions;
@@ -56,10 +56,10 @@ export class Peers {
 
   /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
   isGone(node: string, since: number): boolean {
-    // Require a fresh list: the node may have returned since the last renewal.
+    // Require an up-to-date node list from the directory: the node may have rejoined since the last one was read.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
     const time = now();
-    // A node that has just joined may not be listed until the next renewal.
+    // For a node never seen before, allow one refresh of the node list, because it may have only just joined.
     const left = this.#left.get(node) ?? this.#firstMiss(node, time) + RENEWAL_MS;
     // After a directory outage, give all nodes time to re-register.
     return time - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
@@ -90,7 +90,7 @@ export class Peers {
     return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
   }
 
-  /** Downloads a payload into its destinations. Returns the bytes verified, which are too few if the node failed. */
+  /** Downloads a payload. Returns the offset up to which it is verified, which is short of the end if `node` failed. */
   async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
     const path = pathOf(download);
     try {
@@ -108,7 +108,7 @@ export class Peers {
     }
   }
 
-  /** Returns the live nodes that hold a copy of an object, excluding the object's home node. */
+  /** Returns the other live nodes that have fetched a copy of an object. The node that created it is not listed. */
   async holders(id: string): Promise<string[]> {
     try {
       // If the directory is slow, report no copies and let the caller use the home node.

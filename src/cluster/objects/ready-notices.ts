@@ -5,10 +5,10 @@ import { REF_WORDS } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
-/** Maximum pending objects watched per peer. The peer gets no notice for further ones, and has to poll. */
+/** Maximum unfinished objects watched for one peer. Beyond that, the peer gets no ready notices and has to poll. */
 const MAX_WAITING = 10_000;
 
-/** Notifies peers when objects that they requested too early become available. */
+/** Notifies a peer when an object that was not ready at the time of its request becomes available. */
 export class ReadyNotices {
   readonly #store: Store;
   readonly #peers: Peers;

@@ -1,4 +1,4 @@
-/** Packs an object id into a short string for use as a map key. `at` is the index of the ref's first word, its slot. */
+/** Packs a ref's object id into a short string for use as a map key. The ref starts at `words[at]`. */
 export function refKey(words: ArrayLike<number>, at = 0): string {
   const [a, b, c, d] = [words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!];
   return String.fromCharCode(a & 0xffff, a >>> 16, b & 0xffff, b >>> 16, c & 0xffff, c >>> 16, d & 0xffff, d >>> 16);

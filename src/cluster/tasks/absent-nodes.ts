@@ -32,7 +32,7 @@ export class AbsentNodes {
     this.#postponed.push(job);
   }
 
-  /** Checks for absent peers that have returned or left, and passes postponed jobs to `place` ahead of newer ones. */
+  /** Checks whether absent peers have returned or left for good. If one has, passes the postponed jobs to `place`. */
   update(live: ReadonlySet<string>, place: (job: Job) => void): void {
     this.#postponed = this.#postponed.filter(({ state }) => state === "away");
     if (!this.#node.isDirectoryAvailable) return;
@@ -49,7 +49,7 @@ export class AbsentNodes {
     try {
       return checkLoad(await this.#node.request(node, TaskPath.IDLE, ASK_LOAD)).workers > 0;
     } catch (error) {
-      // A node started without --workers rejects the message. Treat it as present, so that jobs stop waiting for it.
+      // A node without --workers rejects the request. Count it as back, so that jobs stop waiting for it.
       return !(error instanceof NodeUnavailableError);
     }
   }

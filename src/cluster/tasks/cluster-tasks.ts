@@ -32,9 +32,9 @@ export class ClusterTasks implements Placement {
   readonly #executor: RemoteExecutor;
   readonly #timer: Timeout;
   readonly #offers: Offers;
-  /** Keeps each client's jobs in order while they await placement, which may need a reply from a peer. */
+  /** Keeps each client's jobs in order while nodes are being chosen for them, which may require asking a peer. */
   readonly #sequencers = new Map<number, Sequencer>();
-  /** Round-robin counter that spreads the jobs this node cannot run over the other nodes. */
+  /** Round-robin counter for choosing a peer when this node lacks the resources for a job. */
   #turn = 0;
   #isStopped = false;
 
@@ -167,7 +167,7 @@ export class ClusterTasks implements Placement {
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     const { scheduler } = this.#host;
-    // Register the job before placing it, because later calls that use its results wait for it.
+    // Register the job before choosing its node, so that later calls that use its results can wait for it.
     const job = scheduler.addRemote(call, owner, parent);
     const ends = decidingRefs(call)
       .filter(ref => this.#isPending(ref))

@@ -7,7 +7,7 @@ import { checkNumbers, TaskPath } from "./task-messages.ts";
 /** Argument lists up to this size are as cheap to send as the call itself, so they don't affect where it runs. */
 const SHORT_LIST_BYTES = 4096;
 
-/** The refs that determine where a call runs. */
+/** Returns the refs whose location decides which node runs a call: the `near` option, or else the ref arguments. */
 export function decidingRefs({ needs = [], near }: TaskCall): readonly ObjectRef[] {
   return near === undefined ? needs : [near];
 }

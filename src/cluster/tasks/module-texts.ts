@@ -95,7 +95,7 @@ export class ModuleTexts {
     return this.#files.get(`${version} ${module}`);
   }
 
-  /** Fetches a bundle into a file that workers can import. `packageDirectory` is the workers' copy of this package. */
+  /** Saves a peer's bundle as a file for workers to import. `packageDirectory` holds the plasmid-store they use. */
   saveBundle(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
     if (this.#directory === undefined) {
       removeStaleDirectories();
@@ -107,7 +107,7 @@ export class ModuleTexts {
     const path = join(this.#directory, `${Bun.SHA256.hash(key, "hex")}.js`);
     const file = { path, arrived: fetch().then(bundle => writeFileSync(path, bundle, { mode: 0o600 })) };
     this.#files.set(key, file);
-    // On failure, the next call fetches it again.
+    // Forget a failed download, so that the next call fetches the bundle again.
     file.arrived.catch(() => this.#files.delete(key));
     return file;
   }
@@ -128,7 +128,7 @@ function removeStaleDirectories(): void {
   }
 }
 
-/** Reads a module and its relative imports, by path. Empty if the module does not exist. */
+/** Maps the paths of a module and its relative imports to their source. Empty if the module does not exist. */
 function readSources(module: string): Map<string, string> {
   const sources = new Map<string, string>();
   const open = [module];

@@ -15,11 +15,11 @@ const MAX_AHEAD = 64;
 /** The load reported by a node that accepts no tasks. */
 export const NO_LOAD: Load = { workers: 0, free: 0, idle: 0 };
 
-/** A node, and the jobs that prefer it because it holds their arguments. */
+/** A node, and the jobs that should preferably run on it because it holds their arguments. */
 class Target {
   /** In submission order. Cancelled jobs are removed when they reach the front. */
   readonly jobs = new Set<Job>();
-  /** The time since which the node has had no free worker for these jobs. */
+  /** When these jobs first found all of the node's workers busy. Infinity if they have not. */
   fullSince = Number.POSITIVE_INFINITY;
   /** How many jobs to send for each free worker of the node. */
   ahead = 1;
@@ -49,7 +49,7 @@ export class Offers {
   readonly #scheduler: Scheduler;
   readonly #dispatcher: RemoteDispatcher;
   readonly #executor: RemoteExecutor;
-  /** The nodes being polled. Polling continues while any job is waiting. */
+  /** The nodes whose load is being polled. Polling continues as long as any job is waiting for a worker. */
   readonly #targets = new Map<string, Target>();
   readonly #workers = new Map<string, number>();
   #timer: Timeout | undefined;
@@ -87,7 +87,7 @@ export class Offers {
     this.onWaiting();
   }
 
-  /** Call when jobs may be waiting that other nodes could run. */
+  /** Starts polling peers for idle workers after a short delay. Call it whenever a job may have been queued. */
   onWaiting(): void {
     this.#timer ??= startTimeout(() => {
       this.#timer = undefined;
@@ -96,7 +96,7 @@ export class Offers {
     }, OFFER_DELAY_MS).unref();
   }
 
-  /** Call when a peer has finished jobs from this node. */
+  /** Polls a peer early, because it has just finished jobs from this node and may have room for more. */
   onDone(node: string): void {
     const target = this.#targets.get(node);
     if (target === undefined) return;
@@ -142,7 +142,7 @@ export class Offers {
     this.#runLocally(target.take(Number.POSITIVE_INFINITY));
   }
 
-  // Dequeues the jobs that prefer `node`, as many as its current load allows.
+  // Dequeues the jobs whose arguments are on `node`, as many as its current load allows.
   #takeOwn(node: string, target: Target, { workers, free }: Load): Job[] {
     // The node accepts no tasks. Run its jobs locally; otherwise they would wait until some worker is idle.
     if (workers === 0) this.#runLocally(target.take(Number.POSITIVE_INFINITY));
@@ -157,7 +157,7 @@ export class Offers {
     return jobs;
   }
 
-  // Dequeues up to `count` jobs for `node` from those that prefer another node but have found it busy.
+  // Dequeues up to `count` jobs for `node` from among those that are waiting for another, busy node.
   #takeOthers(node: string, count: number): Job[] {
     const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
@@ -194,7 +194,7 @@ export class Offers {
       .request(node, TaskPath.IDLE, ASK_LOAD)
       .then(checkLoad)
       .catch(() => NO_LOAD);
-    // A node reports 0 workers while it accepts no tasks. Keep its old count, which nothing would refresh later.
+    // Don't overwrite a known worker count with 0, which only means that the node accepts no tasks at the moment.
     if (load.workers > 0 || !this.#workers.has(node)) this.#workers.set(node, load.workers);
     return load;
   }

@@ -38,7 +38,7 @@ interface RemoteCall {
   readonly program?: number;
   /** A ref that keeps the module's bundle alive until the remote node has fetched it. */
   bundle?: ObjectRef;
-  /** The node has received the call, or may have. */
+  /** True once the call was sent to the remote node, even if the node did not confirm receiving it. */
   isSent: boolean;
   /** Number of times the call was cancelled. */
   cancels: number;
@@ -50,7 +50,7 @@ interface RemoteCall {
   readonly lose: (why: string) => void;
 }
 
-/** How many remote results have their task name remembered, for the error message if a result is lost. */
+/** Maximum number of remote results whose task name is remembered, for the error message if a result is lost. */
 const MAX_RESULT_ORIGINS = 10_000;
 
 /** The first number for actor calls. It is above all job numbers, so the two never collide. */
@@ -71,14 +71,14 @@ export class RemoteDispatcher {
   readonly #clients = new RetryOutbox((node, parts) =>
     this.#node.request(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
   );
-  /** Tasks to cancel on nodes that were presumed dead. Each is listed twice, which kills its worker. */
+  /** Tasks to cancel on nodes that were presumed dead. Each is cancelled twice: the second time kills its worker. */
   readonly #orphans = new RetryOutbox((node, parts) =>
     this.#node.request(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
   );
   readonly #bundles: StoredBundles;
   /**
-   * Per node, the messages with bundles that are still unanswered. Later calls to that node await `end`, so that they
-   * cannot overtake those messages and stay in order among themselves.
+   * Counts, per node, the unanswered messages that resend calls with a module bundle. Later calls to that node await
+   * `end`, so that they cannot overtake the resent calls or each other.
    */
   readonly #resending = new Map<string, { count: number; readonly end: PromiseWithResolvers<void> }>();
   readonly #placeAgain: (job: Job) => void;
@@ -206,7 +206,7 @@ export class RemoteDispatcher {
   /** Detects calls whose node has left or restarted, or whose completion message was lost. */
   async update(live: ReadonlySet<string>): Promise<void> {
     const numbers = new Map<string, number[]>();
-    // Find clients with unfinished calls. Their disconnect notices must wait, so as not to overtake those calls.
+    // Collect the clients with unfinished calls. Peers are told of a client's disconnect only after its calls end.
     const busy = new Set<number | undefined>();
     for (const [number, { node, program, isSent }] of this.#remoteCalls) {
       busy.add(program);
@@ -298,7 +298,7 @@ export class RemoteDispatcher {
     if (origin === undefined) return false;
     const { task, node } = origin;
     const message = `the result of task "${task}" was only on node ${this.#node.nameOf(node)}, which is gone`;
-    // The result was expected from the lost node. Make it a local promise, so that the error can be stored in it.
+    // Stop expecting the result from the lost node and make it a local pending object, which can hold the error.
     if (!this.#store.internals.node.redirect(words)) return false;
     rejectResults(
       this.#store,
@@ -337,7 +337,7 @@ export class RemoteDispatcher {
       return checkReplies(await this.#node.request(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
     } catch (error) {
       this.#log("sending tasks to another node failed", error);
-      // The node may have received the calls anyway, so count them as accepted. `update` will query their states.
+      // The node may have received the calls despite the error, so count them as accepted. `update` checks later.
       return parts.map(() => "taken");
     }
   }
@@ -355,7 +355,7 @@ export class RemoteDispatcher {
     return await sending;
   }
 
-  // Resends jobs with bundles of their modules. Returns the jobs that must run locally, such as if bundling fails.
+  // Resends jobs along with bundles of their modules. Returns those that could not be bundled or were rejected.
   async #sendBundles(node: string, jobs: readonly Job[]): Promise<Job[]> {
     const parts: SentCall[] = [];
     const [bundled, staying]: [Job[], Job[]] = [[], []];

@@ -42,7 +42,7 @@ interface IncomingCall {
   results: readonly ObjectRef[];
   /** True for a task, which the peer may resubmit; false for an actor call. */
   readonly isTask: boolean;
-  /** Undefined until the call has finished. */
+  /** The outcome to report to the calling node. Undefined until the call has finished. */
   end: DoneCall | undefined;
   /** Aborts the wait for the arguments. Undefined once the call is handed to the host. */
   arrival: AbortController | undefined;
@@ -97,7 +97,7 @@ export class RemoteExecutor {
     this.#log = log;
   }
 
-  /** Whether this node accepts tasks. It doesn't while the directory is unreachable: peers will presume it dead. */
+  /** Whether this node accepts tasks. False while it cannot reach the directory, as peers will presume it dead. */
   get isOpen(): boolean {
     return !this.#isStopped && this.#node.isDirectoryAvailable;
   }
@@ -195,7 +195,7 @@ export class RemoteExecutor {
     }
   }
 
-  // Returns the bundle to import, undefined to use the local module, or a reply that rejects the call.
+  // Returns the bundle to import, or undefined if the local module matches, or a `Reply` that rejects the call.
   #fileOf({ module, version, task, code, bundleRef }: SentCall): Reply | BundleFile | undefined {
     try {
       this.#rules.check({ module, task, code });
@@ -205,7 +205,7 @@ export class RemoteExecutor {
         return undefined;
       }
     } catch {
-      // The local module is not allowed, but a bundle may be.
+      // The server's rules forbid the local module. Continue below, because the peer may send a bundle instead.
     }
     if (code || !this.#rules.allowsCode) return "refused";
     const known = this.#texts.fileOf(module, version);
@@ -315,7 +315,7 @@ export class RemoteExecutor {
       .catch(error => this.#log("waiting for an actor call failed", error));
   }
 
-  // Creates a local promise for a result, with the id that the calling node chose. It may already have waiters here.
+  // Creates the pending result object under the id that the calling node chose. It may already have waiters here.
   #promise(text: string): ObjectRef {
     const { a, b, c, d } = ObjectRef.parse(text);
     const result = this.#store.internals.refs.promise([0, a, b, c, d]);
@@ -376,7 +376,7 @@ export class RemoteExecutor {
     this.#outboxFor(peer, state).parts.push(call.end);
   }
 
-  // Returns the next message to a peer. Console output and results share it, so output never arrives after its result.
+  // Returns the message being collected for a peer. It carries both results and console output, keeping their order.
   #outboxFor(peer: string, state: PeerState): NonNullable<PeerState["outbox"]> {
     if (state.outbox !== undefined) return state.outbox;
     state.outbox = { parts: [], lines: [] };
@@ -395,7 +395,7 @@ export class RemoteExecutor {
         parts.map(({ number }) => number),
       );
     } catch {
-      // Starts releasing reported results. If the report was lost, the peer learns of them by polling.
+      // Ignore a failed report: the peer also polls the states of its calls, and learns of the results that way.
     }
   }
 

@@ -3,7 +3,7 @@ import { timeouts } from "../../base/timeouts.ts";
 
 interface Ticket {
   readonly until: number;
-  /** Undefined until the step is ready. */
+  /** The function to run at this position in the order. Undefined until the caller supplies it. */
   step: (() => void) | undefined;
   isPassed: boolean;
 }
@@ -18,7 +18,7 @@ export class Sequencer {
     this.#onEmpty = onEmpty;
   }
 
-  /** Reserves the next position. Call the returned function once with the step, which must not throw. */
+  /** Reserves the next position in the order. Pass the step, which must not throw, to the returned function. */
   join(): (step: () => void) => void {
     const ticket: Ticket = { until: now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
     this.#tickets.add(ticket);

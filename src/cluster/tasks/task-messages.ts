@@ -6,7 +6,7 @@ import { validator } from "../objects/protocol-error.ts";
 
 /** The URL path of each kind of message. */
 export const TaskPath = {
-  /** Asks how many workers have been idle for a while. With `ASK_LOAD` as the message, asks for a `Load`. */
+  /** Asks for the receiver's number of idle workers or, if the message is `ASK_LOAD`, for all of its worker counts. */
   IDLE: "/v1/cluster/tasks/idle",
   /** Asks for the sizes of objects on the receiver. */
   BYTES: "/v1/cluster/tasks/bytes",
@@ -38,7 +38,7 @@ const isNumbers = is.array(is.count);
 /** Worker counts of a node. */
 export type Load = is.Shape<typeof isLoad>;
 const isLoad = is.object({
-  /** 0 while the node accepts no tasks from other nodes. */
+  /** Total number of workers, or 0 while the node accepts no tasks from other nodes. */
   workers: is.count,
   /** Workers that could start a task now. */
   free: is.count,
@@ -46,7 +46,7 @@ const isLoad = is.object({
   idle: is.count,
 });
 
-/** A batch of items about one host's calls. `epoch` changes on restart, which distinguishes reused call numbers. */
+/** A message with one part per call. Call numbers restart with the calling server, so `epoch` identifies its run. */
 export interface CallsOf<Part> {
   readonly epoch: string;
   readonly parts: readonly Part[];
@@ -69,7 +69,7 @@ const isSentCall = is.object({
   results: is.array(is.string, 1),
   needs: isStrings,
   options: isJobOptions,
-  /** The sender's number for the client that submitted the call. Default: 0, which all actors share. */
+  /** The sender's id for the client that submitted the call. Default: 0, the id for calls that actors submit. */
   program: is.optional(is.count),
   /** Ref to a bundle of the module and its imports. Sent only after the receiver has replied that it lacks them. */
   bundleRef: is.optional(is.string),
@@ -95,7 +95,7 @@ const isActorCall = is.object({
 export type Reply = is.Infer<typeof isReply>;
 const isReply = is.oneOf("taken", "unknown", "refused", "lacking", "absent");
 
-/** A finished call. `slots` are those of its results on the node that ran it. */
+/** A finished call. `slots` locates its results in the object table of the node that ran it. */
 export type DoneCall = is.Shape<typeof isDoneCall>;
 const isDoneCall = is.object({ number: is.count, slots: isNumbers, hasFailed: is.optional(is.boolean) });
 

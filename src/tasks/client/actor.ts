@@ -51,7 +51,7 @@ type CreateParameters<A extends unknown[]> = [] extends A
 export interface ActorId extends ActorAddress {
   /** The name of the store that the actor's pool uses. */
   readonly store?: string;
-  /** An unnamed actor lives as long as any ref to this object exists. */
+  /** An object that every proxy of an unnamed actor holds a ref to. The actor stops when no such ref is left. */
   readonly token?: ObjectRef;
 }
 

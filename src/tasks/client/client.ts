@@ -30,7 +30,7 @@ const REFS_PER_MS = 500;
 interface Submission {
   readonly task: Task;
   readonly args: readonly unknown[];
-  /** The argument list to store, or a snapshot of it. For a `code` task, it starts with the function. */
+  /** The argument list to store, or a snapshot of it. With the `code` option, its first element is the function. */
   readonly list: unknown;
   readonly options: SubmitOptions;
   /** Runs the task once per argument and returns one array of results. Used by `map`. */
@@ -60,7 +60,7 @@ export abstract class PoolClient implements TaskPool {
   protected otherWorkers = 0;
 
   readonly #functions = new SentFunctions();
-  /** The most recent delayed call of each actor. */
+  /** For each actor, a promise for the sending of its last `DelayedCall`. Later calls wait for it, to stay in order. */
   readonly #delayed = new Map<string, Promise<void>>();
   /** All delayed calls that have not been cancelled. */
   readonly #unsent = new Set<DelayedCall>();
@@ -76,7 +76,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Hands a call to the host, or throws. */
   protected abstract add(call: TaskCall): void;
 
-  /** @internal Whether `add` accepts a `BareRef` as the argument list. */
+  /** @internal Whether `add` accepts the stored arguments as a `BareRef`, which is cheaper than a full ref. */
   protected get acceptsBareRefs(): boolean {
     return false;
   }
@@ -124,7 +124,7 @@ export abstract class PoolClient implements TaskPool {
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
-      // Recheck after waking, because another call may have taken the slot first.
+      // Recheck after waking, because another call may have filled the queue again.
       while (this.isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
       return await submit();
     } catch (error) {
@@ -139,14 +139,14 @@ export abstract class PoolClient implements TaskPool {
     for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
   }
 
-  // Returns a function that builds `Submission.list`. The function of a `code` task is captured now.
+  // Returns a builder of the argument list to store. With the `code` option, it prepends the serialized function.
   #listOf(task: Task): (args: readonly unknown[]) => readonly unknown[] {
     if (!task.options.code) return args => args;
     const code = this.#functions.put(this.store, task);
     return args => [code, ...args];
   }
 
-  // Creates the promised results, and returns a function that submits the call given its stored argument list.
+  // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
   #prepare({ task, args, options, each }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
     const { code = false } = task.options;
     const returns = each ? undefined : task.options.returns;

@@ -20,11 +20,11 @@ export interface MapOptions {
 
 const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
 
-/** Minimum and maximum chunks in flight per worker. Between them, `map` keeps about `AHEAD_MS` of work queued. */
+/** Bounds on the chunks in flight per worker. Within them, `map` aims to keep `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
 const MAX_AHEAD = 64;
 const AHEAD_MS = 10;
-/** A generous estimate of how fast a task can write results. It limits the chunks in flight to what the store fits. */
+/** Upper estimate of how fast tasks write results. Used to queue no more work than the store has room for. */
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
 const SMOOTHING = 0.1;
@@ -107,7 +107,7 @@ export function checkMap(task: unknown, items: unknown, options: MapOptions | un
 /** The fraction of free store space that zero-copy results may hold. */
 const VIEW_SHARE = 0.25;
 
-/** Reads the results of a `map`. They are zero-copy views up to a budget, then copies, so the store cannot fill up. */
+/** Reads the results of a `map`: zero-copy until a byte budget is spent, then as copies, so the store cannot fill. */
 class ResultReader {
   readonly #store: Store;
   #viewBytesLeft: number;

@@ -16,7 +16,7 @@ const MAX_CACHED_FUNCTIONS = 1000;
 
 const functions = new Map<string, TaskFunction>();
 
-/** A larger function is encoded only once, because re-encoding its captured variables would slow every call. */
+/** Functions above this encoded size are encoded only once, since redoing it for every call would be too slow. */
 const MAX_REENCODED_BYTES = 256 * 1024;
 
 interface SentFunction {
@@ -25,7 +25,7 @@ interface SentFunction {
   bytes: Uint8Array | undefined;
 }
 
-/** Stores the functions of `code` tasks as objects. */
+/** Serializes and stores the functions of tasks that have the `code` option. */
 export class SentFunctions {
   readonly #last = new WeakMap<Task, SentFunction>();
   #encoder: Encoder | undefined;

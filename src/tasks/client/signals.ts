@@ -5,7 +5,7 @@ import type { RefWords } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
-/** A signal's list of results is pruned of finished ones only once it has at least this many entries. */
+/** Minimum length of a signal's list of results before the finished ones are removed from it. */
 const MIN_PRUNE_LENGTH = 64;
 
 interface Canceller {
@@ -13,7 +13,7 @@ interface Canceller {
   cancel(result: ObjectRef): void;
 }
 
-/** The results of the calls that share a signal. They are raw slots and ids, since refs would keep them alive. */
+/** The results of the calls that share a signal, as plain numbers, because real refs would keep the results alive. */
 interface Watched {
   results: RefWords[];
   limit: number;
@@ -51,7 +51,7 @@ export class Signals {
       for (const words of this.#pending(results)) this.#pool.cancel(refOf(words));
     };
     cancel();
-    // The second cancel kills the worker of a task that is still running.
+    // Cancel again after a grace period. Cancelling a task twice kills its worker if the task is still running.
     startTimeout(cancel, ABORT_GRACE_MS).unref();
   }
 

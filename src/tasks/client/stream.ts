@@ -5,14 +5,14 @@ import type { Store } from "../../store/store.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { findPool } from "./current.ts";
 
-/** Maximum values per group. After each group, a generator may pause for its reader. Large values end a group early. */
+/** A generator yields at most this many values between two points where it may pause for its reader to catch up. */
 export const MAX_GROUP_LENGTH = 16;
 
 /** A node in the linked list of a stream's values. A null cell ends the list. */
 export interface StreamCell {
   readonly item: ObjectRef;
   readonly next: ObjectRef;
-  /** Backpressure: a promised object that the reader sets to true to request more values, or to false to stop. */
+  /** For backpressure: a pending object that the reader sets to true to request more values, or to false to stop. */
   readonly gate: ObjectRef | undefined;
 }
 
@@ -109,7 +109,7 @@ export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | 
   return new RefStream(end, first);
 }
 
-/** Returns a generator's results with the first cell as a non-owning ref. An owning ref would retain every value. */
+/** Makes the ref to the head of a generator's value list non-owning. An owning ref would keep all values alive. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
   return [end!, store.internals.refs.borrow(wordsOf(first!))];
 }

@@ -288,10 +288,10 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   if ((options.returns ?? 0) > MAX_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `use at most ${MAX_RESULTS}`);
   const create = (identity: Identity) => new Task(meta.path, identity, run, options);
-  // A `code` task is never looked up by name, so it can be defined repeatedly, such as in a loop.
+  // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${meta.path}\n${name}`;
-  // Only duplicates within one turn are errors, because --hot re-evaluates modules and redefines their tasks.
+  // A duplicate name is an error only within one event loop turn, because `bun --hot` redefines tasks later.
   if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
     throw new InvalidArgumentError(`two tasks are named "${name}" in ${meta.path}`, {}, "use a unique name for each");
   if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
@@ -311,7 +311,7 @@ interface SentTask {
   readonly module: string;
   readonly name: string;
   readonly options: TaskOptions;
-  /** Only set with the `code` option. */
+  /** The task's function. Only sent for a task with the `code` option. */
   readonly run?: (...args: never[]) => unknown;
   /** The function is a generator. */
   readonly isStream?: boolean;

@@ -13,7 +13,7 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
 
-/** Once this many calls are batched, they are sent at once, so the actor can work while the caller submits more. */
+/** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
 const MAX_UNSENT = 256;
 
 /** What the host needs to start or restart an actor. */
@@ -56,7 +56,7 @@ export class ActorHost {
   /** The reason reported to calls after the actor has stopped. */
   #why = "it was disposed, its creator exited, or its pool closed";
 
-  /** A promised object that is fulfilled when the constructor returns, or rejected if it throws. */
+  /** A pending object in the store that is fulfilled when the actor's constructor returns, or rejected if it throws. */
   readonly #made: ObjectRef;
 
   constructor(
@@ -95,7 +95,7 @@ export class ActorHost {
       return;
     }
     this.#calls.set(call.number, call);
-    // Batch the calls of one turn into one message.
+    // Send all calls made in the current tick as one message.
     const count = this.#unsent.push(call);
     if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
     else if (count === MAX_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
@@ -177,7 +177,7 @@ export class ActorHost {
     this.onResult(call.result);
   }
 
-  // Restarts the exited process if allowed. The oldest `concurrency` calls may have started, so they are not resent.
+  // Restarts the actor if allowed and resends its calls, except the oldest `concurrency`, which may have started.
   #onExit(child: ActorProcess): void {
     this.#draining.set(0);
     if (this.#store.closed) return;

@@ -16,7 +16,7 @@ import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type Ended
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
 const MAX_DEPTH = 5;
 
-/** An actor is stopped only after other nodes report it unused this many times in a row: a proxy may be in transit. */
+/** How many times in a row peers must report an actor unused before it is stopped. A proxy may be in transit. */
 const REQUIRED_DENIALS = 2;
 
 /** The number of stopped actors remembered, so late calls can be told why they fail. */
@@ -27,7 +27,7 @@ interface Entry {
   readonly name: string | undefined;
   /** The client whose disconnect stops a named actor; undefined if the actor is detached. */
   readonly owner: number | undefined;
-  /** The owner has disconnected. Pending calls then no longer keep the actor alive, as they might never finish. */
+  /** True once the owner has disconnected. Pending calls then don't keep the actor alive, as they may never finish. */
   isOrphan: boolean;
   /** A non-owning ref to the object that all proxies hold. Undefined for a named actor, which needs no proxies. */
   readonly token: ObjectRef | undefined;
@@ -80,7 +80,7 @@ export class Actors {
   readonly #workers: WorkerSettings;
   readonly #onMessage: ActorListener;
   readonly #entries = new Map<number, Entry>();
-  /** Names being claimed in the cluster for new actors. `owner` is as in `Entry`. */
+  /** Names that new actors are in the process of claiming cluster-wide, with the client that creates each actor. */
   readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
@@ -168,7 +168,7 @@ export class Actors {
     if (name !== undefined && !this.#isUsed(name)) await this.others?.releaseName(name);
   }
 
-  // Creates an actor's message handler. Inside `#start`, the closure would capture the token and keep the actor alive.
+  // A separate method, because a closure created in `#start` would capture `token` and keep the actor alive forever.
   #listenerFor(
     owner: number | undefined,
     file: string | undefined,
@@ -267,7 +267,7 @@ export class Actors {
     if (entry.denials >= REQUIRED_DENIALS && !isRetainedByCall(entry)) await this.end(number);
   }
 
-  /** Whether this node really uses another node's object, rather than only holding it in evictable objects. */
+  /** Whether this node still uses another node's object. Refs to it from evictable objects don't count as a use. */
   isInUse(ref: ObjectRef): boolean {
     this.#store.internals.server.reap();
     const here = this.#store.internals.server.localRef(ref);
@@ -283,7 +283,7 @@ export class Actors {
   #isRetained(ref: ObjectRef | undefined): boolean {
     const info = ref && this.#store.internals.server.objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
-    // Exclude the pin held on behalf of other nodes. Those nodes are asked separately.
+    // Don't count the pin held on behalf of other nodes: `#askOthers` checks whether they still use the object.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
     return info.state === "created" || info.name !== undefined || pins + info.leases + info.handles > 0;
   }

@@ -65,7 +65,7 @@ export class Clients {
     if (entry === undefined) return;
     if (hasFailed) entry.failed++;
     if (entry.ended++ > 0) return;
-    // Batch the completions of one turn into one message.
+    // Report all tasks that finish in the current tick in one message.
     queueMicrotask(() => {
       entry.client.send({ ended: entry.ended, ...(entry.failed > 0 && { failed: entry.failed }) });
       entry.ended = 0;

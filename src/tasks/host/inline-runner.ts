@@ -60,7 +60,7 @@ export class InlineRunner {
       settled,
     };
     this.#jobs.add(job);
-    // Subtasks start at once. In the queue, they would deadlock with a parent task that waits for them.
+    // Start subtasks immediately. Queued behind a parent task that waits for them, they would deadlock.
     if (isNested || call.options.cpus === 0) void this.#run(job);
     else this.#last = this.#last.then(() => this.#runInOrder(job));
   }
@@ -70,7 +70,7 @@ export class InlineRunner {
     return [...this.#jobs].some(({ call }) => call.results.some(ref => ref.equals(result)));
   }
 
-  /** See `PoolClient.cancel`. A second call abandons a running task, because there is no worker to kill. */
+  /** See `PoolClient.cancel`. There is no worker to kill, so cancelling twice just stops waiting for the task. */
   cancel(result: ObjectRef): void {
     for (const job of this.#jobs) if (job.call.results.some(ref => ref.equals(result))) this.#cancel(job);
   }
@@ -84,7 +84,7 @@ export class InlineRunner {
     for (const job of this.#jobs) if (!job.hasStarted) this.#drop(job);
   }
 
-  // Runs a job and resolves when the next may start. That is at once for a generator, whose reader may be a later task.
+  // Runs a job and waits for it, unless it is a generator: its reader may be a later task, which must be able to start.
   async #runInOrder(job: InlineCall): Promise<void> {
     const end = this.#run(job);
     if (!job.call.stream) await Promise.race([end, job.settled.promise]);

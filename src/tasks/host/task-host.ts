@@ -41,15 +41,15 @@ export interface HostOptions extends WorkerLimits {
   readonly resources?: Readonly<Record<string, number>>;
   /** Restricts the code that clients may run. Default: no restriction. */
   readonly rules?: ModuleRules;
-  /** See `WorkerSettings`. */
+  /** The script that workers run. Default: this package's worker script. */
   readonly program?: WorkerProgram;
   /** Returns the number of source edits seen so far. Workers are replaced when it changes. Default: no watching. */
   readonly countEdits?: (module: string) => number;
-  /** See `OpenMessage`. Default: false. */
+  /** Whether workers forward their console output to clients. Default: false. */
   readonly forwardsLines?: boolean;
-  /** Set if all clients are other processes, so the host can release finished results. Default: false. */
+  /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
-  /** See `Welcome`. Default: false. */
+  /** Whether the host is a cluster node. Default: false. */
   readonly isNode?: boolean;
   /** Whether arguments and results may contain serialized functions. Default: false. */
   readonly code?: boolean;
@@ -80,7 +80,7 @@ export interface HostReport {
 export interface Placement extends OtherNodes {
   /** Chooses a node for a call and adds the call to the scheduler, possibly asynchronously. */
   place(call: TaskCall, owner: number, parent: number | undefined): void;
-  /** Whether any of this client's calls are still being placed. Later calls must not overtake them. */
+  /** Whether a node is still being chosen for any of this client's calls. Later calls must not overtake those. */
   isPlacing(owner: number): boolean;
   /** Signals that there may be queued jobs that other nodes could run. */
   onWaiting(): void;
@@ -108,7 +108,7 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
-  /** Runs a task that an actor has submitted, in this process. Set only if the pool has no workers. */
+  /** If the pool has no workers, this function runs the tasks that actors submit, in the host's own process. */
   runInline: ((call: TaskCall) => void) | undefined;
   readonly #actors: Actors;
   readonly #history = new TaskHistory();
@@ -154,7 +154,7 @@ export class TaskHost {
     };
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
-      // An actor's output and child actors belong to the client that created it. Its tasks belong to no client (0).
+      // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
       this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
     this.#released = ownsResults ? [] : undefined;
@@ -300,7 +300,7 @@ export class TaskHost {
     await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
   }
 
-  /** Handles a request. `owner` is the client's number, or 0 for workers. `bundle` is the requesting actor's bundle. */
+  /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
   readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
     submit: ({ submit }, from, owner, bundle) => {
       for (const call of submit) this.#accept(call, owner, bundle);
@@ -339,7 +339,7 @@ export class TaskHost {
         ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrow(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
-      // Tasks submitted from a bundle are loaded from the same bundle.
+      // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
       if (file === undefined || call.code) this.#rules?.check(call);
       if (!call.code) this.checkForEdits(call.module);
@@ -384,7 +384,7 @@ export class TaskHost {
     bundle?: string,
   ): Promise<ActorId> {
     const job = this.scheduler.jobs.get(parent ?? 0);
-    // Actors created from a bundle are loaded from the same bundle.
+    // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
     if (file === undefined) this.#rules?.check({ module, task: type });
     const source = { module, type, ...(file !== undefined && { file }) };
@@ -430,7 +430,7 @@ export class TaskHost {
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
-    // Release a new actor's token too. Otherwise this process would keep the actor alive until its next GC.
+    // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
   }

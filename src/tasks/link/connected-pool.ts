@@ -185,13 +185,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     }
   }
 
-  // Sends a message, or throws if disconnected. Submits never throw, because they are sent from a microtask.
+  // Sends a message, or throws if disconnected. A `submit` is dropped instead, as no caller could catch the error.
   #sendTo(message: FromClient): void {
     if (!this.#isClosed && !this.#isDisconnected) this.#connection.write(jsonLineOf(message));
     else if (!("submit" in message)) throw this.#unavailableError();
   }
 
-  // Fails the calls that the server has not acknowledged. The store itself fails the results that the server owned.
+  // Fails the calls that the server never acknowledged. For the others, the store detects the server's exit.
   #onDisconnect(): void {
     if (this.#isClosed) return;
     this.#isDisconnected = true;

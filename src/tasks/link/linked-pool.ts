@@ -24,7 +24,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   #submitted: SubmitMessage[] = [];
   /** Retains the arguments and results of calls until the host acknowledges them. */
   readonly #unacknowledged: { readonly results: readonly ObjectRef[]; readonly others: readonly ObjectRef[] }[] = [];
-  /** Promised objects for replies that are still outstanding. */
+  /** The pending objects into which the host will write its replies to outstanding requests. */
   readonly #answers = new Set<ObjectRef>();
 
   readonly #isNode: boolean;
@@ -38,7 +38,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#send = send;
   }
 
-  // Never full: a task that waited for queue space could deadlock, because it occupies that space itself.
+  // Never full: a task waiting for room in the queue could deadlock, because it counts toward the limit itself.
   /** @internal */
   protected get isQueueFull(): boolean {
     return false;

@@ -2,14 +2,14 @@
 
 const names = (list: string): ReadonlySet<string> => new Set(list.trim().split(/\s+/));
 
-/** Flags with a value that change how modules are resolved, compiled or run. */
+/** Flags that take a value and are passed on to workers, because they affect how modules are loaded or run. */
 const SHARED_WITH_VALUE = names(`
   --conditions --console-depth --define -d --disable-warning --dns-result-order --drop --extension-order --feature
   --install --jsx-factory --jsx-fragment --jsx-import-source --jsx-runtime --loader -l --main-fields
   --max-http-header-size --port --redirect-warnings --title --tsconfig-override --unhandled-rejections --user-agent
 `);
 
-/** Flags that also affect modules, but take no value, or only one attached with `=`. */
+/** Flags that are passed on to workers and never consume the next word. Any value is attached with `=`. */
 const SHARED = names(`
   --config -c --experimental-http2-fetch --experimental-http3-fetch --experimental-stream-iter --expose-gc -i
   --ignore-dce-annotations --insecure-http-parser --jsx-side-effects --no-addons --no-deprecation --no-ffi-cc
@@ -27,7 +27,7 @@ const PRELOAD_RANKS: ReadonlyMap<string, number> = new Map([
   ["--import", 2],
 ]);
 
-/** Other flags whose value must not be mistaken for a flag or the script. */
+/** Flags that workers don't get, listed so that the parser does not mistake their value for a flag or the script. */
 const OTHERS_WITH_VALUE = names("--cwd --env-file --eval -e --print -p --test-name-pattern -t");
 
 export interface BunFlags {

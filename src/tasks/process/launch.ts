@@ -4,7 +4,7 @@ import { isAbsolute, join, normalize } from "node:path";
 import type { Inherited } from "../protocol/messages.ts";
 import { parseBunFlags } from "./bun-flags.ts";
 
-/** Variables that workers don't inherit. The inspector's port is taken, and `BUN_OPTIONS` is passed as flags. */
+/** Variables hidden from workers: the inspector's port is already in use, and `BUN_OPTIONS` is passed as flags. */
 const WITHHELD_VARIABLES = /^BUN_(INSPECT|OPTIONS$)/;
 
 export interface Launch {
@@ -24,7 +24,7 @@ export function launchOf(file: string, args: readonly string[]): Launch {
   // Read the flags after `bun test` from the command line, because `process.execArgv` omits them.
   const testFlags = isTest ? commandLine.slice(commandLine.indexOf("test")) : [];
   const { shared, preloads } = parseBunFlags([...process.execArgv, ...testFlags]);
-  // Bun sets some variables as non-enumerable properties.
+  // Use getOwnPropertyNames, because Bun defines some environment variables as non-enumerable properties.
   const variables = Object.getOwnPropertyNames(process.env).filter(name => !WITHHELD_VARIABLES.test(name));
   return {
     // The environment already reflects the .env files. Reloading them would restore variables deleted since.

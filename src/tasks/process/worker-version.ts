@@ -9,11 +9,11 @@ import { type WorkerProgram, workerProgramFile } from "./child.ts";
 /** What a host and its workers must agree on: the contents of protocol.json. */
 interface Protocol {
   readonly version: number;
-  /** The segment layout, because the workers open the host's store. */
+  /** The version of the store's memory layout. It must match because the workers open the host's store. */
   readonly layout: number;
 }
 
-/** The protocol assumed for a package without protocol.json, as in the first release with tasks. */
+/** The first release with tasks had no protocol.json. A package without that file is assumed to use these versions. */
 const UNDECLARED: Protocol = { version: UNDECLARED_PROTOCOL, layout: 6 };
 
 /**

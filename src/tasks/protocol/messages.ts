@@ -14,7 +14,7 @@ import protocol from "../protocol.json" with { type: "json" };
  */
 export const TASK_PROTOCOL: number = protocol.version;
 
-/** The version assumed for a peer that declares none, like the first release with tasks. */
+/** The first release with tasks sent no protocol version. A peer that sends none is assumed to use this one. */
 export const UNDECLARED_PROTOCOL = 1;
 
 /** The request header in which a client sends its `TASK_PROTOCOL` to a server. */
@@ -47,11 +47,11 @@ export const RunFlag = {
 export interface NamedTask {
   readonly module: string;
   readonly task: string;
-  /** The first argument is a ref to the function. */
+  /** True if the task's function is serialized in the store. The first argument is then a ref to it. */
   readonly code?: boolean;
   /** The task runs once for each argument, and the result is a list. */
   readonly each?: boolean;
-  /** Path of a bundle to import instead of `module`, which does not exist on the worker's machine. */
+  /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;
 }
 
@@ -95,7 +95,7 @@ export interface OpenMessage extends Welcome {
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
 export interface Inherited {
-  /** The specifiers of `--preload`, relative to the directory in which the worker starts. */
+  /** The modules that the host preloaded, as specifiers relative to the directory in which the worker starts. */
   readonly preloads: readonly string[];
   /** The host's current working directory. */
   readonly cwd?: string | undefined;
@@ -114,7 +114,7 @@ export interface ActorSource {
 /** Tells a new process to construct its actor. */
 export interface ActorMessage extends ActorSource {
   readonly args: RefWords;
-  /** A promised object that is resolved once the constructor has run. */
+  /** A pending object in the store, which the actor's process fulfils once the constructor has run. */
   readonly made: RefWords;
   readonly concurrency: number;
   readonly isRestart: boolean;
@@ -144,7 +144,7 @@ export interface Printed {
 export interface HostEvents {
   /** Acknowledges `taken` calls, whose arguments the host now retains. `otherWorkers` counts other nodes' workers. */
   taken: { taken: number; otherWorkers?: number };
-  /** `ended` more of the client's tasks have finished, and `failed` of those have failed. */
+  /** How many of the client's tasks have finished since the last such message, and how many of those failed. */
   ended: { ended: number; failed?: number };
   /** The number of the client's tasks that are assigned to workers or other nodes. */
   running: { running: number };
@@ -162,7 +162,7 @@ export interface ActorCommands {
 export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken"> {
   /** Always the first message. */
   open: { open: OpenMessage; inherited?: Inherited };
-  /** Starts jobs. `run` holds each job's first result, and `more` any further results. */
+  /** Starts jobs. `run` includes the ref to each job's first result; `more` has the rest for jobs with several. */
   run: {
     run: PackedRuns;
     tasks: readonly NamedTask[];
@@ -217,7 +217,7 @@ export type ActorRequest = is.Shape<typeof isActorRequest>;
 const isActorRequest = is.object({
   module: is.string,
   type: is.string,
-  /** The host validates the individual rules. */
+  /** The actor's options. Any values pass here, because the host validates them when it creates the actor. */
   rules: is.record(is.anything) as is.Schema<ActorRules>,
   /** Ref to the array of constructor arguments. */
   args: isRef,
@@ -226,7 +226,7 @@ const isActorRequest = is.object({
   answer: isRef,
 });
 
-/** Requests to a host from an application, a task or an actor. `answer` is a promised object for the reply. */
+/** Requests to a host from an application, task or actor. The host writes any reply into the object `answer`. */
 export interface ClientRequests {
   submit: { submit: readonly SubmitMessage[] };
   cancel: { cancel: RefWords };

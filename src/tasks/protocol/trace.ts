@@ -3,7 +3,7 @@ export interface FinishedTask {
   readonly pid: number;
   /** Microseconds since the host started. */
   readonly start: number;
-  /** Microseconds. */
+  /** How long the task ran, in microseconds. */
   readonly duration: number;
   readonly hasFailed: boolean;
 }

@@ -3,13 +3,13 @@ import { join } from "node:path";
 
 const BYTES = 16_384;
 
-/** Not defined in `fs.constants`. */
+/** The Linux `open` flag that creates an unnamed file. `fs.constants` does not define it. */
 const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;
 
-/** Index of the word that holds 1 + the number of the task whose module is being imported, or 0 if none is. */
+/** Index of the word that says which task's module is being imported: the task's number plus 1, or 0 for none. */
 const IMPORTING = 0;
 
-/** A job's stage. Its slot holds the claim's sequence number in the upper bits and the stage in the lowest two. */
+/** How far a job has got. Stored in the low two bits of the job's slot; the other bits hold a sequence number. */
 const Stage = {
   /** The worker has not dequeued the job, so the host can still take it back. */
   QUEUED: 1,
@@ -19,7 +19,7 @@ const Stage = {
   STARTED: 3,
 } as const;
 
-/** Number of job slots. A job's claim is `sequence * SLOTS + slot`, so a stale message cannot affect a reused slot. */
+/** Number of job slots. Jobs are identified by `sequence * SLOTS + slot`, so a stale id never matches a reused slot. */
 const SLOTS = BYTES / 4;
 
 const slotOf = (claim: number) => claim % SLOTS;

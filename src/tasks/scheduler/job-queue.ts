@@ -5,7 +5,7 @@ import type { Job } from "./job.ts";
 import { Lane, type Unpack } from "./lane.ts";
 import { type OwnedCall, PackedCalls } from "./packed-calls.ts";
 
-/** The queue length from which new calls are stored in `PackedCalls`. */
+/** Once a client has this many jobs queued, its further calls are stored compactly in `PackedCalls`. */
 const PACK_THRESHOLD = 1024;
 
 /** Jobs waiting for a worker. FIFO among a client's jobs with the same requirements; round-robin across clients. */
@@ -27,12 +27,12 @@ export class JobQueue {
     };
   }
 
-  /** The number of jobs available to `take`. */
+  /** The number of queued jobs that need one worker and nothing else. */
   get plainCount(): number {
     return this.#plainCount;
   }
 
-  /** The number of packed calls, which have no `Job` yet. */
+  /** The number of calls queued in compact form, for which no `Job` object exists yet. */
   get packedCount(): number {
     return this.#packed.count;
   }
@@ -115,7 +115,7 @@ export class JobQueue {
     return undefined;
   }
 
-  /** Offers jobs with special requirements to `start`. Moves on to the next queue when `start` returns false. */
+  /** Passes the jobs that need `cpus`, `resources` or a bundle to `start`. A refusal skips the rest of that queue. */
   offerSpecial(start: (job: Job) => boolean): void {
     for (const [key, lane] of this.#special) {
       for (let job = lane.first; job !== undefined && start(job); job = lane.first) lane.removeFirst();

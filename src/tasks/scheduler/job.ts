@@ -24,7 +24,7 @@ export interface Job {
   children: Set<Job> | undefined;
   /** Retries left. */
   retries: number;
-  /** How many workers died while the job was assigned but not yet started. */
+  /** How many workers have died after receiving this job but before starting it. */
   deaths: number;
   state: "queued" | "running" | "away" | "cancelled" | "done";
   worker: JobWorker | undefined;

@@ -9,7 +9,7 @@ interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, P
   readonly options: JobOptions;
 }
 
-/** Word offsets in a row: target index, owner, arguments, result. The last two are each a ref and a handle token. */
+/** Offsets in a row, in 32-bit words. Word 0 indexes `#targets`. ARGS and RESULT each hold a ref and its handle. */
 const OWNER = 1;
 const ARGS = 2;
 const RESULT = 8;
@@ -38,7 +38,7 @@ export class PackedCalls {
   /** The first row that has never been used. */
   #end = 0;
   #count = 0;
-  /** Number of allocated rows, including those emptied by `takeBy`. */
+  /** Number of rows in use, including rows whose call was cancelled but which are still in the queue. */
   #used = 0;
   /** The row of the last match, where the next search starts. Calls are usually cancelled in submission order. */
   #found = 0;
@@ -137,7 +137,7 @@ export class PackedCalls {
       target.consumes === consumes &&
       target.options.idempotent === options.idempotent &&
       target.options.retries === options.retries;
-    // Most calls have the same target as the previous call.
+    // Try the newest entry first: consecutive calls usually have the same task and options.
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
     if (found >= 0) return found;

@@ -19,10 +19,10 @@ import type { TaskHistory } from "./task-history.ts";
 import type { WorkerProcess } from "./worker-process.ts";
 import { type WorkerLimits, WorkerSet } from "./worker-set.ts";
 
-/** How many workers may die before starting a job until the job fails. Reading its arguments may be crashing them. */
+/** A job fails after this many workers die before starting it, since reading its arguments may be the cause. */
 const MAX_DEATHS = 10;
 
-/** The scheduler checks this many times per `timeoutMs` whether a task has started, to begin its timeout. */
+/** A task's timeout begins when it starts. To detect that, the scheduler polls this many times per `timeoutMs`. */
 const START_CHECKS = 20;
 
 export interface SchedulerEvents {
@@ -75,12 +75,12 @@ export class Scheduler {
     this.#workers.startAll();
   }
 
-  /** The number of unfinished calls, including packed ones. */
+  /** The number of unfinished calls, including those queued in compact form without a `Job` object. */
   get count(): number {
     return this.#jobs.size + this.#queue.packedCount;
   }
 
-  /** The unfinished jobs. Excludes calls that are still packed in the backlog. */
+  /** The unfinished jobs. Excludes calls that are queued in compact form and have no `Job` object yet. */
   get jobs(): ReadonlyMap<number, Job> {
     return this.#jobs;
   }
@@ -101,7 +101,7 @@ export class Scheduler {
 
   /** Queues a call. `parent` is the job that submitted it. @throws InvalidArgumentError if it can never be run */
   add(call: TaskCall, owner: number, parent?: number): void {
-    // Cluster nodes never pack calls, because remote dispatch identifies a job by its call object.
+    // Cluster nodes never queue calls in compact form, because they identify a peer's job by its call object.
     const isPacked = parent === undefined && !this.#isNode && this.#queue.addPacked(call, owner);
     if (!isPacked) {
       const owned = withOwnArgs(this.#store, call);
@@ -113,7 +113,7 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  /** Whether the pool's total workers and resources are enough for a call. */
+  /** Whether the pool has enough workers and resources in total to ever run this call. */
   canRun(call: Pick<TaskCall, "task" | "options">): boolean {
     try {
       this.#resources.check(call);
@@ -153,8 +153,8 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  // Queues a job, but with resources or in a cluster, only once its arguments are ready. Waiting in a worker would tie
-  // up resources that other tasks need to produce them. The worker would also seem idle and attract more jobs.
+  // Queues a job. If it needs resources, or in a cluster, first waits for its arguments: waiting in a worker would
+  // hold resources needed to produce those arguments, and the worker would seem idle and attract more jobs.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
     const open = needs && (options.resources || this.#isNode) ? pendingRefs(this.#store, needs) : undefined;
@@ -494,7 +494,7 @@ export class Scheduler {
     const pid = job.worker?.pid ?? 0;
     this.#release(job);
     this.#remove(job);
-    // The host, not the worker, stores the failure of a cancelled task.
+    // Workers leave the result of a cancelled task pending, so store its cancellation error here.
     if (!wasCancelled || this.#isDone(job)) return;
     this.#fail(job, { ...cancelledJob(job), pid });
     this.#cancelChildren(job, job.hasTimedOut);

@@ -32,7 +32,7 @@ export class WorkerProcess {
   isBlocked = false;
   /** One of the worker's results is waiting for store space. */
   isFull = false;
-  /** The job with special needs, such as several CPUs, that has reserved this worker. */
+  /** The job that has exclusive use of this worker, for example because it needs several CPUs. */
   reservedFor: Job | undefined;
   /** The scheduler killed this worker to cancel a job. */
   wasKilled = false;
@@ -47,7 +47,7 @@ export class WorkerProcess {
   #since = 0;
   /** How many tasks the worker may be assigned at once. */
   #ahead = 1;
-  /** The numbers of the task definitions already sent to the worker. */
+  /** Maps each task definition already sent to the worker to the number by which later messages refer to it. */
   readonly #known = new Map<string, number>();
 
   constructor(settings: WorkerSettings, maxTasks: number, { onMessage, onExit }: WorkerEvents) {
@@ -74,7 +74,7 @@ export class WorkerProcess {
     return this.isReady && !this.isBlocked && !this.isRetiring && !this.#isReserved && !this.#child.hasEnded;
   }
 
-  // Whether another job has reserved this worker. Not while that job is blocked, as it may be waiting for other jobs.
+  // Whether a job has reserved this worker. False while that job is blocked, since it may be waiting for other jobs.
   get #isReserved(): boolean {
     return this.reservedFor !== undefined && !this.reservedFor.worker?.blocked;
   }
@@ -100,7 +100,7 @@ export class WorkerProcess {
     return [...this.jobs.values()].filter(({ call }) => call.consumes).length < MAX_CONSUMERS;
   }
 
-  /** Whether the worker is busy with tasks that each take less time than a message. */
+  /** Whether the worker is busy with tasks so short that running one is cheaper than sending it elsewhere. */
   get hasShortTasks(): boolean {
     return this.#ahead > 2 && this.#active > 1;
   }

@@ -5,7 +5,7 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 
-/** No more workers are started after this many consecutive failed starts, times the pool's worker count. */
+/** The pool stops starting workers once consecutive failed starts reach this number times its worker count. */
 const MAX_FAILED_STARTS = 3;
 
 /** Maximum number of extra workers started to stand in for blocked ones. */
@@ -14,7 +14,7 @@ const MAX_EXTRA_WORKERS = 128;
 /** Limits at which a worker is replaced, to contain memory leaks. */
 export interface WorkerLimits {
   readonly maxTasksPerWorker?: number;
-  /** Bytes. */
+  /** Limit on a worker's resident memory, in bytes. */
   readonly maxMemory?: number;
 }
 
@@ -110,7 +110,7 @@ export class WorkerSet {
     this.replaceAll();
   }
 
-  /** Retires a worker to make room for this bundle; a process never loads two versions of a module. */
+  /** Replaces an idle worker so that a fresh one can load `file`. A process never loads two versions of a module. */
   retireOne(file: string | undefined): void {
     // Do nothing if another worker is already being replaced.
     if ([...this.#workers].some(({ isReady, isRetiring }) => !isReady || isRetiring)) return;

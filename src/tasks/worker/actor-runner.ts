@@ -128,7 +128,7 @@ export class ActorRunner {
     this.#next();
   }
 
-  // Reports a finished call, in batches. The delay is harmless: the host needs the reports only if this process dies.
+  // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.
   #report(job: number): void {
     if (this.#done.push(job) === MAX_UNREPORTED) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);

@@ -13,7 +13,7 @@ export interface UsedArguments {
   readonly isNeeded: boolean;
 }
 
-/** The promised results of a call, with the context needed to fulfil them. */
+/** The refs that will receive a call's results, with the context needed to store them. */
 export interface PendingResults {
   readonly task: string;
   readonly results: readonly ObjectRef[];

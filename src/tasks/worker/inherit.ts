@@ -9,7 +9,7 @@ export async function inherit({ preloads, cwd, bunOptions }: Inherited): Promise
       // bun-ignore TS100064: a compiled program has no workers.
       await import(Bun.resolveSync(preload, start));
     } catch (error) {
-      // Preloads that listen on a port or register bun:test hooks only work once. Tasks rarely need them.
+      // Only warn: a preload that listens on a port or uses bun:test fails in a worker, and tasks rarely need it.
       const advice = "Skip what only the application needs if process.env.PLASMID_TASK_WORKER is set.";
       process.emitWarning(`The preload ${preload} failed in a worker: ${error}\n${advice}`, "PlasmidWarning");
     }

@@ -20,7 +20,7 @@ export interface RunnableCall {
   /** See `NamedTask`. */
   readonly code?: boolean;
   readonly each?: boolean;
-  /** The function to run. Ignored with `code`, where it is sent with the arguments. */
+  /** The function to run. Ignored if `code` is set, because the function then comes with the arguments. */
   readonly defined: TaskFunction;
   readonly args: ObjectRef;
   readonly results: readonly ObjectRef[];
@@ -54,7 +54,7 @@ export async function runCall(
     });
     return delivery?.outcome ?? "cancelled";
   } catch (error) {
-    // The error is most likely the signal's abort reason.
+    // If the task was cancelled, assume that the cancellation caused the error.
     if (isAborted(cancellation)) return "cancelled";
     let reason = error;
     try {

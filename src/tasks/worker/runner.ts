@@ -59,7 +59,7 @@ export class Runner {
   #light = 0;
   /** The task definitions received from the host, indexed by task number. */
   readonly #tasks: NamedTask[] = [];
-  /** Import errors of modules that defined their tasks before failing, as test files do. */
+  /** Errors of modules that threw during import after defining their tasks. Test files do that in a worker. */
   readonly #importErrors = new Map<string, string>();
   #done: number[] = [];
   /** When the first task in `#done` started. */
@@ -174,7 +174,7 @@ export class Runner {
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
-    // Batch the reports of short tasks. Flush once half the tasks are done, so that more arrive before the rest finish.
+    // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
     const count = this.#done.length / REPORT_WORDS;
     if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);

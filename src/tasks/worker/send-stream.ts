@@ -8,7 +8,7 @@ import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
-/** Fraction of the store that one group of a generator's values may use. More could deadlock a pipeline on space. */
+/** Fraction of the store that a generator may fill between two pauses. With more, a pipeline could run out of space. */
 const GROUP_SHARE = 1 / 32;
 
 /** The smallest possible store capacity. */
@@ -65,7 +65,7 @@ export async function sendStream(
       count++;
       await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
       cell = next;
-      // Wait for the reader to open the previous gate, so at most two groups are unread.
+      // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
       if (last !== undefined && !(await waitAtGate(store, last, cancellation.signal))) break;
     }
     if (!isDone) await values.return?.();
@@ -85,7 +85,7 @@ export async function sendStream(
   return true;
 }
 
-/** Waits at a gate. Returns false if the reader has stopped or the task was cancelled. */
+/** Pauses a generator until its reader asks for more. Returns false if the reader stopped or the task was cancelled. */
 async function waitAtGate(store: Store, gate: ObjectRef, signal: AbortSignal): Promise<boolean> {
   try {
     return (await store.get(gate, { signal })) === true;
