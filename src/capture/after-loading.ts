@@ -7,7 +7,7 @@ const QUIET_MS = 500;
  */
 export class AfterLoading {
   readonly #work: () => void;
-  // Saved because the application may replace the globals.
+  // Keep the original timer functions, because the application may replace the globals later.
   readonly #setTimeout = setTimeout;
   readonly #clearTimeout = clearTimeout;
   #timer: Timer | undefined;

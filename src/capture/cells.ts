@@ -11,7 +11,7 @@ export interface Cell {
   readonly name: string;
   readonly scope: Scope;
   readonly variables: readonly Variable[];
-  /** The nearest cell of an outer scope whose variables are used by the same closures; null if there is none. */
+  /** The nearest enclosing scope's cell that closures use together with this one; null if there is none. */
   readonly outer: Cell | null;
   /** The source offset at which the cell's declaration is inserted. */
   readonly at: number;
@@ -50,12 +50,11 @@ export function cellsOf(module: Module, closures: readonly Closure[]): ReadonlyM
   return cells;
 }
 
-/** Whether a variable is assigned after it was declared. */
 function isAssigned(variable: Variable): boolean {
   return variable.references.some(reference => reference.isWrite() && reference.init !== true);
 }
 
-/** Disjoint sets of variables, joined when a function uses them together. */
+/** Disjoint sets of variables. Two variables are in the same set if some function uses both. */
 class Groups {
   private readonly groupOf = new Map<Variable, Set<Variable>>();
   private readonly excluded = new Set<Variable>();

@@ -14,9 +14,10 @@ import {
 } from "./start.ts";
 
 /**
- * Returns whether the log is closed: every relative import of a logged file resolves to a logged file, or to a file
- * that is never rewritten. Caches the result and compacts the log. If a file created during this run may shadow an
- * imported one, returns false without caching, because Bun's cached directory listings may be stale.
+ * Returns whether the log of loaded files is closed, meaning that every relative import of a logged file resolves to a
+ * logged file, or to a file that is never rewritten. Caches the result and compacts the log. If a file created during
+ * this run may shadow an imported one, returns false without caching, because Bun's cached directory listings may be
+ * stale.
  */
 export function noteClosed(directory: string, name: string, filter: RegExp): boolean {
   const cache = new Cache([directory]);
@@ -34,7 +35,7 @@ export function noteClosed(directory: string, name: string, filter: RegExp): boo
 
 function describeDirectory(path: string): [path: string, changed: number, modules: string] {
   const changed = changedAt(path) ?? 0;
-  // A very recent timestamp could hide a further change. Record 0 instead, so that the next run compares file names.
+  // A second change right now could get the same timestamp. Record 0 then, so that the next run compares file names.
   return [path, changed > Date.now() - CLOCK_STEP_MS ? 0 : changed, hashModuleNames(path)];
 }
 
@@ -49,7 +50,7 @@ function hasAmbiguousNames(directory: string): boolean {
   return new Set(names.map(name => name.replace(/\.\w+$/, ""))).size < names.length;
 }
 
-/** Returns the directories in which a new module could shadow an imported one, or null if the log is not closed. */
+/** Returns the directories where a new file could shadow an import; null if an import may reach an unlogged file. */
 function shadowableDirectories(files: readonly LoggedFile[], filter: RegExp): Set<string> | null {
   const paths = new Set(files.map(({ path }) => path));
   const directories = new Set<string>();

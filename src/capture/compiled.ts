@@ -16,7 +16,7 @@ const STANDARD_GLOBALS = new Set(
 /** Syntax that Bun's transpiler rewrites: `import.meta` and `import()`. */
 const COMPILED = /\bimport\s*(?:\.|\()/;
 
-/** Matches path and `node:` specifiers. Any other specifier could import a macro, which needs the transpiler. */
+/** Matches file paths and `node:` specifiers. Any other specifier could import a macro, which needs the transpiler. */
 const PLAIN_SPECIFIER = /^(?:[./]|node:)/;
 
 /**
@@ -26,14 +26,14 @@ const PLAIN_SPECIFIER = /^(?:[./]|node:)/;
  * @returns null if the compiler may be needed
  */
 export function markAsTranspiled(text: string, path: string): string | null {
-  // Bun reads marked source as Latin-1. A carriage return would count as an extra line.
+  // Accept only ASCII: Bun reads pre-transpiled source as Latin-1, and a carriage return would add a line.
   if (!/\.m?js$/.test(path) || /[^\t\n -~]/.test(text) || COMPILED.test(text)) return null;
   const comments: Comment[] = [];
   const tokens: Token[] = [];
   let program: Program;
   try {
     const { parse } = require("acorn") as typeof import("acorn");
-    // Bun compiles some of the newer syntax: decorators, `using`, and imports with attributes.
+    // Parse as ES2024 to reject newer syntax that Bun must transpile: decorators, `using` and import attributes.
     const options = { ecmaVersion: 2024, sourceType: "module", allowHashBang: false, ranges: true } as const;
     program = parse(text, { ...options, locations: true, onComment: comments, onToken: tokens });
   } catch {

@@ -1,9 +1,7 @@
 import { HOOKED_SPECIFIER } from "../engine/module-loader.ts";
 import { loaderOf } from "./start.ts";
 
-/**
- * Matches an import or `require` of a computed specifier, or `require` used as a value other than in a feature test.
- */
+/** Matches imports that can't be listed statically: a computed specifier, or `require` passed around as a value. */
 const COMPUTED = /\bimport\s*\((?!\s*"[^"\\]*"\s*[,)])|(?<!\btypeof )\b\w*[rR]equire\b(?!\s*&&|\s*\(\s*"[^"\\]*"\s*\))/;
 
 /** Matches `require` calls, including those that Bun's import scan misses, such as `module.require("./a")`. */
@@ -20,7 +18,7 @@ export interface Imports {
 export function importsOf(text: string, path: string): Imports {
   try {
     const loader = loaderOf(path) as "ts";
-    // Transpile to remove comments, and TypeScript's unused imports, which only import types.
+    // Transpile first, to remove comments and type-only imports.
     const code = new Bun.Transpiler({ loader, trimUnusedImports: loader.startsWith("ts") }).transformSync(text);
     const imported = new Bun.Transpiler({ loader: "js" }).scanImports(code).map(found => found.path);
     const required = [...code.matchAll(REQUIRED)].map(([, specifier]) => specifier!);

@@ -15,7 +15,7 @@ export interface Module {
   /** Whether the module uses the CommonJS-style `export = value`. */
   readonly assignsExports: boolean;
   readonly parents: ReadonlyMap<Node, Node>;
-  /** The functions that its JSX calls; null without JSX. */
+  /** The runtime functions that the module's compiled JSX calls; null if it has no JSX. */
   readonly jsx: JsxRuntime | null;
 }
 
@@ -47,7 +47,7 @@ export function parseModule(text: string, jsx: boolean): Module {
   };
 }
 
-/** Parser classes, cached because each new class would be JIT-compiled from scratch. */
+/** The parser classes with and without JSX. They are cached because each new class is JIT-compiled from scratch. */
 const parsers = new Map<boolean, typeof Parser>();
 
 function parserFor(jsx: boolean): typeof Parser {

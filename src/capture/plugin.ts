@@ -28,7 +28,7 @@ export function addHooks(
   const load = (path: string) => sourceOf(sources.text(path), path);
   let isResolving = false;
   const afterLoading = new AfterLoading(() => {
-    // `note` resolves imports without loading them, so the hook must ignore those calls.
+    // `note` resolves imports without loading them. This flag makes the `onResolve` hook ignore those resolutions.
     isResolving = true;
     try {
       note();
@@ -36,7 +36,7 @@ export function addHooks(
       isResolving = false;
     }
   });
-  // Only the main thread calls `note`. A Worker shares Bun's directory cache, and can't know whether it is stale.
+  // Don't schedule `note` in a Worker, which can't tell whether Bun's shared cache of directory listings is stale.
   const scheduleNote = () => Bun.isMainThread && afterLoading.schedule();
   if (!isNoted) scheduleNote();
   const inspect = (specifier: string, importer: string) => {
@@ -50,13 +50,13 @@ export function addHooks(
     for (let next = sources.nextUnhooked(); next !== undefined; next = sources.nextUnhooked()) inspect(...next);
   };
   const resolve = (specifier: string, importer: string) => {
-    // Inspecting a file resolves specifiers, which re-enters this hook.
+    // `isResolving` prevents recursion: `inspect` resolves specifiers, which makes Bun call this hook again.
     if (isResolving || !sources.isNew(specifier, importer)) return undefined;
     isResolving = true;
     try {
       const found = inspect(specifier, importer);
       inspectUnhooked();
-      // The query suffix keeps the `onLoad` filter from matching a file that is imported as text.
+      // For an import with attributes (text or data), append "?" so that the `onLoad` filter does not match the file.
       if (found?.kind === "attributed") return { path: `${found.path}?` };
     } finally {
       isResolving = false;
@@ -64,7 +64,7 @@ export function addHooks(
     return undefined;
   };
   inspectUnhooked();
-  // Skip the capture runtime, which every rewritten module imports. The filter is several times cheaper than a hook.
+  // Every rewritten module imports `runtime`. Excluding it in the filter is several times cheaper than in the hook.
   const imports = new RegExp(`^(?!node:|bun:|${escapeRegExp(runtime)}$)`);
   build.onResolve({ filter: imports }, ({ path, importer }) => resolve(path, importer));
   return { resolve, load };

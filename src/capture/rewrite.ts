@@ -17,7 +17,7 @@ const KEYED = "$plasmidKeyed";
 const IMPORTED = "$plasmidImported";
 const EXPORTED = "$plasmidExported";
 
-/** The exports of the runtime, by their names in rewritten modules. */
+/** Maps each helper that functions/runtime.ts exports to the name under which rewritten modules import it. */
 const HELPERS = {
   capture: CAPTURE,
   captureNamed: NAMED,
@@ -32,7 +32,7 @@ const HELPERS = {
 /** A quick filter: source that doesn't match contains no function or class. */
 const HOLDS_CODE = /=>|\bfunction\b|\bclass\b|\)[^;=){]*\{/;
 
-/** The specifier of an import with attributes. */
+/** Matches the specifier of an import with attributes, such as `"./a.txt" with { type: "text" }`. */
 const ATTRIBUTED = /(["'])([^"'\n]+)\1\s*(?:,\s*\{\s*)?(?:with|assert)\s*(?::\s*)?\{/g;
 
 /** Returns the specifiers that a module imports with attributes. May include false positives. */
@@ -79,9 +79,8 @@ function isValid(text: string, transpiler: Bun.Transpiler): boolean {
 
 /** The methods and accessors of an object that close over anything. */
 interface Methods {
-  /** Generated table entries for the methods with static names. */
+  /** Source text of the form `key: [captures]`, one for each method whose name is not computed. */
   readonly table: string[];
-  /** Methods with computed names. */
   readonly computed: Closure[];
 }
 
@@ -142,7 +141,7 @@ class Rewriter {
     }
   }
 
-  /** An object literal's methods are captured when the object is created. */
+  /** Records a method of an object literal. `edits` later wraps the whole literal in one call that covers them all. */
   private addMethod(closure: Closure, property: Property): void {
     const object = this.module.parents.get(property) as ObjectExpression;
     const key = this.module.text.slice(property.key.start, property.key.end);
@@ -165,7 +164,7 @@ class Rewriter {
     const after = name === "" ? "" : ` }, ${name}`;
     const isNew = parent.type === "NewExpression" && (parent as Node & { callee: Node }).callee === node;
     const [open, close] = isNew ? ["(", ")"] : ["", ""];
-    // Add a semicolon where the source needed none. Otherwise the next line could continue the inserted call.
+    // The original may have relied on automatic semicolon insertion. Add one, or the next line could continue the call.
     const end = node.type === "ClassDeclaration" || this.endsStatement(node) ? ";" : "";
     this.wrap(node, `${open}${before}`, `${after}, ${this.arguments(closure)})${close}${end}`);
   }
@@ -207,7 +206,7 @@ class Rewriter {
     return `${CAPTURE}(${name}, ${this.arguments(closure)})`;
   }
 
-  /** Returns the source of the `capture` arguments that follow the function: its captures and its shared cell. */
+  /** Returns the source of `capture`'s other arguments: a thunk of the variables, and the shared scope if any. */
   private arguments({ node, variables, usesThis, usesJsx }: Closure): string {
     const own = variables.filter(variable => !this.cells.has(variable)).map(variable => this.member(variable));
     if (usesThis) own.push("this: this");
@@ -220,9 +219,7 @@ class Rewriter {
     return innermost === undefined ? captures : `${captures}, ${innermost.name}`;
   }
 
-  /**
-   * Returns capture entries for the JSX runtime functions. Development JSX also passes `this`, for diagnostics only.
-   */
+  /** Returns `name: value` source text for each JSX runtime function, to be captured like a variable. */
   private jsxMembers(node: Node, usesThis: boolean): string[] {
     const { module, names } = this.module.jsx!;
     const members = [...names].map(
@@ -232,14 +229,14 @@ class Rewriter {
     return members;
   }
 
-  /** Returns the cells outside a function that the cell declarations inside it refer to. */
+  /** Returns the outer cells that a function needs because cells declared in its body link to them. */
   private cellsNamedIn({ start, end }: Node): Cell[] {
     const isInside = ({ at }: Cell) => at > start && at < end;
     const outer = [...this.cells.values()].filter(isInside).map(cell => cell.outer);
     return outer.filter(cell => cell !== null && !isInside(cell)) as Cell[];
   }
 
-  /** Returns the capture of a variable. Imports from packages are sent by name, all other variables by value. */
+  /** Returns the object literal entry that captures a variable. Package imports are sent by name, not by value. */
   private member({ name, defs }: Variable): string {
     const definition = defs[0] as unknown as { type: string; node: Node; parent: Node } | undefined;
     if (definition?.type !== "ImportBinding") return name;

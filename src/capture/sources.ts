@@ -13,12 +13,12 @@ import {
   versionOf,
 } from "./start.ts";
 
-/** An import that the loader must handle. */
+/** An import that needs special handling: its file was rewritten, or it has attributes (`with { type }`). */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
 
 /** Tracks which of an application's files are rewritten, and their rewritten source. */
 export class Sources {
-  /** Number of files that this run has added to the log. */
+  /** Number of files that this run has added to the on-disk log of loaded files. */
   added = 0;
   readonly #filter: RegExp;
   readonly #runtime: string;
@@ -46,7 +46,7 @@ export class Sources {
     this.#program = new FileLog(cache, logName(this.#version, filter));
   }
 
-  /** Registers files from the log, which need no inspection. */
+  /** Registers the files that earlier runs logged, so that they are not inspected again. */
   remember(files: readonly LoadedFile[]): void {
     for (const file of files) this.#record(file.path, file);
   }
@@ -72,7 +72,7 @@ export class Sources {
 
   /** Returns how the loader must handle an import, or undefined if Bun can load it as usual. */
   find(specifier: string, importer: string): Found | undefined {
-    // Skip a package's relative imports. It can reach application files only by absolute path.
+    // Skip relative imports inside packages: a package can reach application files only by absolute path.
     if (specifier.startsWith(".") && importer.includes("/node_modules/")) return undefined;
     const isAttributed = this.#attributed.has(`${importer}\0${specifier}`);
     const directory = dirname(importer);

@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, type Stats } from "node:fs";
 import type { BunPlugin, Loader, OnLoadResultSourceCode, PluginBuilder } from "bun";
 
-// A warm start loads only this file of the preload, so it imports nothing but `node:fs`.
+// When the cache is up to date, the preload runs only this file. To load fast, it imports nothing but `node:fs`.
 
 /** The result of rewriting a module. */
 export interface Rewritten {
@@ -9,7 +9,7 @@ export interface Rewritten {
   readonly text: Uint8Array | null;
   /** The specifiers of imports with attributes, which load text or data, not modules. */
   readonly attributed: readonly string[];
-  /** The relative specifiers that the module imports. If missing, it may import anything. */
+  /** The relative specifiers that the module imports; null or undefined if they are not all known. */
   readonly relative?: readonly string[] | null | undefined;
   /** Specifiers that bypass `onResolve` hooks, such as `./file` and package names. */
   readonly unhooked?: readonly string[] | undefined;
@@ -45,7 +45,7 @@ export interface Hooks {
 
 /** The remainder of the preload, which is loaded on first use. */
 export interface LazyPreload {
-  /** Installs the hooks. `note` caches the result of `isClosed`. `isNoted` means that the cache is up to date. */
+  /** Installs the hooks. `note` caches whether the logged files cover all imports; `isNoted` says if it has. */
   addHooks(
     build: PluginBuilder,
     filter: RegExp,
@@ -65,7 +65,7 @@ const source = import.meta.dir.slice(0, import.meta.dir.lastIndexOf("/"));
 /** The module that exports `capture`. */
 export const runtime = `${source}/codec/functions/runtime.ts`;
 
-/** Placeholder for source that has already been handed to the loader. */
+/** Replaces a module's cached source once Bun has loaded it, so that a second load rereads the file. */
 export const CONSUMED = new Uint8Array();
 
 /**
@@ -108,13 +108,13 @@ function setup(build: PluginBuilder, rest: LazyPreload): void {
     return;
   }
 
-  // The log covers every relative import, but other specifiers can still resolve to application files. Check those.
+  // All relative imports lead to cached files, so hook only the other specifiers, which may reach uncached files.
   const seen = new Set<string>();
   let isResolving = false;
   build.onResolve(
     { filter: new RegExp(`^(?!\\.|node:|bun:|${escapeRegExp(runtime)}$)`) },
     ({ path: specifier, importer }) => {
-      // Resolving the specifier below re-enters this hook.
+      // `isResolving` prevents recursion: the `resolve` call below makes Bun call this hook again.
       if (hooks !== undefined || isResolving || files.has(specifier)) return undefined;
       const from = importer.slice(0, importer.lastIndexOf("/") + 1);
       const key = `${from}\0${specifier}`;
@@ -192,7 +192,7 @@ export function readLog(directory: string, name: string): Log | undefined {
   return bytes && logOf(bytes);
 }
 
-/** Reads a log as `FileLog` writes it. */
+/** Parses a log written by `FileLog`, and drops the files that have changed on disk since. */
 export function logOf(log: Buffer): Log {
   const found = new Map<string, LoggedFile>();
   let at = 0;
@@ -200,7 +200,7 @@ export function logOf(log: Buffer): Log {
   let records = 0;
   while (at < log.length) {
     const block = blockAt(log, at);
-    // A writer was killed mid-block, so the rest of the log can't be parsed.
+    // An invalid block means that a writer was killed while appending, so the rest of the log can't be parsed.
     if (block === undefined) break;
     for (const file of block.files) found.set(file.path, file);
     records += block.files.length;
@@ -307,9 +307,7 @@ export function logName(version: string, filter: RegExp): string {
   return `program-${Bun.hash([version, filter.source, process.cwd(), Bun.main].join("\n")).toString(36)}`;
 }
 
-/**
- * A fingerprint of everything that affects rewriting: this directory's files, and the versions of Bun and the parsers.
- */
+/** Fingerprints everything that affects rewriting: this directory's files and the versions of Bun and the parsers. */
 export function versionOf(runtime: string): string {
   const own = readdirSync(import.meta.dir).map(name => stampOf(`${import.meta.dir}/${name}`));
   const manifest = stampOf(`${import.meta.dir}/../../package.json`);
@@ -331,7 +329,7 @@ export function pathFilter(paths: readonly string[]): RegExp {
     const end = path.lastIndexOf("/") + 1;
     directories.getOrInsert(path.slice(0, end), []).push(path.slice(end));
   }
-  // Escapes all names of a directory in one call. Names never contain a slash.
+  // Join the file names with "/", which none contains, to escape them in one call. Then turn each "/" into "|".
   const groups = [...directories].map(
     ([directory, names]) => `${escapeRegExp(directory)}(?:${escapeRegExp(names.join("/")).replaceAll("/", "|")})`,
   );

@@ -19,7 +19,7 @@ export interface BlobOptions extends CloneOptions {
  * with a placeholder for each Blob's bytes, and the clone is encoded afterwards.
  */
 export class Blobs extends BlobSource {
-  /** The Blobs of the value. A placeholder is an index into this list. */
+  /** The Blobs found in the value. Until a Blob is read, its index in this list is encoded in place of its bytes. */
   private originals: Blob[] = [];
   /** Maps each Blob in the clone to its original. */
   private readonly links = new Map<Blob, Blob>();
@@ -37,7 +37,7 @@ export class Blobs extends BlobSource {
     this.links.set(clone, this.originals[new DataView(placeholder.buffer, placeholder.byteOffset).getUint32(0, true)]!);
   }
 
-  /** Whether the last encoded message contains placeholders and must be discarded. */
+  /** Whether the last encoded message has placeholders for unread Blobs, and so must be discarded. */
   get incomplete(): boolean {
     return this.originals.length > 0;
   }

@@ -6,7 +6,7 @@ import type { Composite } from "./extension.ts";
 import type { BlobSource } from "./types/blob.ts";
 import * as c from "./wire/constants.ts";
 
-/** Minimum size of a buffer that bypasses the message. Smaller ones are copied twice, but need no bookkeeping. */
+/** Buffers of this size or more go straight to the clone. Smaller ones are copied into a message and out again. */
 const MIN_BUFFER_BYTES = 4096;
 
 /** The options of the encoder that will encode the clones. */

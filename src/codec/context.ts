@@ -10,10 +10,10 @@ export interface TypeOptions {
   readonly plainErrors: boolean;
 }
 
-/** Property keys, by the object that owns them. */
+/** The keys of the non-enumerable properties that the encoder omits, by the object that owns them. */
 export type HiddenProperties = ReadonlyMap<object, ReadonlySet<unknown>>;
 
-/** State that a type keeps while one message is encoded. */
+/** State that an extension type keeps while one message is encoded. */
 export interface MessageState {
   /** If true after the first pass, the output is discarded and the value is written once more with the same state. */
   readonly needsSecondPass: boolean;
@@ -29,7 +29,7 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly copiesShared: boolean;
   /** Non-enumerable properties to omit because they can't be encoded; null until one is found. */
   readonly hidden: HiddenProperties | null;
-  /** State that the caller supplies for a type. Unlike `stateOf`, it can outlive the message. */
+  /** Data that the caller supplies to an extension type, such as the bytes of Blobs. It can outlive the message. */
   readonly attachment: object | null;
   /** Returns the current message's instance of `type`, creating it on first use. */
   stateOf<T extends MessageState>(type: new () => T): T;

@@ -234,7 +234,7 @@ export class Decoder extends BackReferenceReader {
     const array: unknown[] = count === 0 ? [] : new Array(count);
     if (this.objects !== null) this.objects.push(array);
     for (let i = 0; i < count; i++) {
-      // Skip a hole without assigning its index, so that it stays a hole.
+      // If the message has an array hole here, leave the index unassigned.
       if (this.bytes[this.p] === c.FIXEXT1 && this.skipHole()) continue;
       array[i] = this.read(depth + 1);
     }
@@ -255,7 +255,7 @@ export class Decoder extends BackReferenceReader {
     this.claim(count * 2);
     const object: Record<string, unknown> = {};
     if (this.objects !== null) {
-      // Register the object first, since its properties may refer back to it. A generated reader creates it too late.
+      // Number the object before reading properties that may refer back to it. Generated readers can't do that.
       this.objects.push(object);
     } else if (objectReaders.shouldLookUp(count)) {
       const code = this.readerOf(count);
@@ -307,13 +307,10 @@ export class Decoder extends BackReferenceReader {
     return object;
   }
 
-  /**
-   * Reads the next key, of `size` bytes, through the key cache. Returns null and consumes nothing if it can't be
-   * cached.
-   */
+  /** Reads a key of `size` bytes via the key cache. Returns null and consumes nothing for an uncacheable key. */
   private findKey(size: number): Key | null {
     const start = this.p + 1;
-    // The size is NaN if the message ends here.
+    // `size` is NaN if the message is truncated before the key; the negated comparison catches that.
     if (!(size >= 0) || start + size > this.end) return null;
     const key = findKey(this.bytes, start, start + size);
     if (key !== null) this.p = start + size;
@@ -405,7 +402,7 @@ export class Decoder extends BackReferenceReader {
     return readList(this, depth);
   }
 
-  /** @internal Throws because packed containers, which have no iterative reader, are nested too deeply. */
+  /** @internal Throws because packed (columnar) containers, which are only read recursively, are nested too deeply. */
   failDepth(): never {
     return this.fail(`a packed container is nested deeper than ${this.recursion}`);
   }
@@ -442,7 +439,7 @@ export class Decoder extends BackReferenceReader {
     return parts;
   }
 
-  /** @internal Reserves and returns a composite's back-reference number. A wrapper has none of its own, so gets -1. */
+  /** @internal Reserves an object's back-reference number. Returns -1 for a type that only wraps another object. */
   reserveFor(type: Composite): number {
     return type.code < c.FIRST_NUMBERED ? -1 : this.reserve();
   }

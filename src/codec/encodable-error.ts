@@ -5,10 +5,10 @@ import { Encoder, type EncoderOptions } from "./encoder.ts";
 import { isReference } from "./graph/unsupported-value.ts";
 import { emptyErrorLike, isOrigin } from "./types/error.ts";
 
-/** Maximum number of objects copied per thrown value. Any further ones are kept only if they are encodable as is. */
+/** Maximum number of objects copied per thrown value. Further objects are kept if encodable, otherwise omitted. */
 const MAX_COPIES = 100_000;
 
-/** These properties hold thrown values. One that cannot be encoded is described rather than omitted. */
+/** Error properties that hold another thrown value. If that value can't be encoded, a description replaces it. */
 const THROWN_KEYS: ReadonlySet<PropertyKey> = new Set(["cause", "error", "suppressed"]);
 
 const OMITTED = Symbol("omitted");
@@ -27,9 +27,7 @@ export function encodableError(thrown: unknown, options?: EncoderOptions): unkno
 
 class Copier {
   readonly #encoder: Encoder;
-  /**
-   * Maps originals to copies. Each copy starts empty and is filled later, so cycles and long chains need no recursion.
-   */
+  /** Maps originals to copies. Copies start empty and are filled later, so that cycles need no recursion. */
   readonly #copies = new Map<object, object>();
   readonly #encodablePrototypes = new Map<object, boolean>();
 
@@ -73,7 +71,7 @@ class Copier {
     const builtIn = Object.getPrototypeOf(copy) as object;
     Object.setPrototypeOf(copy, prototype);
     if (this.#encodablePrototypes.getOrInsertComputed(prototype, () => this.#isEncodable(copy))) return copy;
-    // Sockets, streams and servers reference much of the process's state, and don't help explain the error.
+    // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
   }
 
@@ -91,7 +89,7 @@ class Copier {
       attempt(() => {
         if (this.#copy(key) === OMITTED) return;
         const member: unknown = Reflect.get(original, key);
-        // Array elements are described rather than omitted, to preserve their indexes.
+        // Replace an unencodable array element or error cause with a description. Omit other unencodable properties.
         const isNeeded = Array.isArray(copy) || (isError && THROWN_KEYS.has(key));
         const value = isNeeded ? this.#copyOrDescribe(member) : this.#copy(member);
         if (value === OMITTED || (value === undefined && !Object.hasOwn(original, key))) return;

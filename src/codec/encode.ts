@@ -161,13 +161,13 @@ function appendBuffers(buffers: Uint8Array[], startLength: number, added: readon
   for (const buffer of added) buffers.push(buffer);
 }
 
-/** Whether a cached encoder can be used. The other options are fixed at construction. */
+/** Whether the options allow reusing a cached encoder: none of those that only the constructor can set is given. */
 function isBuffersOnly({ bufferFilter, references, code, errorStacks, plainErrors, shared }: EncodeOptions): boolean {
   if (bufferFilter !== undefined || references !== undefined || shared !== undefined) return false;
   return code === undefined && errorStacks === undefined && plainErrors === undefined;
 }
 
-/** Encodes with out-of-band buffers using a cached encoder, which must not retain them. */
+/** Encodes with the cached encoder, and moves its out-of-band buffers to `buffers` so that it does not retain them. */
 function encodeOutOfBand(value: unknown, buffers: Uint8Array[], bufferThreshold: number): Uint8Array<ArrayBuffer> {
   const encoder = cachedBufferEncoder ?? new Encoder();
   cachedBufferEncoder = null;

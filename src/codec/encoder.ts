@@ -158,7 +158,7 @@ export class Encoder extends ValueWriter {
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
       if (isHiddenValueError(error)) this.hidden = findHidden(this, value);
-      // Retry only if properties can be omitted, or if reading the value changed it, as happens with `os.cpus()`.
+      // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
       if (this.hidden === null && !isRemovedValueError(error)) throw error;
     }
     // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.

@@ -15,7 +15,7 @@ interface ObjectType {
   isInstance?(value: object): boolean;
   /** Fast check that an instance is extensible and has no own properties. May return false if unsure. */
   isBare?(value: object): boolean;
-  /** Returns an equivalent object without the subclass or own properties that could shadow what the type reads. */
+  /** Returns an equivalent object with no subclass or own properties, which could override the built-in getters. */
   unwrap?(value: object): object;
   /** Whether the type writes this own property itself. Other properties go into `EXT_WITH_EXTRAS`. Default: false. */
   owns?(value: object, key: string | symbol): boolean;
@@ -44,19 +44,17 @@ export interface Leaf<T extends object = object> extends ObjectType {
  */
 export interface Composite<T extends object = object> extends ObjectType {
   readonly kind: "composite";
-  /** Extension code. Codes below 16 are wrappers, which share the back-reference number of their first part. */
+  /** Extension code. A type with a code below 16 only wraps its first part, so it gets no back-reference number. */
   readonly code: number;
   /** Whether the parts alternate between keys and values. */
   readonly pairs: boolean;
-  /** Formats the path segment for a part. */
+  /** Formats a part's segment in error paths, such as `.name` or `[3]`. */
   readonly step: Step;
-  /**
-   * Number of leading parts that `create` needs. They can't refer to the object, so a cycle through them is rejected.
-   */
+  /** Number of leading parts that `create` needs. These parts must not refer back to the object. */
   readonly partsToCreate: number;
-  /** Whether the first part is the value itself, to be written as its base type. */
+  /** Whether the first part is the value itself, to be written as its underlying built-in type (array, Map, etc.). */
   readonly wraps?: boolean;
-  /** Splits a value into parts. May throw UnsupportedValue, or TypeError if it has the prototype but not the slots. */
+  /** Splits a value into parts. Throws UnsupportedValue, or TypeError if it only inherits from the class. */
   parts(value: T, encoder: EncodeContext): readonly unknown[];
   /** Called before the first part is read, to reject the input early. */
   guard?(decoder: DecodeContext): void;

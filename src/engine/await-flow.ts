@@ -12,7 +12,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 export interface Flow {
   /** The enclosing flow. */
   outer: Flow | undefined;
-  /** The flow to restore for the callers of the awaiting function. */
+  /** The flow that was current before this call. It becomes current again when the function suspends at `await`. */
   previous: Flow | undefined;
   /** Identifies the lock or semaphore. */
   readonly id: string;
@@ -20,7 +20,7 @@ export interface Flow {
   permits: number;
   /** True once the call has failed or its permits were released. */
   ended: boolean;
-  /** True if the calling code awaited the call before yielding. */
+  /** True if the caller awaited the `acquire` call in the same synchronous run that made it. */
   isAwaited: boolean;
   /** The value of `tick` when the call was made. */
   readonly tick: number;
@@ -28,7 +28,7 @@ export interface Flow {
 
 const current = new AsyncLocalStorage<Flow | undefined>();
 
-/** Saved because the application may replace the global. */
+/** Keep the original function, because the application may replace the global later. */
 const { queueMicrotask } = globalThis;
 
 /** Identifies the current synchronous run of code. Incremented by a microtask after each run that created a flow. */
@@ -85,7 +85,7 @@ export class FlowPromise<T> extends Promise<T> {
     flow.outer = innermostLive(active);
     // Unlink ended flows. Hand-over-hand locking in a loop would otherwise grow the chain without bound.
     for (let each = flow.outer; each !== undefined; each = each.outer) each.outer = innermostLive(each.outer);
-    // Remember the flow to restore for the callers, skipping the flow of an earlier call that wasn't awaited.
+    // Remember which flow `onAwait` must restore. Skip the flow of an earlier `acquire` call that wasn't awaited.
     flow.previous = active === undefined || active.isAwaited ? active : active.previous;
     current.enterWith(flow);
     return this;

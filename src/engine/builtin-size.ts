@@ -11,7 +11,7 @@ import * as types from "node:util/types";
 import { nativeClassOf } from "./native-class.ts";
 import { shallowSizeOf } from "./object-size.ts";
 
-/** Deleted properties still add to the size. A built-in with more than this many may be mistaken for plain. */
+/** Deleted properties still add to the size estimate. A built-in with more deletions may pass for a plain object. */
 const MAX_DELETED = 7;
 
 const fixed = <Name extends string>(name: Name, size: number) => ({ name, from: size, to: size + MAX_DELETED });
@@ -44,7 +44,7 @@ export const candidatesBySize: readonly (readonly BuiltinName[])[] = Array.from(
   SIZES.filter(({ from, to }) => !areSizesKnown || (size >= from && size <= to)).map(({ name }) => name),
 );
 
-/** 1 for the base sizes that no built-in has. */
+/** Indexed by base size: 1 if no built-in has that size, so that an object of that size must be plain. */
 const isPlainSize = Uint8Array.from(candidatesBySize, names => (names.length === 0 ? 1 : 0));
 
 const EMPTY_BYTES = shallowSizeOf({});

@@ -24,7 +24,7 @@ export function installCompiledCode(): (() => number) | null {
   }
 }
 
-/** Waits for pending JIT compilations and installs them, by queueing a new loop after them and waiting for that. */
+/** Waits for pending JIT compilations and installs them. It queues one more compilation and waits for that one. */
 export function awaitCompiler(): void {
   const hot = installCompiledCode();
   if (hot === null) return;

@@ -19,7 +19,7 @@ function bareSizeOf(create: () => object): number {
 const ARRAY_BYTES = bareSizeOf(() => [1, 2, 3]);
 const TYPED_ARRAY_BYTES = bareSizeOf(() => new Uint8Array(1));
 
-/** Whether an array is certainly extensible and has no named properties. False means that a full check is needed. */
+/** Whether an array is certainly extensible and free of named properties. If false, the caller must check fully. */
 export function isOrdinaryArray(array: readonly unknown[]): boolean {
   return shallowSizeOf(array) === ARRAY_BYTES && Object.isExtensible(array);
 }

@@ -2,7 +2,7 @@
 export class BufferList {
   /** Number of list entries indexed so far. */
   length = 0;
-  /** List indexes, keyed by ArrayBuffer and then by byte range. */
+  /** The position of each entry in `buffers`, keyed by its ArrayBuffer and then by its byte range. */
   private indexes = new WeakMap<ArrayBufferLike, Map<string, number>>();
 
   private constructor(private readonly buffers: readonly Uint8Array[]) {}

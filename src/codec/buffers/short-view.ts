@@ -32,7 +32,7 @@ function copyInto(view: Uint8Array, source: Uint8Array, start: number): Uint8Arr
   return view;
 }
 
-// Copies the scratch doubles into `view`. Returns null on NaN, whose payload bits could be lost in the copy.
+// Fills `view` from the scratch buffer. Returns null on a NaN, because assigning a NaN may change its bits.
 function fillFloats(view: Float64Array): Float64Array | null {
   for (let i = 0; i < view.length; i++) {
     const element = float64[i]!;

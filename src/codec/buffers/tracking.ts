@@ -18,8 +18,8 @@ export function isOutOfBounds(view: ArrayBufferView): boolean {
 }
 
 /**
- * Whether a view tracks its buffer's length. Only a view that reaches the end of its buffer can, and it is tested by
- * resizing a copy. A growable shared buffer can't be copied, so such a view on one is assumed to track.
+ * Whether a view's length follows its buffer's. If the view reaches the end of the buffer, this resizes a copy to find
+ * out. A growable SharedArrayBuffer can't be copied, so a view that reaches its end is assumed to follow it.
  */
 export function tracksLength(view: ArrayBufferView): boolean {
   const { buffer, byteOffset, byteLength } = viewRange(view);

@@ -17,7 +17,7 @@ export const TYPED_ARRAYS: readonly ViewConstructor[] =
     .split(" ")
     .map(element => engineClass<ViewConstructor>(`${element}Array`));
 
-/** Indexed by the view's kind byte. The order is part of the wire format, so only append. */
+/** The view classes. A class's index is its "kind", which is part of the wire format, so only append. */
 const CONSTRUCTORS: readonly ViewConstructor[] = [...TYPED_ARRAYS, engineClass<ViewConstructor>("DataView")];
 
 export const KIND_INT8 = 0;
@@ -30,7 +30,7 @@ const KIND_FLOAT32 = 8;
 export const KIND_FLOAT64 = 9;
 const KIND_BUFFER = 13;
 
-/** Element size by kind. */
+/** Element size in bytes for each kind of view. */
 export const ELEMENT_BYTES: readonly number[] = [1, 1, 1, 2, 2, 4, 4, 2, 4, 8, 8, 8, 1, 1];
 
 const kinds = new Map<object, number>(CONSTRUCTORS.map((type, kind) => [type.prototype, kind]));
@@ -43,7 +43,7 @@ export function kindOfPrototype(prototype: object): number {
   return kinds.get(prototype) ?? -1;
 }
 
-/** Internal-slot test for each kind. */
+/** For each kind of view, a type check that ignores the prototype. */
 const IS_KIND: readonly ((value: unknown) => boolean)[] = [
   types.isInt8Array,
   types.isUint8Array,
@@ -81,7 +81,7 @@ function kindOfClass(view: object): number {
     const kind = kinds.get(at);
     if (kind !== undefined) return kind;
   }
-  // The view comes from another realm.
+  // No known prototype is in the chain, as for a view from another realm, so test its internal slots.
   const kind = IS_KIND.findIndex(is => is(view));
   if (kind < 0) throw new TypeError("not a view");
   return kind;
@@ -98,7 +98,7 @@ export function viewName(kind: number): string {
 }
 
 /**
- * Creates a view of `length` elements. Common kinds name their constructor directly, which the JIT inlines.
+ * Creates a view of `length` elements. The `switch` lets the JIT inline the most common constructors.
  *
  * @throws RangeError if it does not fit the buffer; the decoder checks that first.
  */

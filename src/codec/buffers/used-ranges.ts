@@ -5,7 +5,7 @@ import { ALIGNMENT, BufferRanges } from "./buffer-ranges.ts";
 export interface Extent {
   start: number;
   end: number;
-  /** The byte ranges that later views of the buffer cover. `start` and `end` are initially the first view's. */
+  /** The byte ranges of the buffer's other views. Until `settle` runs, `start` and `end` cover only the first view. */
   readonly others: [start: number, end: number][];
   /** If set, only these ranges are written and the gaps between them are omitted. */
   ranges: BufferRanges | null;
@@ -23,7 +23,7 @@ export class UsedRanges {
   unsettled = false;
   /** Whether the message contains any buffer so far. */
   any = false;
-  /** Buffers that were written with extras: a subclass, an integrity level or properties. */
+  /** Buffers that were written together with their subclass, own properties or frozen or sealed state. */
   readonly withExtras = new Set<ArrayBuffer>();
   private extents: Map<ArrayBuffer, Extent> | null = null;
 
@@ -51,8 +51,8 @@ export class UsedRanges {
   }
 
   /**
-   * Widens each extent to cover all views of its buffer. Gaps between views are normally omitted. An extent of at least
-   * `threshold` bytes needs no copy if it stays whole, so it keeps its gaps unless they exceed half of it.
+   * Widens each extent to cover all views of its buffer, and drops the gaps between the views. Dropping gaps needs a
+   * copy, so an extent of `threshold` bytes or more does that only if the gaps are over half of it.
    */
   settle(threshold: number): void {
     for (const [buffer, extent] of this.extents ?? []) {

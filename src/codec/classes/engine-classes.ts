@@ -16,7 +16,7 @@ const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
   "node:fs": {
     Dirent: () => process.getBuiltinModule("node:fs").Dirent,
     Stats: () => process.getBuiltinModule("node:fs").Stats,
-    // No module exports it.
+    // No module exports BigIntStats, so get the class from an instance.
     BigIntStats: () => process.getBuiltinModule("node:fs").statSync("/", { bigint: true }).constructor,
   },
   "plasmid-store/codec": { searchParamsOf: () => searchParamsOf },
@@ -64,8 +64,8 @@ export function engineClassNamed({ name, module }: Name): Callable | undefined {
 }
 
 /**
- * Whether a message may call `value` to build an object. False for the built-in classes in `MODULES` other than Dirent,
- * because the error constructors among them can be slow.
+ * Whether the decoder may call `value` with arguments from a message. It may not call the built-in classes in
+ * `MODULES`, except Dirent, because a message could abuse their slow error constructors.
  */
 export function isSafeBuilder(value: Callable): boolean {
   return value === searchParamsOf || engineClassName(value) === undefined || isDirentClass(value);

@@ -1,4 +1,4 @@
-/** Matches this package's specifiers, including its former name `plasmid`, which is an unrelated package on npm. */
+/** Matches this package's module specifiers, under its current name and its former name `plasmid`. */
 const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 
 /** This package's classes and functions that can appear in messages, by the module that registers them. */
@@ -8,7 +8,7 @@ const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
   ["plasmid-store/tensor", ["Tensor"]],
 ]);
 
-/** Whether a class or function belongs to this package, so that a message may cause the import of its module. */
+/** Whether a class or function belongs to this package. The decoder imports those without the `imports` option. */
 export function isOwnName(name: string, module: string): boolean {
   return ownNames.get(module)?.includes(name) === true;
 }

@@ -81,7 +81,7 @@ function isReload(name: string, known: Callable, value: Callable, site: CallSite
   const before = sites.get(name);
   if (!before || !site || before.module !== site.module || known.name !== value.name) return false;
   if (before.turn !== site.turn) return true;
-  // In the same tick, it is a reload only if the module was imported twice: position and source must then match.
+  // Two registrations in one tick are a reload only if the same call site passed a class with the same source.
   return before.position === site.position && String(known) === String(value);
 }
 
@@ -195,7 +195,7 @@ export function showName({ name, module }: Name): string {
   return module === null ? JSON.stringify(name) : `${JSON.stringify(name)} of module ${JSON.stringify(module)}`;
 }
 
-/** Sets the name used to encode a value, unless it already has one. */
+/** Sets the name under which a value is encoded. A value that already has a name keeps it. */
 function assignName(value: Callable, name: Name): void {
   if (namesByValue.has(value)) return;
   namesByValue.set(value, name);

@@ -41,7 +41,7 @@ function loadOwn(name: string, module: string, options: ResolveOptions | undefin
   try {
     namespace = requireModule(module) as Record<string, Callable>;
   } catch (cause) {
-    // A bundle contains only the modules that the application imports.
+    // Loading fails in a bundled application that never imports the module, because the bundle then omits it.
     if (options?.unknown === "keep") return undefined;
     throw new Error(`import ${JSON.stringify(module)} in this application before decoding`, { cause });
   }

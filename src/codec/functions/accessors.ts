@@ -37,7 +37,7 @@ export function slotsOf(text: string, free: readonly string[]): ReadonlyMap<stri
   return found;
 }
 
-/** Wraps a class's source in a function that binds `slots`. */
+/** Wraps a class's source in a function call that defines the variables in `slots` (name to source text). */
 export function withSlots(text: string, slots: ReadonlyMap<string, string>): string {
   return slots.size === 0 ? text : `((${[...slots.keys()].join(", ")}) => ${text})(${[...slots.values()].join(", ")})`;
 }

@@ -30,7 +30,7 @@ export function builtinName(value: unknown): BuiltinName | null {
 /** Number of properties that `mayBeModule` scans. Every built-in module has a function among its first 32 exports. */
 const FIRST_MEMBERS = 32;
 
-/** Whether a value may be a function or module. Ruling that out avoids 100 ms of indexing the built-in modules. */
+/** Whether a value may be a function or module. If not, the caller can skip indexing all modules (100 ms). */
 function mayBeModule(value: unknown): boolean {
   if (typeof value !== "object" || value === null || Array.isArray(value) || ArrayBuffer.isView(value))
     return typeof value === "function";
@@ -125,12 +125,10 @@ function listModules(found: Map<unknown, BuiltinName>): void {
   }
 }
 
-/** Lazily initialized members that are skipped, because reading them takes 50 ms. `node:console` also has `Console`. */
+/** Globals and their members that are not indexed, because initializing them takes 50 ms. */
 const SLOW_MEMBERS = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
 
-/**
- * Indexes the functions of `holder`. For globals only native ones count, since the application may have added others.
- */
+/** Adds the functions of `holder` to `found`. Skips non-native globals, which the application may have added. */
 function indexMembers(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
   for (const key of Object.getOwnPropertyNames(holder)) {
     if (module === null && SLOW_MEMBERS.includes(key)) continue;

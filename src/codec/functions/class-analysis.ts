@@ -22,7 +22,7 @@ interface ComputedKey {
   readonly name: string;
 }
 
-/** The results of parsing a class. Functions reuse this interface. */
+/** The results of parsing a class. `Source` extends this interface to cover functions too. */
 export interface ClassFindings {
   /** Whether the class has a parent other than null. */
   readonly extendsParent: boolean;
@@ -102,7 +102,7 @@ class ClassReader {
   private readMethod(member: MethodDefinition, piece: string): void {
     if (member.static && usesSlots(piece)) this.problem ??= STATIC_PRIVATE;
     if (member.kind === "constructor") this.ctor = member.value;
-    // Match the method's `toString()`, which omits `static`.
+    // Record any other method's source as its `toString()` returns it, which is without `static`.
     else this.methods.push(member.static ? piece.replace(/^static\b\s*/, "") : piece);
   }
 

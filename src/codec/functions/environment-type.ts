@@ -8,7 +8,7 @@ import { isVariableName } from "./factory.ts";
 import { Imported } from "./runtime.ts";
 import { refuseCode } from "./unsupported-code.ts";
 
-/** A scope's variable names and its outer scope, which is enough to create functions in it. */
+/** Encodes a scope's variable names and its outer scope. The values follow separately, in `bindingsType`. */
 export const environmentType: Composite<Environment> = {
   kind: "composite",
   code: c.EXT_ENVIRONMENT,

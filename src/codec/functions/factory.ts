@@ -1,6 +1,6 @@
 import { PARENT_NAME } from "./class-analysis.ts";
 
-/** Access to a generated scope from outside. */
+/** Lets outside code read, assign and evaluate inside a scope that was generated for decoded functions. */
 export interface ScopeHandle {
   /** Evaluates a function's source inside the scope. */
   evaluate(text: string, strict: boolean): unknown;

@@ -11,10 +11,10 @@ import { membersOf, parentOf, setMember } from "./members.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
-/** Bit flags in the `traits` part, whose lowest two bits hold the `KIND`. The values are part of the wire format. */
+/** Bit flags of an encoded function; bits 0 and 1 hold its `KIND`. The values are part of the wire format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
 
-/** Number of fixed parts that precede the members. */
+/** An encoded function is an array: this many fixed parts, then the function's properties. */
 const HEAD = 6;
 const HEAD_STEPS = ["", "", "", "", "", ".(parent)"];
 

@@ -9,9 +9,7 @@ export interface LexicalUses {
   importMeta: boolean;
 }
 
-/**
- * Scans a function's parameters and body, or a program. Includes nested arrow functions, which inherit these bindings.
- */
+/** Finds uses of `this`, `super`, `new.target` and `import.meta` in a function or program and its arrow functions. */
 export function lexicalUses(node: Node): LexicalUses {
   const uses: LexicalUses = { this: false, super: false, newTarget: false, importMeta: false };
   for (const child of childrenOf(node)) visit(child, uses, false);
@@ -56,7 +54,7 @@ function visit(node: Node, uses: LexicalUses, inner: boolean): void {
   }
 }
 
-/** A class's `extends` clause and computed keys are evaluated in the enclosing scope. */
+/** Visits a class. Its `extends` clause and computed keys use the enclosing `this`; its members have their own. */
 function visitClass(node: Class, uses: LexicalUses, inner: boolean): void {
   if (node.superClass) visit(node.superClass, uses, inner);
   for (const member of node.body.body) {

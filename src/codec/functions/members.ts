@@ -1,6 +1,6 @@
 import { type Source, sourceOf } from "./source.ts";
 
-/** Member flags. The values are part of the wire format. */
+/** Flags that describe one property of an encoded function or class. The values are part of the wire format. */
 const MEMBER = {
   writable: 1,
   enumerable: 2,
@@ -9,7 +9,7 @@ const MEMBER = {
   setter: 16,
   /** The member belongs to the function's `prototype`, not to the function. */
   ofPrototype: 32,
-  /** Not a property. The value is the function whose `prototype` is the parent of this `prototype`, or null. */
+  /** The entry is not a property: its value is the class (or null) that the function's `prototype` inherits from. */
   inherits: 64,
 } as const;
 
@@ -21,7 +21,7 @@ const DEFAULT_PARENTS: readonly unknown[] = [
   Object.getPrototypeOf(async function* () {}),
 ];
 
-/** Returns a function's own prototype link, such as a superclass; null if it is the default for functions. */
+/** Returns the object that a function inherits from, such as a superclass; null if that is the default. */
 export function parentOf(fn: Function): object | null {
   const parent = Object.getPrototypeOf(fn) as object | null;
   return DEFAULT_PARENTS.includes(parent) ? null : parent;
@@ -74,7 +74,7 @@ function pushMember(members: unknown[], holder: object, key: PropertyKey, source
   const { value, get, set, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!;
   if ([value, get, set].every(fn => fn === undefined || isInSource(fn, source)) && (get ?? set ?? value)) return;
   const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
-  // A setter is defined before its getter, so it must be configurable for the getter to be added.
+  // The decoder defines the setter first. It must leave the property configurable so that it can add the getter.
   const first = get === undefined ? flags : flags | MEMBER.configurable;
   if (set !== undefined) members.push(first + MEMBER.setter, key, set);
   if (get !== undefined) members.push(flags + MEMBER.getter, key, get);

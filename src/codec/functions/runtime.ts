@@ -13,7 +13,7 @@ export const capturesOf = new WeakMap<Function, Captures>();
 /** Maps a thunk to the thunk of its enclosing scope. */
 export const outers = new WeakMap<Captures, Captures>();
 
-/** Thunks declared with `scope`, which several functions can share. */
+/** The thunks that were passed to `scope`. Several functions can share the variables of such a thunk. */
 export const scopes = new WeakSet<Captures>();
 
 /** Records a function's captures and returns the function. */
@@ -68,7 +68,7 @@ export function captureMethods<T extends object>(
   if (computed === undefined) return object;
   for (const key of Reflect.ownKeys(object)) {
     for (const fn of functionsAt(object, key)) {
-      // Other functions were defined elsewhere and may have their own captures.
+      // Mark only methods written with a computed name. Other function values were defined elsewhere.
       if (!capturesOf.has(fn) && COMPUTED.test(toSource.call(fn))) mark(fn, ...computed);
     }
   }

@@ -147,7 +147,7 @@ function analyseMethod(base: Source, object: ObjectExpression, scope: Scope, off
   const edits: Edit[] = [];
   const skipped: Range[] = [];
   if (property.computed) {
-    // The name is restored separately, so the key expression is dropped.
+    // Replace the computed key with a dummy. The decoder restores the method's name from its `name` property.
     edits.push({ start: property.key.start - offset, end: property.key.end - offset, text: '"computed"' });
     skipped.push(property.key);
   }

@@ -57,7 +57,7 @@ function captureReason(fn: Function, source: Source): string | null {
     );
     if (hole) return `the name of its member [${hole.name}] is a symbol unique to this process; use Symbol.for`;
   } catch (error) {
-    // JavaScriptCore's ReferenceError message may name the wrong variable.
+    // Don't quote a ReferenceError, because JavaScriptCore's message may name the wrong variable.
     const why = error instanceof ReferenceError ? "a variable is not initialised yet" : String(error);
     return `its captured variables can't be read yet: ${why}; encode it later`;
   }

@@ -72,7 +72,7 @@ class Search {
   }
 }
 
-/** Whether a value could be unencodable. Primitives other than symbols never are. */
+/** Whether encoding a value could fail. Only objects, functions and symbols can. */
 function mayFail(value: unknown): value is object | symbol {
   return (typeof value === "object" && value !== null) || typeof value === "function" || typeof value === "symbol";
 }

@@ -5,7 +5,7 @@ import { compositeByCode } from "../registry/by-code.ts";
 import { setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 
-/** The steps of `Decoder` that do not recurse. */
+/** The non-recursive methods of `Decoder`, which the iterative reader calls. */
 interface IterativeDecoder extends ValueDecoder {
   readonly maxDepth: number;
   skipHole(): boolean;

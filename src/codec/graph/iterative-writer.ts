@@ -4,7 +4,7 @@ import { baseTypeOf } from "../registry/base.ts";
 import { membersOf } from "../types/collections.ts";
 import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
 
-/** The steps of `ValueWriter` that do not recurse. */
+/** The non-recursive methods of `ValueWriter`, which the iterative writer calls. */
 interface IterativeEncoder extends EncodeContext {
   typeIn(value: object): Leaf | Composite | null;
   partsOf(type: Composite, value: object): readonly unknown[];
@@ -23,15 +23,15 @@ interface Frame {
   next: number;
   /** Offset of the extension header, whose size is patched at the end; -1 for a plain array or map. */
   readonly start: number;
-  /** Whether the first child is the object itself, to be written as its base type. */
+  /** Whether the first child is the object itself, to be written as its underlying built-in type (array, Map, etc.). */
   readonly wraps: boolean;
   /** Number of children that must be written before a back reference to the object is allowed; -1 if none. */
   readonly createdAfter: number;
 }
 
 /**
- * Writes an already numbered object with an explicit stack, because the call stack overflows near 10,000 levels. `type`
- * is null for a plain array or object. Produces the same bytes as the recursive path, but is slower.
+ * Writes a deeply nested object with an explicit stack, because the call stack overflows near 10,000 levels. `type` is
+ * null for a plain array or object. Produces the same bytes as the recursive path, but is slower.
  */
 export function writeIteratively(encoder: IterativeEncoder, root: object, type: Composite | null, p: number): number {
   const stack: Frame[] = [];

@@ -53,7 +53,7 @@ export function isHiddenValueError(error: EncodeError): boolean {
 
 const removedValueErrors = new WeakSet<EncodeError>();
 
-/** Whether the search failed to find the unsupported value again, because a getter has changed its parent. */
+/** Whether the rejected value was gone when the encoder searched for its path, because a getter had removed it. */
 export function isRemovedValueError(error: EncodeError): boolean {
   return removedValueErrors.has(error);
 }

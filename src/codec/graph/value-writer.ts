@@ -94,7 +94,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeTyped(value, prototype, p, depth);
   }
 
-  /** Writes an already numbered object that may need an extension type. */
+  /** Writes an object that may need an extension type. The caller has assigned its back-reference number. */
   private writeTyped(value: object, prototype: object | null, p: number, depth: number): number {
     return this.writeAs(this.typeOf(value, prototype), value, p, depth);
   }
@@ -113,7 +113,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeAs(this.typeOf(value, null), value, p, depth);
   }
 
-  /** Writes a value that has no children, or a back reference. For a new container, numbers it and returns -1. */
+  /** Writes a childless value or a back reference. Returns -1 for a new container, after adding it to `memo`. */
   writeShallow(value: unknown, p: number): number {
     if (typeof value === "function") {
       const number = this.memo.add(value);
@@ -241,12 +241,12 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return writeList(this, values, count, p, depth);
   }
 
-  /** Whether a list is long enough to pack. */
+  /** Whether a list is long enough for the packed (columnar) encoding. */
   private mayPack(count: number): boolean {
     return count >= c.PACKED_MIN;
   }
 
-  /** Forbids back references to an already numbered object until `endCreate`: the decoder can't have created it yet. */
+  /** Forbids back references to `object` until `endCreate`, while the parts needed to construct it are written. */
   beginCreate(object: object): void {
     this.uncreated.push(this.memo.add(object));
   }
@@ -293,7 +293,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   protected override needWholeBuffer(value: ArrayBuffer): void {
     // Called only as a check: `typeIn` throws for a SharedArrayBuffer that has properties.
     if (!isArrayBuffer(value)) this.typeIn(value);
-    // Reject a buffer with a subclass or properties if an earlier view has already written it without them.
+    // Reject a buffer whose subclass or properties would be lost because an earlier view already wrote its bytes.
     else if (!this.usedRanges.withExtras.has(value) && !isBareBuffer(value)) this.refuse(value);
     super.needWholeBuffer(value);
   }

@@ -109,7 +109,7 @@ class Examiner {
       threw = true;
     }
     const contents = isObject(value) ? childrenOfRejected(value, encoder, threw) : [];
-    // Report a throwing getter at its own path, not at its owner's.
+    // If a getter threw, report the failure for that property only, not for the object too.
     const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
     return { reason: blamed ? null : reason, contents };
   }

@@ -11,7 +11,7 @@ export interface Item {
   /** A short rendering of the value, or null if `type` is enough to describe it. */
   readonly preview: string | null;
   readonly how: How;
-  /** The value of a string or number, in case it is a key. */
+  /** The value of a string or number. Paths need it if the item is a map key. */
   readonly value?: unknown;
   /** Number of children that follow. `step` formats their path segments. */
   readonly count: number;
@@ -53,7 +53,7 @@ export function readItem(bytes: Bytes): Item {
   return text(bytes.text(bytes.uint(1 << (lead - c.STR8))));
 }
 
-/** The digits of longer BigInts are not shown. */
+/** Previews show the digits only of BigInts up to this size. */
 const MAX_BIGINT_BYTES = 32;
 
 const WORDS = ["null", "reserved byte", "false", "true"];

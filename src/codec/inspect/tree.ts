@@ -36,7 +36,7 @@ export interface TreeOptions {
   buffers?: ArrayLike<{ readonly byteLength: number }>;
 }
 
-/** Limits the depth, because trees are printed recursively. */
+/** Upper bound for `TreeOptions.depth`, because trees are printed recursively. */
 const MAX_DEPTH = 1000;
 
 interface Level {
@@ -44,7 +44,7 @@ interface Level {
   readonly part: Part;
   readonly start: number;
   next: number;
-  /** The previous child's value (`key`) and the current child's (`last`), for building paths in maps. */
+  /** The values of the previous child (`key`) and the current one (`last`). In a map, `key` names the current value. */
   key: unknown;
   last: unknown;
 }

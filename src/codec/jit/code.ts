@@ -1,6 +1,6 @@
 import { FIXSTR } from "../wire/constants.ts";
 
-/** With more or longer keys, the generated code would be large and gain little. */
+/** Limits on the objects that get generated code. With more or longer keys, the code would be large and gain little. */
 export const MAX_KEYS = 64;
 const MAX_KEY_LENGTH = 100;
 

@@ -1,6 +1,6 @@
 /** The cache is cleared when it reaches this size. */
 const MAX_ENTRIES = 256;
-/** Longer key lists are not cached, because keys can be as large as a message. */
+/** A key list is not cached if its JSON is longer than this, because keys can be as large as a message. */
 const MAX_KEY_LENGTH = 4096;
 
 /** Memoizes a function of a key list. */

@@ -7,7 +7,7 @@ import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 /** Reads an object of one shape. Falls back to the decoder at the first unexpected key. */
 export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 
-/** Generated readers for objects outside packed lists. */
+/** Generated readers for single objects. Long lists of objects are read by column instead; see `Shape`. */
 export const objectReaders = new ShapeProfiles<ObjectReader>({
   compile: new Memoized(compile).of,
   learner: profile => (decoder, depth) => {

@@ -15,7 +15,7 @@ export type ObjectWriter = (
   depth: number,
 ) => number;
 
-/** Generated writers for plain objects outside packed lists. */
+/** Generated writers for single objects. Long lists of objects are written by column instead; see `Shape`. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
   compile: new Memoized(compile).of,
   learner: profile => (_encoder, _object, keys) => {

@@ -1,15 +1,15 @@
 import { MAX_KEYS } from "./code.ts";
 
-/** Until code is generated for a key count, objects are only sampled. At most this many are skipped in a row. */
+/** Objects are sampled to find common shapes. At most this many objects are skipped between two samples. */
 const MAX_SKIPPED = 7;
-/** Matching samples required before code is generated. Compiling costs as much as handling a few hundred objects. */
+/** Samples of a shape required before code is generated for it, which costs as much as a few hundred objects. */
 const MIN_SAMPLES = 64;
 /** Compile only if at least 1 in 6 sampled objects has this shape, because code that rarely runs stays unoptimized. */
 const MAX_SAMPLE_SPREAD = 6;
 /** Shape misses tolerated before the generated code is dropped: this many, plus one per `HITS_PER_MISS` hits. */
 const TOLERATED_MISSES = 64;
 const HITS_PER_MISS = 8;
-/** Code dropped with fewer hits minus misses than this did not pay off. The next compile needs twice the samples. */
+/** If generated code is dropped before hits minus misses reach this, recompiling requires twice as many samples. */
 const BREAK_EVEN_HITS = 1024;
 const MAX_SAMPLES = 1 << 20;
 const PROFILE_BITS = 8;
@@ -24,7 +24,7 @@ export interface ShapeCompiler<Code> {
 
 /** Tracks the most common shape in one slot of `ShapeProfiles`, and generates code for it once it is hot. */
 export class ShapeProfile<Code> {
-  /** The signature of the objects; see `signatureOf`. */
+  /** The fingerprint (`signatureOf`) of the shape being tracked; -1 if there is none. */
   private signature = -1;
   private code: Code | null = null;
   private samples = 0;
@@ -46,9 +46,7 @@ export class ShapeProfile<Code> {
     return this.signature >> 16;
   }
 
-  /**
-   * Returns code for this signature, or null. The code must still check the keys. `lookups` counts all lookups so far.
-   */
+  /** Returns code for this signature, or null. `lookups` counts lookups in all profiles, to measure frequency. */
   codeFor(signature: number, lookups: number): Code | null {
     if (signature === this.signature) {
       if (this.code === null) return this.sample(lookups);
@@ -74,7 +72,7 @@ export class ShapeProfile<Code> {
     this.signature = -1;
   }
 
-  /** Compiles code for an object's keys. Ignores objects with the wrong key count, as caused by a duplicate key. */
+  /** Generates code for these keys, unless their count is not the profile's (a message repeated a key). */
   learn(keys: readonly string[]): void {
     if (this.code !== null || keys.length !== this.count) return;
     this.hits = this.misses = 0;

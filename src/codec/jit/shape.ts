@@ -14,7 +14,7 @@ type Build = (columns: readonly Column[], count: number) => object[];
 type Shells = (count: number) => object[];
 type Fill = (objects: readonly object[], columns: readonly Column[]) => void;
 
-/** Number of objects of a shape to see before generating code, which costs as much as handling a few hundred. */
+/** Code is generated for a shape after this many objects, because generating costs as much as handling that many. */
 const COMPILED_OBJECTS = 500;
 
 /** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
@@ -46,7 +46,7 @@ export class Shape {
   }
 
   fill(objects: readonly object[], columns: readonly Column[]): void {
-    // Generated `shells` predefines the keys in order; the generic version leaves the objects empty.
+    // Both versions keep the key order: the generated `shells` has defined the keys, and the generic `fill` adds them.
     if (this.code === null) fill(this.keys, objects, columns);
     else this.code.fill(objects, columns);
   }
@@ -79,7 +79,7 @@ function gather(keys: readonly string[], objects: readonly unknown[], count: num
   return found;
 }
 
-/** Whether a value has `Object.prototype`. Store refs fail this check or the later one for symbol keys. */
+/** Whether a value's prototype is `Object.prototype`. Callers reject symbol keys, and thus store refs, separately. */
 function isPlain(value: unknown): boolean {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }

@@ -5,7 +5,7 @@ import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** If the arrays are longer than this on average, each is packed on its own instead. */
+/** A list of arrays is flattened only up to this mean array length. Longer arrays are packed one by one. */
 const MAX_MEAN_LENGTH = c.PACKED_MIN;
 
 /**
@@ -24,7 +24,7 @@ export function writeArrays(
   const arrays: object[] = [];
   const lengths: number[] = new Array(count);
   const elements = gather(values, count, arrays, lengths);
-  // Find repeated arrays with a Set, at half the cost of the memo's hash table, which can then be filled lazily.
+  // Check for repeats with a Set. That costs half as much as inserting into `encoder.memo`, which can then be deferred.
   if (elements === null || new Set(arrays).size !== arrays.length) return -1;
   if (!encoder.memo.addAll(arrays, Array.prototype, true)) return -1;
   const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);

@@ -29,7 +29,7 @@ export function writeBackReferences(
     const value = values[i];
     if (value !== null && typeof value !== "object") return -1;
     const number = value === null ? NULLS[kind]! : memo.find(value);
-    // A reference to an ArrayBuffer may widen its written range, which only the unpacked path handles.
+    // Give up on ArrayBuffers: only part of one may have been written, and only the unpacked path can fix that.
     if (number < 0 || value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value))) return -1;
     encoder.checkCreated(number);
     bytes[q] = number;

@@ -1,10 +1,10 @@
-/** Maximum number of columns hashed in short and in long lists. Long lists stop early once the hashes vary enough. */
+/** Maximum number of columns hashed for a short list, and for a long list (`SAMPLED_OBJECTS` objects or more). */
 const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
-/** Average collisions allowed per object before content hashing is abandoned. */
+/** `areDistinct` gives up after this many hash collisions per object, on average. */
 const PROBES = 4;
 const MAX_RETAINED_SLOTS = 1 << 17;
-/** The sample size, and the minimum list length for which sampling is worthwhile. */
+/** `areVaried` compares `SAMPLES` hashes, and only in lists of at least `SAMPLED_OBJECTS` objects. */
 const SAMPLES = 32;
 const SAMPLED_OBJECTS = 500;
 
@@ -42,7 +42,7 @@ export function areDistinct(objects: readonly object[], columns: readonly Column
   return result;
 }
 
-/** Whether a column is strictly increasing numbers, as ids and timestamps often are. Most others fail immediately. */
+/** Whether a column holds strictly increasing numbers, such as ids, which proves that its rows are distinct. */
 function isIncreasing(column: Column): boolean {
   let last = Number.NEGATIVE_INFINITY;
   for (let i = 0; i < column.length; i++) {
@@ -53,7 +53,7 @@ function isIncreasing(column: Column): boolean {
   return true;
 }
 
-/** Implements `areDistinct` for the current `hashes`. Each slot of `table` holds an object index plus one. */
+/** Inserts objects into `table` (as index + 1). Returns false on a repeat, and null after too many collisions. */
 function probe(objects: readonly object[], table: Int32Array, mask: number): boolean | null {
   let left = objects.length * PROBES;
   for (let i = 0; i < objects.length; i++) {

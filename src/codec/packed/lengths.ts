@@ -1,7 +1,7 @@
 import { KIND_UINT8, KIND_UINT16 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 
-/** The lengths of a list's strings or arrays. `none` is the value that represents null. */
+/** `of[i]` is the length of the list's i-th string or array, or equals `none` if that element is null. */
 export interface Lengths {
   readonly of: Uint8Array | Uint16Array;
   readonly none: number;
@@ -17,12 +17,12 @@ export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number
   encoder.ensure(p, count * 2);
   const { view } = encoder;
   encoder.bytes[kindAt] = KIND_UINT16;
-  // -1 truncates to NO_WORD.
+  // `setUint16` stores a null's length, -1, as 0xffff, which is `NO_WORD`.
   for (let i = 0; i < count; i++) view.setUint16(p + i * 2, lengths[i]!, true);
   return p + count * 2;
 }
 
-/** Reads the kind byte, the count and the lengths, and charges the count to the element budget. */
+/** Reads the width of the lengths, their count and the lengths. The count is charged to the element limit. */
 export function readLengths(decoder: ValueDecoder): Lengths {
   const start = decoder.p;
   const kind = decoder.readByte();

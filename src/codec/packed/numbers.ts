@@ -24,7 +24,7 @@ const MAX_RETAINED_LENGTH = 1 << 16;
 export function writeNumbers(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   let scratch = integers;
   if (scratch === null || scratch.length < count) scratch = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
-  // Take the scratch array while using it, because a getter among the elements may call this function again.
+  // Clear the shared variable while `scratch` is in use, because a getter on an element may re-enter this function.
   integers = null;
   let min = 0;
   let max = 0;
@@ -50,7 +50,7 @@ function writeIntegers(
   max: number,
   p: number,
 ): number {
-  // Plain MessagePack already stores these in one byte each.
+  // Don't pack integers from -32 to 127: plain MessagePack already stores each in one byte.
   if (min >= -0x20 && max < 0x80) return -1;
   const kind = narrowest(min, max);
   let q = writeHeader(encoder, kind, count, p);

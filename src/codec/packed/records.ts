@@ -3,7 +3,7 @@ import { type Column, Shape } from "../jit/shape.ts";
 import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
-/** Packing records with one key saves little, and `readRecords` needs two keys to bound its memory use. */
+/** Objects with one key are not packed: it saves little, and nesting them would let a tiny message exhaust memory. */
 const MIN_KEYS = 2;
 const MAX_KEYS = 1000;
 

@@ -4,10 +4,10 @@ import * as c from "../wire/constants.ts";
 import { readText, utf8Length } from "../wire/text.ts";
 import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** Limits on the total and mean length in code units. Longer strings gain nothing from packing. */
+/** A list of strings is packed only up to this total length and this mean length, in UTF-16 code units. */
 const MAX_UNITS = 1 << 24;
 const MAX_MEAN_UNITS = 512;
-/** Up to this sampled mean length, copying code units is faster than joining the strings. */
+/** If the strings average at most this length, copying them character by character is faster than joining them. */
 const SHORT_UNITS = 16;
 const SAMPLES = 16;
 /**
@@ -117,7 +117,7 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
       bytes[lengths + i] = length;
       units += length;
       if (length > maxLength) maxLength = length;
-      // Reading a character makes JavaScriptCore flatten a rope for good. `join` would redo that work on every encode.
+      // `charCodeAt` makes JavaScriptCore flatten a concatenated string once; `join` would redo that on every encode.
       if (length > 0) union |= value.charCodeAt(0);
     } else {
       if (value !== null) return -1;

@@ -15,7 +15,7 @@ export const MIN_VIEWS = 8;
  * by one, three times faster. Returns -1 without side effects if the list contains another value.
  */
 export function writeViews(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
-  // A filter is the caller's code, which may detach buffers that were checked already.
+  // Skip this fast path if there is a `bufferFilter`: it is user code, and could detach a buffer after its check.
   if (!ArrayBuffer.isView(values[0]) || encoder.bufferFilter !== null) return -1;
   const prototype = Object.getPrototypeOf(values[0]) as object;
   const kind = kindOfPrototype(prototype);
@@ -35,7 +35,7 @@ export function writeViews(encoder: ValueEncoder, values: readonly unknown[], co
   return p;
 }
 
-/** Returns the buffer of a view that has no extras and covers the whole buffer, otherwise null. */
+/** Returns a view's buffer if the view covers all of it and has no subclass or named properties; otherwise null. */
 function bufferOf(view: Uint8Array, prototype: object, kind: number): ArrayBuffer | null {
   if (!ArrayBuffer.isView(view) || Object.getPrototypeOf(view) !== prototype) return null;
   try {
@@ -44,7 +44,7 @@ function bufferOf(view: Uint8Array, prototype: object, kind: number): ArrayBuffe
     if (!isArrayBuffer(buffer) || isResizable(buffer)) return null;
     return length > 0 && byteLength === lengthOfBuffer(buffer) ? buffer : null;
   } catch {
-    // A typed array with the prototype of a DataView.
+    // The getters throw for a typed array that was given the prototype of a DataView.
     return null;
   }
 }

@@ -6,9 +6,7 @@ import { instance } from "../types/instance.ts";
 import { opaqueType } from "../types/opaque.ts";
 import { equivalentType, typeByPrototype } from "./by-prototype.ts";
 
-/**
- * Returns the built-in type of an object, whatever its class and properties are; null for an array or a plain object.
- */
+/** Returns an object's extension type, ignoring subclasses and own properties; null for arrays and plain objects. */
 export function baseTypeOf(value: object): Leaf | Composite | null {
   if (Array.isArray(value)) return null;
   const prototype = Object.getPrototypeOf(value) as object | null;

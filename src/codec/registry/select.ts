@@ -63,7 +63,7 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   checkClass(value, prototype, base, native, allowed);
   if (!hasExtras(value, base, allowed)) return base;
   if (base !== (sharedBuffer as unknown)) return withExtras;
-  // A SharedArrayBuffer is written only as a table index, so its integrity level is ignored rather than rejected.
+  // Accept a SharedArrayBuffer that is merely frozen or sealed, although the message can't record that.
   if (Reflect.ownKeys(value).length === 0 && isOwnPrototype(value, prototype as object, base)) return base;
   throw new UnsupportedValue(SHARED);
 }
@@ -77,7 +77,7 @@ function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   return named as unknown as Leaf;
 }
 
-/** Whether the prototype makes an object look ordinary, so that it could be a built-in with a replaced prototype. */
+/** Whether the object could be a built-in, such as a Map, whose prototype was replaced by an ordinary one. */
 function mayHaveLostPrototype(value: object, base: Leaf | Composite | null, native: string | null): boolean {
   if (base === null) return !Array.isArray(value);
   if (base === (error as unknown)) return isLegacyError(value);
@@ -102,7 +102,7 @@ function checkClass(
   if (!isRestorable || native !== null) throw new UnsupportedValue(objectReason(value, isKnown));
 }
 
-/** Whether `prototype` is the base type's own, as opposed to a subclass's. */
+/** Whether `prototype` belongs to the built-in class itself (Map, Array, etc.) rather than to a subclass. */
 function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite | null): boolean {
   if (base !== null) return isPrototypeOfType(prototype, base);
   return Array.isArray(value) ? isOwnArrayPrototype(prototype) : isObjectPrototype(prototype);

@@ -26,7 +26,7 @@ const CONFIGURABLE = 4;
 
 const FIRST_KEY = 4;
 
-/** Holds the class name of a decoded object whose subclass is unknown here, so that it encodes back unchanged. */
+/** Key under which a decoded object keeps the name of its unregistered subclass, so that it encodes back unchanged. */
 const OPAQUE_CLASS = Symbol.for("plasmid.class");
 
 const step: Step = (index, key) => {
@@ -127,7 +127,7 @@ export function hiddenAt(parts: readonly unknown[], index: number): unknown {
   return (flags & ENUMERABLE) === 0 ? parts[index - 1] : undefined;
 }
 
-/** Whether an object has state that its base type does not write. */
+/** Whether an object has "extras": a subclass, added properties, or a frozen, sealed or non-extensible state. */
 export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
   if (!Object.isExtensible(value)) return true;
@@ -151,9 +151,7 @@ export function isArrayPrototype(prototype: object | null): boolean {
   return Array.isArray(prototype) && isEngineClass(ownConstructor(prototype), "Array");
 }
 
-/**
- * Whether arrays with this prototype decode as plain arrays. Bun.sql results do, because their class is not exported.
- */
+/** Whether arrays with this prototype are encoded as plain arrays. That includes Bun.sql's unexported result class. */
 export function isOwnArrayPrototype(prototype: object | null): boolean {
   if (isArrayPrototype(prototype)) return true;
   const ctor = prototype === null ? undefined : ownConstructor(prototype);
@@ -277,7 +275,7 @@ function isContainer(lead: number): boolean {
 
 const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_SHARED, c.EXT_REDUCED, c.EXT_SERIALIZED];
 
-/** Whether extras may be applied to this extension type. Not if it decodes to an existing, possibly shared value. */
+/** Whether a message may add properties to a value of this type. False if the decoder may return an existing object. */
 function allowsExtras(code: number): boolean {
   if (code === -1 || code === c.EXT_TIMESTAMP) return true;
   return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);

@@ -1,9 +1,9 @@
 import { viewRange } from "../buffers/typed-array.ts";
 import { Input } from "../wire/input.ts";
 
-/** Placeholder for an object that has a number but has not been created yet. */
+/** Placeholder for an object that has a back-reference number but has not been created yet. */
 const PENDING = Symbol("not made yet");
-/** Placeholder for the preceding view's buffer. Reading `.buffer` allocates 300 bytes, so it is deferred. */
+/** In `objects`, stands for the buffer of the preceding view, since reading `.buffer` allocates 300 bytes. */
 const LAZY_BUFFER = Symbol("the buffer of the view before");
 
 /** Adds back references, out-of-band buffers and store refs to `Input`. */
@@ -29,17 +29,17 @@ export abstract class BackReferenceReader extends Input {
     for (const object of objects) this.objects.push(object);
   }
 
-  /** Numbers a view whose bytes are inline. It takes two back-reference numbers, the second for its buffer. */
+  /** Assigns two back-reference numbers to a view that was copied from the message: its own, then its buffer's. */
   trackView(view: ArrayBufferView): void {
     if (this.objects !== null) this.objects.push(view, LAZY_BUFFER);
   }
 
-  /** Reserves a number for an object that can't be created yet. */
+  /** Reserves a back-reference number for an object that can't be created yet; -1 if the message uses none. */
   reserve(): number {
     return this.objects === null ? -1 : this.objects.push(PENDING) - 1;
   }
 
-  /** Stores the object for a reserved number. */
+  /** Stores the object under the back-reference number that `reserve` returned. */
   settle(slot: number, object: unknown): void {
     if (this.objects !== null) this.objects[slot] = object;
   }
@@ -97,7 +97,7 @@ export abstract class BackReferenceReader extends Input {
   }
 }
 
-/** An out-of-band buffer that is part of a larger ArrayBuffer. It can back a view, but not decode as a buffer. */
+/** An out-of-band buffer that is a slice of a larger ArrayBuffer, so that only views can be decoded from it. */
 export class BufferPart {
   constructor(readonly bytes: Uint8Array) {}
 

@@ -34,7 +34,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal Decides whether a buffer that reaches the threshold goes out of band. */
   bufferFilter: ((bytes: Uint8Array) => boolean) | null = null;
-  /** @internal Out-of-band buffers of earlier messages that share the list. New indexes follow theirs. */
+  /** @internal Buffers that earlier messages put in the caller's list. This message's indexes start after them. */
   before: BufferList | null = null;
 
   /** @internal */
@@ -47,10 +47,10 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** Back-reference numbers of objects whose creation arguments are being written. Referring to one is an error. */
   protected readonly uncreated: number[] = [];
   private readonly referenceMemo = new Memo();
-  // The current call's tables. A reentrant call overwrites `buffers` and `references` with its own.
+  // The lists that this call fills. They are kept apart because a reentrant call overwrites `buffers` and `references`.
   private ownBuffers = this.buffers;
   private ownReferences = this.references;
-  /** Number of out-of-band buffers added before the first view that may be rewritten. */
+  /** Number of leading out-of-band buffers that `rewriteViews` keeps, because they precede every view it rewrites. */
   private finalBuffers = 0;
 
   protected openTables(): void {
@@ -60,7 +60,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.uncreated.length > 0) this.uncreated.length = 0;
   }
 
-  /** Publishes the tables as `buffers` and `references`, and releases all tracked objects. */
+  /** Exposes this call's lists as `buffers` and `references`, and releases all tracked objects. */
   protected closeTables(): void {
     this.buffers = this.ownBuffers;
     this.references = this.ownReferences;
@@ -87,7 +87,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     const buffers = this.ownBuffers.length;
     if (this.rewrites.lastStart < 0) this.finalBuffers = buffers;
     const end = write(p);
-    // Without an extent, a view is always rewritten. An out-of-band view needs that, since its index may change.
+    // If `write` added an out-of-band buffer, omit the extent to force a rewrite: the buffer's index may change.
     this.rewrites.add({ start: p, end, write, extent: this.ownBuffers.length === buffers ? extent : undefined });
     return end;
   }

@@ -1,21 +1,21 @@
 /**
- * Up to this many objects, a linear scan beats hashing: 16 nested objects encode 25% faster than with a hash table,
- * while larger messages take 3% longer than with a limit of 8.
+ * Up to this many objects, the memo scans an array instead of hashing. That encodes 16 nested objects 25% faster, and
+ * makes larger messages 3% slower than a limit of 8 would.
  */
 const MAX_LINEAR_SCAN = 16;
 
 /**
- * Maps objects to their numbers. A WeakMap is used if objects are added one by one, since it is a third faster to fill
- * and release. A Map is used for objects from lists, which are mostly looked up, since it does that twice as fast.
+ * Maps objects to their back-reference numbers. A WeakMap is a third faster to fill and release, so it is used when
+ * objects are added one by one. A Map has twice as fast lookups, so it is used when whole lists are added.
  */
 type Numbers = Map<object, number> | WeakMap<object, number>;
 
 /** A batch of distinct, new objects that have numbers but are not in the hash table yet. */
 interface Pending {
   readonly objects: readonly object[];
-  /** Their common prototype. */
+  /** The prototype that all of `objects` share. */
   readonly kind: object;
-  /** The first object's number. */
+  /** The back-reference number of the first object. */
   readonly start: number;
   /** The increment between consecutive objects' numbers. */
   readonly step: number;
@@ -121,7 +121,7 @@ export class Memo {
     return false;
   }
 
-  /** Hashes objects with the numbers `start`, `start + step` and so on. On a repeat, rolls back and returns false. */
+  /** Adds objects to the hash table, numbered `start`, `start + step`, etc. On a repeat, undoes that; returns false. */
   private storeAll(objects: readonly object[], start: number, step: number): boolean {
     const numbers = this.hashed();
     for (let i = 0; i < objects.length; i++) {
@@ -137,7 +137,7 @@ export class Memo {
     return true;
   }
 
-  /** Returns the hash table, creating it from `few` if needed. `alone` selects a WeakMap; see `Numbers`. */
+  /** Returns the hash table, creating it if needed: a WeakMap if objects are added one by one (`alone`). */
   private hashed(alone = false): Numbers {
     if (this.numbers !== null) return this.numbers;
     this.numbers = alone ? new WeakMap() : new Map();
@@ -145,7 +145,7 @@ export class Memo {
     return this.numbers;
   }
 
-  /** Hashes the pending lists with this prototype. Usually there are none. */
+  /** Moves the pending objects with this prototype into the hash table. Usually there are none. */
   private storeKind(kind: object | null): void {
     for (const list of this.pending!) {
       if (list.kind !== kind) continue;
@@ -154,7 +154,7 @@ export class Memo {
     }
   }
 
-  /** Hashes the pending lists with this prototype, or all of them if `kind` is null. */
+  /** Moves the pending objects with this prototype into the hash table, or all of them if `kind` is null. */
   private storePending(kind: object | null): void {
     let left: Pending[] | null = null;
     for (const list of this.pending!) {

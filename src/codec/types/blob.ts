@@ -14,7 +14,7 @@ const timeOfFile = getterOf<File, number>(EngineFile.prototype, "lastModified");
 export abstract class BlobSource {
   /** Returns the bytes of a Blob, or a placeholder if they have not been read yet. */
   abstract bytesOf(blob: Blob): Uint8Array<ArrayBuffer>;
-  /** Records that `clone` is a copy of the Blob that was given `placeholder`. */
+  /** Records that `clone` is a copy of the Blob for which `bytesOf` returned `placeholder`. */
   abstract link(clone: Blob, placeholder: Uint8Array): void;
 }
 

@@ -69,7 +69,7 @@ export function isOrdinaryObject(object: object, keys: readonly string[]): boole
   return isNotBuiltin(bytes, keys) || isOrdinaryOfSize(object, keys, bytes);
 }
 
-/** Like `isOrdinaryObject`, but skips the full check if a similar object passed it; see `isOrdinaryWide`. */
+/** A faster `isOrdinaryObject`, which skips the slow check for built-ins if a similar object has passed it. */
 export function isOrdinaryMember(object: object, keys: readonly string[]): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);
@@ -77,7 +77,7 @@ export function isOrdinaryMember(object: object, keys: readonly string[]): boole
   return isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
 }
 
-/** The result of `ordinarySize` for a built-in. */
+/** Returned by `ordinarySize` instead of a size if the object is a built-in, such as a Map, and not plain. */
 export const BUILTIN = -1;
 
 /**
@@ -92,15 +92,15 @@ export function ordinarySize(object: object, keys: readonly string[]): number {
 }
 
 /**
- * Whether an object is plain, given that its size matches a built-in's, which mostly happens above six properties. The
- * full check takes longer than writing the object, so it is skipped if a similar object has passed it.
+ * Whether an object is plain even though its size matches a built-in's, as is common above six properties. The full
+ * check takes longer than writing the object, so it is skipped if a similar object has passed it.
  */
 function isOrdinaryWide(object: object, keys: readonly string[], bytes: number): boolean {
   const isSeen = areSizesKnown && !hasIndexes(keys) && hasPlainSignature(bytes, keys.length, keys[keys.length - 1]!);
   return isSeen || isOrdinaryOfSize(object, keys, bytes);
 }
 
-/** Like `isOrdinaryWide`, but always runs the full check. */
+/** Whether an object is plain. Tests it against every built-in class that can have the estimated size `bytes`. */
 function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number): boolean {
   const names = keys.length - indexCount(keys);
   return typeOfSize(object, bytes - names) === undefined && hasNoNativeState(object, keys, bytes, names);
@@ -116,7 +116,7 @@ export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]
   return typeOfSize(object, shallowSizeOf(object) - keys.length + indexCount(keys));
 }
 
-/** Returns the native class name if an object with these own keys (at least one) has unsupported native state. */
+/** Returns the object's native class if it has state that can't be encoded, or null. `keys` must not be empty. */
 export function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
   const names = keys.length - indexCount(keys);
   return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);

@@ -16,7 +16,7 @@ const serializeStep: Step = index => (index === 0 ? ".constructor" : ".serialize
 
 let built = 0;
 
-/** Returns how many objects reduce functions and serializers have built. Callers compare it around a decode. */
+/** Counts the objects built by reduce functions and serializers, so callers can tell if a decode ran user code. */
 export function builtObjects(): number {
   return built;
 }

@@ -7,7 +7,7 @@ import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 import { isEmptyAndExtensible } from "./property.ts";
 
-// Fake timers replace the global with a subclass.
+// The built-in Date class, even if fake timers have replaced the global with a subclass.
 export const EngineDate = engineClass<DateConstructor>("Date");
 const getTime = EngineDate.prototype.getTime;
 const sample = new EngineDate(0);

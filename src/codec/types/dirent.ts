@@ -16,9 +16,7 @@ const KINDS = [
 type DirentLike = Readonly<Record<(typeof KINDS)[number], () => boolean>> & Readonly<Record<string, unknown>>;
 type DirentClass = new (name: unknown, kind: number, path: unknown) => DirentLike;
 
-/**
- * A directory entry, encoded as a constructor call because its file type is not a property. Extra properties are state.
- */
+/** An `fs.Dirent`, encoded as a constructor call plus added properties, because its file type is not a property. */
 export const dirent: Composite = {
   ...reduced,
 

@@ -34,11 +34,11 @@ const isError = Error.isError as (value: unknown) => boolean;
 
 /** The standard non-enumerable own properties of errors. */
 const HIDDEN = ["message", "cause", "errors", "error", "suppressed"];
-/** Errors with a Node error code inherit these properties. On a decoded error they are own properties. */
+/** Properties that Node's coded errors (`ERR_*`) inherit. The decoder restores them as own properties. */
 const INHERITED = ["code", "name"];
 /** Properties in which JavaScriptCore records where an error was created. They are not encoded. */
 const ORIGIN: ReadonlySet<string | symbol> = new Set(["line", "column", "sourceURL", "originalLine", "originalColumn"]);
-/** Decoded errors. Their origin properties were deleted, so any `line` or `column` came from the application. */
+/** Errors that the decoder created. It deletes their `ORIGIN` properties, so any they have are the application's. */
 const decoded = new WeakSet<object>();
 
 const step: Step = (index, key) => (index < 2 ? "" : memberStep(index, key));
@@ -129,7 +129,7 @@ export function isPlainError(value: object, { plainErrors }: TypeOptions): boole
   return isError(value) || isNative(ctor) || isLegacyError(value) || accepts(domName, value);
 }
 
-/** Returns the inherited properties that an error would lose along with its class. */
+/** Returns the inherited `message`, `code` and `name`, which an error would lose if encoded as a built-in error. */
 function inheritedParts(value: Error & { readonly code?: unknown }, kind: string): unknown[] {
   const parts: unknown[] = [];
   if (!Object.hasOwn(value, "message") && value.message !== "") parts.push("message", value.message);
@@ -196,9 +196,7 @@ export const domException: Composite<DOMException> = {
   },
 };
 
-/**
- * Returns an error of the nearest built-in class, without own properties. Returns null if the value is not an error.
- */
+/** Returns an empty error of the value's nearest built-in error class, or null if the value is not an error. */
 export function emptyErrorLike(value: object): object | null {
   if (accepts(domName, value))
     return new EngineDOMException(domMessage.call(value as DOMException), domName.call(value as DOMException));

@@ -4,7 +4,7 @@ import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import { builtinTypeOf, unknownNativeClassOf } from "./builtin-objects.ts";
 
-/** Returns a typed array's class name whatever its prototype, and undefined for other values. */
+/** Returns a typed array's class name even if its prototype was replaced, and undefined for other values. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
 
 /**

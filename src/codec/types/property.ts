@@ -1,6 +1,6 @@
-/** Indexes below this fit in the element slots that JavaScriptCore allocates anyway. */
+/** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
-/** A message may allocate this many empty element slots, plus one per byte of its size. */
+/** A key such as 999 allocates empty array slots. A message may allocate this many, plus one per byte of its size. */
 const SPARE_SLOTS = 4096;
 /** Setting this index switches an object to sparse (hash table) element storage for good. */
 const SPARSE_INDEX = 100_000;
@@ -53,7 +53,7 @@ export function isSpecialKey(key: string): boolean {
   return unit < specialBelow || unit === 0x5f;
 }
 
-/** Whether a key is an index that would allocate many empty slots if its neighbors are unset. */
+/** Whether a key is an integer for which JavaScriptCore would allocate many empty array slots below it. */
 export function isFarIndex(key: string): boolean {
   const unit = key.charCodeAt(0);
   if (!(unit < 0x3a && unit > 0x30)) return false;
@@ -61,7 +61,7 @@ export function isFarIndex(key: string): boolean {
   return index >= DENSE_INDEXES && index < SPARSE_INDEX && String(index) === key;
 }
 
-/** Whether these keys would allocate empty element slots. Generated code has no slot budget, so must avoid them. */
+/** Whether these keys would allocate many empty array slots. If so, callers avoid generated code, which has no cap. */
 export function areSparse(keys: readonly string[]): boolean {
   return keys.some(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
 }

@@ -8,7 +8,7 @@ export class UrlLinks implements MessageState {
   private readonly owners = new Map<object, URL>();
   /** URLs whose `searchParams` have not been read yet; reading the property allocates an object. */
   private readonly urls: URL[] = [];
-  /** `searchParams` that were written without a URL. */
+  /** URLSearchParams that were written before the encoder saw a URL that owns them. */
   private readonly unowned = new Set<object>();
 
   add(url: URL): void {

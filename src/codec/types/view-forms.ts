@@ -38,7 +38,7 @@ export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand
   return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(bytes), at), p);
 }
 
-/** Writes an item with an out-of-band index. If an earlier view may be rewritten, marks this item for rewriting. */
+/** Writes an item that holds an out-of-band buffer's index, which may change if an earlier view is rewritten. */
 function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: number): number {
   return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeRewritable(write, p);
 }
@@ -128,7 +128,7 @@ function writeWithBuffer(
   return q;
 }
 
-/** Begins a view that refers to its buffer by index, so its size always fits an ext 8 header. */
+/** Writes the start of a view whose buffer follows as an index. Such a view always fits a one-byte size (ext 8). */
 export function writeShortView(
   encoder: EncodeContext,
   kind: number,

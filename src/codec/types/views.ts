@@ -63,7 +63,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
     if (!isBare) usedRanges.withExtras.add(value);
     if (isResizable(value)) return writeResizable(encoder, value, p);
     const bytes = lengthOfBuffer(value);
-    // A buffer with a subclass or properties stays inline. Restoring them would modify the decoding caller's buffer.
+    // Copy a buffer that has a subclass or properties. Otherwise the decoder would add them to its caller's buffer.
     return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.isOutOfBand(value, 0, bytes), p);
   },
 };
@@ -139,7 +139,7 @@ export const loneView: Leaf<LoneView> = {
     const kind = viewKind(value);
     const { buffer, byteOffset, byteLength } = value;
     if (isDetached(buffer)) encoder.refuse(value);
-    // The decoder numbers the view's buffer, so use up that number with a dummy object.
+    // The decoder gives the view's buffer a back-reference number too. Add a dummy object so that the numbers match.
     encoder.memo.add({});
     const own = new Uint8Array(buffer, byteOffset, byteLength);
     if (!encoder.isOutOfBand(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
@@ -147,7 +147,7 @@ export const loneView: Leaf<LoneView> = {
   },
 };
 
-/** Writes a view that covers its whole buffer. Both must be numbered already. */
+/** Writes a view that covers its whole buffer. The view and the buffer must already have back-reference numbers. */
 export function writeWholeView(
   encoder: EncodeContext,
   kind: number,
@@ -182,7 +182,7 @@ function isBareView(value: object): boolean {
   }
 }
 
-/** Whether a view is a non-empty Uint8Array without extras, on a fixed-length ArrayBuffer. */
+/** Whether a view is a non-empty Uint8Array with no subclass or named properties, on a fixed-length ArrayBuffer. */
 export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
   if (Object.getPrototypeOf(value) !== Uint8Array.prototype || !types.isUint8Array(value)) return false;
   const { buffer } = value;
@@ -405,7 +405,7 @@ function readKind(decoder: DecodeContext): number {
 /** Copies bytes out of the message, whose memory the caller may reuse. */
 function copyBytes(decoder: DecodeContext, start: number, size: number): Uint8Array<ArrayBuffer> {
   const { bytes } = decoder;
-  // Use `slice` only on a plain Uint8Array, because a Buffer's does not copy.
+  // Use `slice` only on a plain Uint8Array, because a Buffer's `slice` does not copy.
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return uint8Slice.call(bytes, start, start + size);
   const short = shortView(KIND_UINT8, bytes, start, size);
   if (short !== null) return short as Uint8Array<ArrayBuffer>;

@@ -13,7 +13,7 @@ import { UrlLinks } from "./url-links.ts";
 
 const EngineURL = engineClass<typeof URL>("URL");
 const hrefOf = getterOf<URL, string>(EngineURL.prototype, "href");
-/** These classes' inspect methods double as cheap brand checks; see `wrongReceiverTest`. */
+/** Calling a web class's inspect method on an object is a cheap way to rule out that it is an instance. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 const isNotURL = wrongReceiverTest(Reflect.get(EngineURL.prototype, INSPECT));
 

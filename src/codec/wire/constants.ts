@@ -38,7 +38,7 @@ export const FIXSTR = 0xa0;
 /** Extension types from this code up are objects with identity, which get a back-reference number. */
 export const FIRST_NUMBERED = 0x10;
 
-/** Extension types without identity. */
+/** Extension types that get no back-reference number. */
 export const EXT_CONSTANT = 0x00;
 export const EXT_BIGINT = 0x01;
 export const EXT_WIDE_TEXT = 0x02;
@@ -48,7 +48,7 @@ export const EXT_SYMBOL = 0x0a;
 /** Wraps an object to add its subclass, integrity level and extra properties. */
 export const EXT_WITH_EXTRAS = 0x0b;
 
-/** Packed lists, valid only in packed containers and other packed lists. Only their elements can have identity. */
+/** Columnar lists, valid only inside `EXT_PACKED_*` or each other. The list itself gets no back-reference number. */
 export const EXT_NUMBERS = 0x05;
 export const EXT_STRINGS = 0x06;
 export const EXT_DATES = 0x07;
@@ -56,7 +56,7 @@ export const EXT_RECORDS = 0x08;
 export const EXT_BACK_REFERENCES = 0x09;
 export const EXT_ARRAYS = 0x0c;
 
-/** Extension types with identity. */
+/** Extension types for objects, which get a back-reference number. */
 export const EXT_INVALID_DATE = 0x10;
 export const EXT_BUFFER = 0x11;
 export const EXT_OUT_OF_BAND = 0x12;
@@ -107,7 +107,7 @@ export const CONSTANT_HOLE = 1;
 /** The version that `EXT_GRAPH` carries. */
 export const FORMAT_VERSION = 1;
 
-/** Lengths are 32 bits. Out-of-band buffers don't count towards this limit. */
+/** Maximum message size, because MessagePack lengths have 32 bits. Out-of-band buffers don't count towards it. */
 export const MAX_MESSAGE_BYTES = 0xffffffff;
 
 /** Values nested deeper than this use an explicit stack, which is limited only by memory. */

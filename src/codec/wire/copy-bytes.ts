@@ -39,7 +39,7 @@ export function copyBytes(source: Uint8Array, target: Uint8Array, at: number): v
 
 function copyInTwoSteps(source: Uint8Array, from: number, target: Uint8Array, at: number): void {
   bounce ??= new Uint8Array(PAGE_BYTES + PIECE_BYTES);
-  // Offset the bounce buffer by half a page from both source and target.
+  // Start half a page away from the source and target (modulo the page size), so that neither copy is slow.
   const start = (from + PAGE_BYTES / 2 - ptr(bounce)) & (PAGE_BYTES - 1);
   for (let i = 0; i < source.length; i += PIECE_BYTES) {
     const size = Math.min(PIECE_BYTES, source.length - i);

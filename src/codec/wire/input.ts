@@ -3,10 +3,10 @@ import { DecodeError } from "./errors.ts";
 import { locate, type StepTable } from "./locate.ts";
 import { latin1Slice, readText } from "./text.ts";
 
-/** Short strings are sliced from a larger decoded string, the window. It is small because slices keep it alive. */
+/** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
-/** Up to this size, the string cache is as fast as slicing a window. */
+/** Strings up to this size use the string cache in `readText`, which is as fast for them as slicing a window. */
 const SHORT_BYTES = 8;
 /** If fewer strings than this are sliced from a window, windows are disabled for the rest of the message. */
 const MIN_WINDOW_USES = 3;
@@ -97,7 +97,7 @@ export abstract class Input {
     throw this.failure;
   }
 
-  /** Returns the path formatters of the extension types, which `fail` needs to report a path inside one. */
+  /** Returns each extension type's formatter of path segments, which `fail` uses to say where an error is. */
   protected abstract stepTable(): StepTable;
 
   truncated(): never {
@@ -110,7 +110,7 @@ export abstract class Input {
     if (this.budget < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
   }
 
-  /** @internal Refunds elements charged in advance, before the nested container charges them itself. */
+  /** @internal Undoes an advance `claim` just before a nested container claims the same elements again. */
   unclaim(count: number): void {
     this.budget += count;
   }
@@ -134,7 +134,7 @@ export abstract class Input {
       this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``);
   }
 
-  /** Charges a resizable buffer and its maximum size to the limits. */
+  /** Counts a resizable buffer that may grow to `bytes`. Throws if the message has too many, or they are too large. */
   claimReserve(bytes: number): void {
     if (++this.resizable > this.maxResizable) {
       this.fail(

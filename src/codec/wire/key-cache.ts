@@ -29,7 +29,7 @@ export class Key {
 /** Cached ASCII keys by hash. A collision overwrites the slot. Unused slots hold the empty key. */
 export const recentKeys: Key[] = new Array(SLOTS).fill(new Key("", 0));
 
-/** Predicts an object's first key from its key count modulo 16. */
+/** Dummy keys, indexed by an object's key count modulo 16, whose `next` predicts that object's first key. */
 export const keyHeads: readonly Key[] = Array.from({ length: 16 }, () => new Key("", 0));
 
 /** Returns the cached key for bytes `[start, end)`, adding it if needed; null if it is not ASCII or too long. */

@@ -5,7 +5,7 @@ import { readText } from "./text.ts";
 /** Path segment formatters for composite types, indexed by extension code. */
 export type StepTable = readonly ({ readonly step: Step } | undefined)[];
 
-/** A container around the invalid byte. `last` is the latest child read, and `key` is the child before that. */
+/** A container that encloses the invalid byte. `last` is the latest child read, and `key` is the child before that. */
 interface Level {
   readonly step: Step;
   readonly count: number;

@@ -5,20 +5,20 @@ import { EncodeError } from "./errors.ts";
 import { Rewrites } from "./rewrites.ts";
 import { utf8Length, utf8Write } from "./text.ts";
 
-/** Byte arrays of at least this size are deferred, so that they are copied once instead of twice. */
+/** Byte arrays of this size or more are copied only at the end, straight into the result, which saves one copy. */
 const MIN_DEFERRED_BYTES = 1 << 14;
 
 /** Thrown when the caller's memory is full, and caught by `Encoder.encodeInto`. A symbol needs no stack trace. */
 export const FULL = Symbol("the target is full");
 
-/** Up to this size, allocating and copying is three times faster than `slice`, which takes at least 40 ns. */
+/** Up to this size, copying into a new Uint8Array is three times faster than `slice`, which takes at least 40 ns. */
 const SMALL_BYTES = 1000;
 /** Up to this size, a loop takes less time than a native copy. */
 const LOOP_BYTES = 24;
 /** Up to this length, copying an ASCII string in a loop is faster than a native call. */
 const LOOP_UNITS = 20;
 
-/** Once a message grows past this size, check early whether it will exceed the limit. */
+/** When a message grows past this size, the output checks whether its strings will exceed the 4 GiB limit. */
 const LARGE_BYTES = 1 << 27;
 
 /** Returns true if encoding `root` will certainly take more than `limit` bytes. */

@@ -1,6 +1,6 @@
 // Path syntax: `$` is the root, then `.name`, `["odd name"]`, `[3]`, `.get("key")` for a Map, `.values()[3]` for a Set.
 
-/** Formats the path segment for child `index`. A map's children alternate key and value; `key` is the value's key. */
+/** Formats the path segment for child `index`. For a value in a map, `key` is the key that precedes it. */
 export type Step = (index: number, key: unknown) => string;
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;

@@ -50,7 +50,7 @@ export class ReusableOutput extends Output {
     return this.ownChunks.fill(this.bytes, end, this.headBytes);
   }
 
-  /** Like `takeMessage`, but large chunks stay views of their sources. */
+  /** Like `takeMessage`, but returns a list of pieces in which large byte arrays are views, not copies. */
   protected takePieces(end: number): Uint8Array[] {
     return this.ownChunks.pieces(this.copyStart(end), this.headBytes);
   }
@@ -82,7 +82,7 @@ export class ReusableOutput extends Output {
     if (!this.mayOverflow) super.leaveFixed(p, size);
     const written = this.bytes.subarray(0, p);
     this.useOwn();
-    // Don't defer chunks: merging them needs a new allocation, which costs more than copying them twice.
+    // Copy large byte arrays immediately. Deferring them would need a new buffer at the end, which costs more.
     this.deferredChunks = null;
     this.ensure(0, p + size);
     this.bytes.set(written);

@@ -3,7 +3,7 @@ import type { Chunk, DeferredChunks } from "./deferred-chunks.ts";
 /** Up to this size, a loop is faster than creating a view for a native copy. */
 const LOOP_BYTES = 64;
 
-// The output may be a Buffer, whose own `slice` does not copy.
+// Always use Uint8Array's `slice`: the output may be a Buffer, whose own `slice` does not copy.
 const { slice } = Uint8Array.prototype;
 
 /** The part of `Output` that is needed here. */
@@ -19,7 +19,7 @@ interface Piece {
   readonly start: number;
   readonly end: number;
   readonly write: (p: number) => number;
-  /** The range of a buffer that the piece covers. If set, the piece is rewritten only when other ranges were added. */
+  /** The buffer range that the piece wrote. If set, the piece is rewritten only if later views added to `others`. */
   readonly extent: { readonly others: readonly unknown[] } | undefined;
 }
 
@@ -72,7 +72,7 @@ export class Rewrites {
     this.clear();
     let p = pieces[0]!.start;
     const old = new OldOutput(output, deferred, p, end);
-    // Bytes gained before each piece. `moved` counts only the output buffer; `grown` also counts deferred chunks.
+    // Running totals of bytes that rewriting added before each piece: without deferred chunks (`moved`), and with them.
     const moved = [0];
     const grown = [0];
     for (const piece of pieces) {
@@ -132,7 +132,7 @@ class OldOutput {
     return size;
   }
 
-  /** Takes the next deferred chunk at or before `until`. One exactly at `until` belongs to the header before it. */
+  /** Takes the next deferred chunk up to and including offset `until`: a chunk belongs to the header before it. */
   private nextChunk(until: number): Chunk | undefined {
     const chunk = this.chunks[this.chunk];
     if (chunk === undefined || chunk.at > until) return undefined;
