@@ -15,7 +15,7 @@ interface RunOptions {
   /** Kills the process and its descendants after this time. */
   timeoutMs?: number;
   /**
-   * Kills the process on abort. If this is given, the caller must handle Ctrl-C; otherwise Ctrl-C exits this process.
+   * Kills the child when aborted. A caller that passes a signal must handle Ctrl-C itself; by default, Ctrl-C exits.
    */
   signal?: AbortSignal;
 }

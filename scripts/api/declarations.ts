@@ -20,7 +20,7 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
   const parts: string[] = [];
   for (const isReexported of [false, true]) {
     for (const from of new Set(entry.foreign.map(name => name.from))) {
-      // `export … from` does not bind the name in this file.
+      // A re-exported name also needs an import if this file uses it, because `export … from` does not bind it.
       const isNeeded = ({ name, reexported }: { name: string; reexported: boolean }) =>
         reexported === isReexported || (!isReexported && new RegExp(`\\b${name}\\b`).test(code));
       const names = entry.foreign.filter(name => name.from === from && isNeeded(name));
@@ -30,7 +30,7 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
     }
   }
   parts.push(...own);
-  // Without this, a declaration file exports everything it declares.
+  // Without `export {}`, a declaration file exports everything it declares.
   parts.push("export {};");
   const text = parts.join("\n\n");
   const references = GLOBALS.filter(([name]) => name.test(text)).map(([, reference]) => reference);

@@ -1,6 +1,6 @@
 import ts from "typescript-5.9";
 
-/** The parsed docstring of a symbol or member. Of several overloads, only the first has one. */
+/** The parsed docstring of a symbol or member. For an overloaded function, it is on the first overload. */
 export interface Docstring {
   /** The description, as written in the source. */
   text: string;

@@ -3,7 +3,7 @@ import { docstringOf, isMethod, membersOf, publicSymbols } from "./docstrings.ts
 
 /** An `@example` of a docstring. */
 export interface Example {
-  /** `Store`, or `Store.put`. */
+  /** The documented symbol, such as `Store` or `Store.put`. */
   symbol: string;
   code: string;
 }

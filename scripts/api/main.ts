@@ -21,7 +21,7 @@ async function generate(): Promise<Map<string, string>> {
   for (const entry of api.entries) {
     const reexported = entry.foreign.filter(({ reexported }) => reexported);
     const isPublic = new Set([...entry.exported, ...reexported].map(({ name }) => name));
-    // Import the entry to find which exports are values. Skip an entry without exports: it only has side effects.
+    // Import the entry to learn which exports are values. Don't import an entry that exists only for its side effects.
     const values = isPublic.size === 0 ? {} : ((await import(join(root, entry.source))) as object);
     const names = Object.keys(values).filter(name => isPublic.has(name));
     const path = `types/${entry.name}.js`;

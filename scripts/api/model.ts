@@ -13,7 +13,7 @@ export interface EntryApi extends Entry {
   exported: readonly Declared[];
   /** Types that the exports refer to, but that consumers cannot import. */
   local: readonly Declared[];
-  /** Names that belong to other entries. */
+  /** Names that this entry uses or re-exports, but that another entry declares. */
   foreign: readonly { name: string; from: Entry; reexported: boolean }[];
 }
 
@@ -78,8 +78,8 @@ class ApiReader {
   }
 
   /**
-   * Several entries may export a class. It is declared once, in the entry whose directory contains it, so that
-   * TypeScript sees a single type.
+   * Returns the entry that declares a symbol. If several entries export a class, only the one whose directory contains
+   * it declares it, so that TypeScript sees a single type.
    */
   #ownerOf(symbol: ts.Symbol): Entry | undefined {
     const source = this.#declarations.sourceOf(symbol.declarations![0]!)!;

@@ -13,7 +13,7 @@ import { isInternal } from "./model.ts";
 
 const NOTICE = "<!-- Written by `bun run types` from the docstrings. -->";
 const WIDTH = 120;
-/** A class with more methods gets its own page, unless the name would collide with its entry's page. */
+/** A class with more methods than this gets its own page, unless the class is named like its entry point. */
 const MAX_INLINE_METHODS = 12;
 
 /** Returns the API reference pages by file name. `declarations` is the content of an entry's file in types/. */

@@ -12,7 +12,7 @@ export const MEMORY_CORE = join(root, "prebuilds", "memory", "plasmid.wasm");
 
 const FLAGS = ["-Oz", "-std=c11", "-D_GNU_SOURCE", "-fvisibility=hidden"];
 
-/** Memory below this address is for malloc; the rest holds files and arrays. See `Instance`. */
+/** WebAssembly memory below this address is for malloc. Store files and arrays go above it (see `Instance`). */
 const MALLOC_BYTES = 1 << 27;
 
 const LINK = [
@@ -21,7 +21,7 @@ const LINK = [
 ];
 
 /**
- * Builds the WebAssembly core. Builds with zig, which releases use, are reproducible.
+ * Builds the WebAssembly core. Releases use zig, whose output is reproducible.
  *
  * @param zig the path of zig, or undefined to use a slower compiler from npm
  */

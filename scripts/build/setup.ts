@@ -24,7 +24,7 @@ const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/*", "spec/soak/*.c", "perf/na
 /** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
 export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {
   const library = builtLibrary(preset);
-  // A no-op CMake build takes two seconds, so skip it using a stamp file with the source hash and the built targets.
+  // Even a no-op CMake build takes two seconds. Skip it if the stamp file lists the same source hash and targets.
   const stamp = join(root, "build", preset, ".built");
   const sources = hashOfSources();
   const [builtFrom, ...built] = existsSync(stamp) ? readFileSync(stamp, "utf8").split("\n") : [];

@@ -39,7 +39,7 @@ export async function compileWithWasmClang(args: readonly string[], files: reado
   }
   // Preload the compiler quietly; otherwise it prints download progress to stdout.
   await runClang(null, {}, { fetchProgress: () => undefined });
-  // Without this library, snprintf includes an error path for long double that needs WASI imports the host lacks.
+  // Without -lc-printscan-long-double, snprintf would need WASI imports that the host does not provide.
   const { module } = await runClang(["clang", ...args, "-lc-printscan-long-double", "-o", "module"], tree);
   return module as Uint8Array;
 }

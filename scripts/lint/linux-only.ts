@@ -5,12 +5,12 @@ import { root } from "../paths.ts";
 /** Linux-specific paths and functions. */
 const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|groups)!|\bdlopen\(/;
 
-/** Code that runs only with the native core or in multi-process setups. All other code must be portable. */
+/** Files that may use Linux features, because they run only with the native core or with several processes. */
 const ALLOWED = [
   "src/native/{elf,library,platform,private-directory,symbols}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
-  "src/base/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
-  "src/capture/start.ts", // on systems without user ids, it treats no directory as private
+  "src/base/{errors,process-command}.ts", // error hints for Linux; reading other processes' command lines
+  "src/capture/start.ts", // has a fallback for systems without user ids
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link,process}/**",
   "src/tasks/protocol/worker-state.ts",

@@ -13,12 +13,12 @@ export interface Linter {
   name: string;
   /** Matches the files whose changes can affect the result. */
   inputs: RegExp;
-  /** With `write`, applies fixes where possible. May check only the `changed` files. */
+  /** Runs the linter, applying fixes if `write` is set. If `changed` is given, it may skip all other files. */
   lint: (write: boolean, changed?: readonly string[]) => Promise<CommandResult>;
 }
 
 export const linters: Linter[] = [
-  // Runs first, because the checkout's own code is type-checked against the generated declarations.
+  // "types" comes first, because it generates the declarations that the type checks below read.
   { name: "types", inputs: /^(src|types|scripts|docs\/api)\/|^docs\/cli\.md$|^package\.json$/, lint: lintTypes },
   { name: "tsc", inputs: /\.(ts|json)$/, lint: () => tsc(".") },
   { name: "biome", inputs: /\.(ts|json|grit)$/, lint: biome },

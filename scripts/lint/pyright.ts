@@ -13,7 +13,7 @@ export async function checkPythonTypes(tree = root): Promise<CommandResult> {
   const checked = files.filter(file => !exclude.includes(file));
   if (checked.length === 0) return { code: 0, output: "" };
   const python = findPython("numpy");
-  // Unresolved imports are warnings, so fail on warnings only if numpy is installed.
+  // Treat warnings as errors only if numpy is installed. Without it, every import of numpy causes a warning.
   const options = python === undefined ? [] : ["--pythonpath", python, "--warnings"];
   return await run([process.execPath, join(root, "node_modules/pyright/index.js"), ...options, ...checked], {
     cwd: tree,

@@ -10,7 +10,7 @@ export const PLATFORMS_DIRECTORY = join(root, "build", "platforms");
 
 /** The oldest version that the package supports. */
 export const OLDEST_BUN = "1.4.5";
-/** The version that new users get, on which `verify:full` repeats the specs. */
+/** The Bun version that a fresh install gets. `verify:full` runs the specs on it too. */
 export const NEWER_BUN = "1.5.0";
 
 /** The checksums of pinned versions in the npm registry. */

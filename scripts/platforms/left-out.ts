@@ -6,7 +6,7 @@ import { coreTests } from "../test/core.ts";
 
 /** A test that does not run on a platform. */
 export interface LeftOut {
-  /** The file. */
+  /** The path of the test file. */
   test: string;
   /** The test's name, or undefined for the whole file. */
   name?: string;

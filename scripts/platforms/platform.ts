@@ -20,7 +20,7 @@ export interface Platform {
   env: Record<string, string>;
   /** Additional environment variables for Bun only. */
   bunEnv: Record<string, string>;
-  /** Command prefix for C tests; empty if they run natively. */
+  /** The emulator command to put in front of a C test's executable; empty if the tests run natively. */
   startCore: string[];
   /** The command that starts Bun. Undefined for arm64 with musl, which runs only statically linked C tests. */
   bun?: string[];

@@ -7,18 +7,18 @@ import { installDebianPackages } from "../tools/debian.ts";
 import { MissingError } from "./missing.ts";
 
 /**
- * The QEMU package for running Bun, which includes an arm64 C library. QEMU before version 8 rejects the zero-length
- * `mprotect` that Bun uses for resizable buffers.
+ * The conda package of the QEMU that runs Bun; it includes an arm64 C library. Bun needs QEMU 8 or newer, because older
+ * versions reject the zero-length `mprotect` that Bun uses for resizable buffers.
  */
 const PACKAGE = "qemu-execve-aarch64=10.2.2";
 const PREFIX = join(root, "build", "qemu");
 const QEMU_FOR_BUN = join(PREFIX, "bin", "qemu-execve-aarch64");
 
-/** The C tests use Debian's QEMU instead, because version 10 kills a forked process that starts a thread. */
+/** Debian's older QEMU, which runs the C tests. QEMU 10 would kill a forked process that starts a thread. */
 const QEMU_FOR_CORE = "/usr/bin/qemu-aarch64-static";
 
 export interface Emulator {
-  /** Command prefixes for running arm64 executables. */
+  /** The command prefixes that run Bun (`startBun`) and the C tests (`startCore`) under arm64 emulation. */
   startBun: string[];
   startCore: string[];
   env: Record<string, string>;

@@ -28,7 +28,7 @@ async function provideCore(target: TargetName): Promise<void> {
   const core = coreFor(target);
   if (typeof zig === "string") return await prebuild(zig, core);
   if (target !== host) throw new Error(zig.missing);
-  // Remove any stale prebuilt library, which the executable would embed instead.
+  // Remove any stale prebuilt library, or the executable would embed it instead of the one copied below.
   rmSync(prebuiltLibrary(core), { force: true });
   mkdirSync(dirname(prebuiltLibrary(target)), { recursive: true });
   copyFileSync(builtLibrary("release"), prebuiltLibrary(target));
@@ -54,7 +54,7 @@ export async function compileBinary(target: TargetName, directory: string, file:
     "--minify-whitespace",
     // Without bytecode, parsing takes two thirds of the startup time.
     ...["--bytecode", "--format=esm"],
-    // A server must not pick up settings from whatever directory it is started in.
+    // Don't load .env or bunfig.toml: a server must not pick up settings from the directory it happens to start in.
     "--no-compile-autoload-dotenv",
     "--no-compile-autoload-bunfig",
     ...ENTRIES,

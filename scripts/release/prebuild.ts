@@ -16,7 +16,7 @@ export const TARGETS = {
 
 export type TargetName = keyof typeof TARGETS;
 
-/** The packaged cores and their zig targets. The glibc build also runs on musl, which has every function it uses. */
+/** The zig target of each packaged library. There is no musl build, because the glibc build also runs on musl. */
 export const CORES = {
   "linux-x64": TARGETS["linux-x64-glibc"],
   "linux-arm64": TARGETS["linux-arm64-glibc"],

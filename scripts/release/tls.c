@@ -4,6 +4,6 @@ __attribute__((visibility("default"))) void *__tls_get_addr(void *index) {
 }
 
 #ifdef __aarch64__
-/* Read by the stack protector. */
+/* On arm64, glibc's loader also defines this variable, which the stack protector reads. */
 __attribute__((visibility("default"))) void *__stack_chk_guard;
 #endif

@@ -23,7 +23,7 @@ async function namesFrom(command: string[]): Promise<string[]> {
   return output.split("\0").slice(0, -1);
 }
 
-/** Specs that check the files of a directory without importing them. */
+/** Maps a top-level path to the specs that read its files without importing them. */
 const READERS: Readonly<Record<string, string>> = {
   "README.md": "spec/{docs,links}.spec.ts",
   docs: "spec/{docs,links,reliability}.spec.ts",
@@ -33,9 +33,9 @@ const READERS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Groups the specs related to the changed files, closest first: changed specs; specs named after a changed file; direct
- * importers; specs of the same feature (`spec/cache/` for `src/cache/`); and indirect importers in the `verify` tier,
- * by distance.
+ * Returns the specs related to the changed files, in groups from most to least related: changed specs; specs named
+ * after a changed file; specs that import one directly; specs of the same feature (`spec/cache/` for `src/cache/`); and
+ * specs of `bun run verify` that import one indirectly, with one group per import distance.
  */
 export function nearestSpecs(changed: readonly string[], tree = root): string[][] {
   const files = [...new Bun.Glob("{examples,perf,scripts,spec,src}/**/*.ts").scanSync(tree)].sort();
@@ -69,8 +69,8 @@ function importersIn(files: readonly string[], tree: string): Map<string, Set<st
 }
 
 /**
- * Returns the C tests that use a changed file, by including its header or calling one of its public functions. If there
- * are none, the search widens to the file's users, and finally to the other files in its directory.
+ * Returns the C tests that use a changed file, by including its header or calling its public functions. If none do,
+ * looks for tests that use it indirectly, and then for tests that use other files in its directory.
  */
 export function nearestCoreTests(changed: readonly string[], tree = root): string[] {
   const files = ["csrc", TESTS]
@@ -87,7 +87,7 @@ export function nearestCoreTests(changed: readonly string[], tree = root): strin
   return [...found].sort();
 }
 
-/** Searches outward from `start` through its users, and returns the closest tests. */
+/** Returns the tests that depend on the `start` units through the fewest intermediate files. */
 function nearest(start: readonly string[], users: ReadonlyMap<string, Set<string>>, tests: Set<string>): string[] {
   const found = levels(start, users).map(level => level.filter(unit => tests.has(unit)));
   return found.find(level => level.length > 0) ?? [];
@@ -105,7 +105,7 @@ function* levels(start: readonly string[], users: ReadonlyMap<string, Set<string
 
 const TESTS = "spec/csrc";
 
-/** A C file and its header are one unit. */
+/** Strips the extension, so that a C file and its header count as one unit. */
 const unitOf = (path: string) => path.replace(/\.[ch]$/, "");
 
 const INCLUDE = /^[ \t]*#[ \t]*include[ \t]*"([^"]+)"/gm;

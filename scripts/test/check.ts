@@ -1,4 +1,4 @@
-/** `bun run check`: lint, types, and the tests near the change, in about half a minute. */
+/** `bun run check`: runs the linters and the tests most related to the changed files, in about half a minute. */
 import { changedFiles, nearestCoreTests, nearestSpecs } from "./changed.ts";
 import { buildTargets, coreTests, runCoreFiles } from "./core.ts";
 import { quick } from "./environment.ts";

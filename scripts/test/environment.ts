@@ -4,10 +4,10 @@ import { builtLibrary } from "../paths.ts";
 
 export type Environment = Record<string, string>;
 
-/** Fewer repetitions, for C tests and for slow environments. */
+/** Makes tests run fewer repetitions. Used for the C tests and on slow platforms. */
 export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
 
-/** All repetitions: see spec/support/long.ts. */
+/** Makes specs run their full number of repetitions (see spec/support/long.ts). */
 export const long: Environment = { PLASMID_TEST_LONG: "1" };
 
 /**
@@ -16,7 +16,7 @@ export const long: Environment = { PLASMID_TEST_LONG: "1" };
  */
 export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debug"), ...long, ...quick };
 
-/** The runner chooses the seed of the random specs, so that it is known even after a crash or a hang. */
+/** Sets the seed for randomized specs. The runner picks it, so that it can report the seed even if a spec crashes. */
 export const seeded: Environment = { PLASMID_TEST_SEED: process.env.PLASMID_TEST_SEED ?? String(randomInt(2 ** 31)) };
 
 /** A command line with its variables, quoted for a shell. */

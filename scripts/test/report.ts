@@ -1,4 +1,4 @@
-/** A failed test, or a failed step without tests. */
+/** A failed test, or the failure of a step that runs no tests, such as a linter. */
 export interface Failure {
   name: string;
   output: string;
@@ -11,13 +11,13 @@ export interface Outcome {
   passed: number;
   skipped?: number;
   failures: Failure[];
-  /** Always shown: the tests that did not run, and the reasons. */
+  /** A note that is printed even on success, such as which tests did not run and why. */
   note?: string;
 }
 
-/** The result of a step without tests that succeeded. */
+/** The outcome of a successful step that runs no tests. */
 export const done: Outcome = { passed: 1, failures: [] };
-/** The result of a step without tests that failed. */
+/** Returns the outcome of a failed step that runs no tests. */
 export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
 
 export function sumOf(outcomes: readonly Outcome[]): Outcome {

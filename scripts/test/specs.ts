@@ -1,4 +1,4 @@
-/** Runs each spec file in its own process, which contains crashes and isolates native state. */
+/** Runs each spec file in its own process, so that a crash or leftover native state cannot affect other files. */
 import { excerpt, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
@@ -25,7 +25,7 @@ export interface SpecOptions {
 
 /** A spec file that takes longer is assumed to hang. */
 const SPEC_TIMEOUT_MS = 300_000;
-/** Generous, because some tests run hundreds of garbage collections, which is slow on a busy machine. */
+/** The timeout per test. It is long because some tests run hundreds of garbage collections, even on a busy machine. */
 const TEST_TIMEOUT_MS = 60_000;
 
 /** The command that runs a spec file. */
@@ -58,7 +58,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
 /** Most benchmark specs measure time, so they need an idle machine. */
 const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
 
-/** The minimum load of a spec, even one that mostly waits. It limits concurrency to three specs per core. */
+/** Every spec counts as using at least this many cores. With 1.5 slots per core, at most three specs share a core. */
 const MIN_LOAD = 0.5;
 
 function loadOf(spec: string, [wallS, cpuS]: Time = [1, 1]): number {

@@ -22,7 +22,7 @@ interface Stage {
 /** Runs specs with all their repetitions. The timeouts are longer, because some files then take minutes. */
 const runLong = (specs: readonly string[]): Promise<Outcome> => runSpecs(specs, { env: long, slowness: 3 });
 
-/** A stage that runs its own specs, after building the targets that they load. */
+/** Creates a stage that builds the CMake `targets`, then runs the specs that tiers.ts assigns to `name`. */
 function specStage(name: Tier, about: string, programs: readonly Program[], targets: readonly string[] = []): Stage {
   const work = async (): Promise<Outcome> => {
     if (targets.length > 0) await buildTargets("release", targets);
@@ -34,7 +34,7 @@ function specStage(name: Tier, about: string, programs: readonly Program[], targ
 function core(report: Report): Promise<unknown> {
   return Promise.all([
     report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
-    // The sanitizer presets select a quick run themselves.
+    // No `quick` environment is passed here, because the sanitizer presets already select fewer repetitions.
     ...(["debug", "asan", "tsan"] as const).map(preset =>
       report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"])),
     ),

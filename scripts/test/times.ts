@@ -24,9 +24,9 @@ export interface Choice {
 }
 
 /**
- * Selects tests until their total CPU time reaches `limitS`, skipping any whose wall time exceeds that limit. The
- * groups are taken in order, and the cheapest test of each first. A test without a recorded time counts as free, so new
- * tests always run.
+ * Selects tests until their total CPU time reaches `limitS`, skipping any whose wall time exceeds that limit. Goes
+ * through the groups in order, and through each group from the cheapest test up. A test without a recorded time counts
+ * as free, so new tests always run.
  */
 export function choose(groups: readonly (readonly string[])[], limitS: number, times = readTimes()): Choice {
   const timeOf = (path: string): Time => times[path] ?? [0, 0];

@@ -1,9 +1,9 @@
 import { run } from "../command.ts";
 
-/** Serializes installs, because apt cannot run concurrently. */
+/** The most recent install. Each new one waits for it, because apt cannot run concurrently. */
 let previous: Promise<unknown> = Promise.resolve();
 
-/** An unresponsive mirror must not block the tests. */
+/** The time limit for each apt command, so that an unresponsive mirror cannot block the tests forever. */
 const APT_TIMEOUT_MS = 600_000;
 
 /** Installs packages if apt is available and the user is root. The caller must check whether it worked. */

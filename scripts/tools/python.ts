@@ -13,7 +13,7 @@ const ARROW_PACKAGES = [
   "python-duckdb=1.5.1",
 ];
 const ARROW_PREFIX = join(root, "build", "python");
-/** Lists the installed packages. It is written last, so that an interrupted or outdated installation is repeated. */
+/** A file that lists the installed packages. If it is missing or outdated, the installation runs again. */
 const ARROW_STAMP = join(ARROW_PREFIX, "packages.txt");
 
 /**

@@ -4,7 +4,7 @@ import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
 
-/** Pinned, so that the libraries are reproducible. */
+/** The compiler version is pinned, so that builds of the released libraries are reproducible. */
 export const ZIG_VERSION = "0.15.2";
 
 const PREFIX = join(root, "build", "zig");

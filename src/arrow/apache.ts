@@ -66,7 +66,7 @@ export class Apache implements Library {
   store(table: object): [StoredSchema, StoredBatch[]] {
     const { schema, batches } = table as Table;
     const writer = new ChunkWriter();
-    // A batch without rows may lack the data of its columns.
+    // Skip empty batches, which may have no column data at all.
     const nonEmpty = batches.filter(batch => batch.numRows > 0);
     const columns = nonEmpty[0]?.data.children;
     // The library's schema gives same-named columns the type of the last one, so take each type from the column data.
@@ -92,7 +92,7 @@ export class Apache implements Library {
       const children = columns.map((column, i) => this.#data(schema.fields[i]!.type, fields[i]!, column, dictionaries));
       return new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as Table["batches"][number];
     });
-    // Use the first batch's schema: RecordBatch changes the types of same-named columns, and the Table must match it.
+    // RecordBatch changes the types of same-named columns. Give the Table a batch's schema, so that the two match.
     return new Table(loaded[0]?.schema ?? schema, loaded) as object;
   }
 

@@ -1,6 +1,6 @@
 import { hasBit } from "./bits.ts";
 
-/** Size of a view: a length, then either a short inline value or a 4-byte prefix, a buffer index and an offset. */
+/** Bytes per Arrow binary view: a length, then a short inline value, or else a prefix, buffer index and offset. */
 export const VIEW_BYTES = 16;
 export const MAX_INLINE_BYTES = 12;
 

@@ -15,8 +15,8 @@ import {
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /**
- * Validates the buffer sizes of a table written by another process. Otherwise the libraries would return undefined for
- * missing elements, and allocate memory to pad short columns.
+ * Validates the buffer sizes of a table written by another process. Without this check, the Arrow libraries would
+ * return undefined for missing elements, and allocate memory to pad short columns.
  *
  * @throws InvalidArgumentError if a column does not have the elements that its batch declares.
  */
@@ -63,7 +63,7 @@ function lastOffset(type: TypeInfo, { length, buffers }: StoredArray): number {
   return offsetBytes(type) === 8 ? Number(offsets.getBigUint64(length * 8, true)) : offsets.getUint32(length * 4, true);
 }
 
-/** The minimum size of each buffer after the validity bitmap. Buffers addressed by offsets may have any size. */
+/** Returns the minimum size of each buffer that follows the validity bitmap. Variable-size data buffers are omitted. */
 function minBytes(type: TypeInfo, length: number): number[] {
   if (type.typeId === Type.Bool) return [Math.ceil(length / 8)];
   if (type.typeId === Type.Union) return type.mode === 1 ? [length, length * 4] : [length];

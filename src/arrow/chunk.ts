@@ -16,9 +16,9 @@ export interface Chunk {
   readonly validity?: Uint8Array | null;
   readonly values?: Elements | null;
   readonly offsets?: Offsets | null;
-  /** List views only. */
+  /** The length of each list. Present only in ListView and LargeListView columns. */
   readonly sizes?: Offsets | null;
-  /** Unions only. */
+  /** The type id of each row's value. Present only in Union columns. */
   readonly typeIds?: Int8Array | null;
   /** The data buffers of a Utf8View or BinaryView column. */
   readonly dataBuffers?: readonly Uint8Array[];
@@ -32,7 +32,7 @@ export interface Dictionary {
   parts(): readonly Chunk[];
 }
 
-/** Converts chunks to stored arrays, each dictionary once. Copies only bitmaps and offsets that need rebasing. */
+/** Converts chunks to stored arrays, sharing their buffers where possible. A dictionary is converted only once. */
 export class ChunkWriter {
   readonly #dictionaries = new Map<object, readonly StoredArray[]>();
 

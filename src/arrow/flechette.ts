@@ -83,7 +83,7 @@ interface Table {
 /** Caches a Column per dictionary and type object, because flechette's writer can't share one between types. */
 type Dictionaries = Map<readonly StoredArray[], Map<LibraryType, Column>>;
 
-/** The batch lengths of loaded tables without columns. Kept here because flechette has nowhere to store them. */
+/** The row count of each batch, for tables that have no columns. flechette records lengths only in columns. */
 const lengthsWithoutColumns = new WeakMap<object, number[]>();
 
 /** Arrow metadata version V5 (encoded as 4), and little-endian byte order. */
@@ -195,7 +195,7 @@ export class FlechetteLibrary implements Library {
     const data = rest.shift();
     const values = data && viewAs(own.values ?? Uint8Array, data);
     const BatchType = this.#flechette.batchType(type, this.#options, field.metadata) as Constructor;
-    // flechette cannot construct a decimal batch with a negative scale.
+    // flechette rejects a negative decimal scale, so build the batch with scale 0 and multiply its values by `factor`.
     const factor = typeId === Type.Decimal && facts.scale! < 0 ? 10 ** -facts.scale! : undefined;
     const batch = new BatchType({
       ...{ length, nullCount, typeIds, offsets, sizes },
@@ -220,7 +220,7 @@ export class FlechetteLibrary implements Library {
     return batch;
   }
 
-  /** Attaches a dictionary. flechette's own method decodes every value, and throws if JavaScript can't hold one. */
+  /** Attaches a dictionary to a batch lazily. flechette's own method decodes all values up front, which can throw. */
   #setDictionary(batch: Batch, field: StoredField, parts: readonly StoredArray[], dictionaries: Dictionaries): void {
     const type = batch.type.dictionary!;
     const columns = dictionaries.getOrInsertComputed(parts, () => new Map());

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 
-/** Arrow's type ids, which both libraries use. */
+/** Arrow's type ids. apache-arrow and flechette use the same numbers. */
 export const Type = {
   Dictionary: -1,
   Null: 1,

@@ -52,10 +52,10 @@ export function describe({ name, type, nullable, metadata }: LibraryField): Stor
   };
 }
 
-/** Copies the parameters by name, because some are getters that a spread would skip. */
+/** Copies a type's parameters one by one, because some are getters, which a spread would skip. */
 function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds }: LibraryType): TypeInfo {
   return { typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds };
 }
 
-/** The keys of `Type`, from which both libraries derive the names of their type constructors. */
+/** Maps each type id to its name. apache-arrow and flechette name their type constructors after these names. */
 export const TYPE_NAMES = new Map<number, string>(Object.entries(Type).map(([name, id]) => [id, name]));

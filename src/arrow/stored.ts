@@ -26,7 +26,7 @@ export interface StoredField {
   readonly nullable: boolean;
   readonly metadata?: ReadonlyMap<string, string>;
   readonly children?: readonly StoredField[];
-  /** The type of the values, if the column contains indexes of a dictionary. */
+  /** For a dictionary-encoded column, the type of the dictionary's values. `format` is then the type of the indexes. */
   readonly dictionary?: StoredField;
   readonly ordered?: boolean;
   readonly keysSorted?: boolean;

@@ -1,14 +1,14 @@
 import { LoneView } from "../codec/types/views.ts";
 import type { Elements, StoredArray, StoredBatch } from "./stored.ts";
 
-/** A buffer is encoded whole if its gaps total at most this many bytes, or 1/PADDING_DIVISOR of its used bytes. */
+/** Unused bytes tolerated between the arrays in one buffer: this many, or the used bytes / PADDING_DIVISOR if more. */
 const PADDING_BYTES = 4096;
 const PADDING_DIVISOR = 32;
 
 /**
- * Keeps unused bytes out of the encoding. A whole table's arrays are adjacent in a few buffers, which are encoded
- * whole. A slice's arrays are far apart, so each is encoded separately. Afterwards the batches may contain LoneViews,
- * so only the encoder can use them.
+ * Keeps unused bytes out of an encoded table. The encoder normally writes a shared ArrayBuffer in one piece, including
+ * the gaps between arrays. Where the gaps are large, as in a slice of a table, this wraps each array in a LoneView,
+ * which is encoded separately. Afterwards only the encoder can use the batches.
  */
 export function trimBuffers(batches: readonly StoredBatch[]): void {
   const arrays = arraysOf(batches);
@@ -28,7 +28,7 @@ export function trimBuffers(batches: readonly StoredBatch[]): void {
       if (elements === null) continue;
       const { used, start, end } = byBuffer.get(elements.buffer) ?? { used: 0, start: 0, end: 0 };
       const isSparse = end - start - used > Math.max(PADDING_BYTES, used / PADDING_DIVISOR);
-      // An empty array uses no bytes, but would still pull its buffer into the encoding.
+      // Copy an empty array, because even an empty view would cause its underlying buffer to be encoded.
       if (elements.byteLength === 0) buffers[i] = copyOf(elements);
       else if (!(elements.buffer instanceof ArrayBuffer) || elements.buffer.resizable) buffers[i] = copyOf(elements);
       else if (isSparse) (buffers as unknown[])[i] = new LoneView(elements as ArrayBufferView<ArrayBuffer>);

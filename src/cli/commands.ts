@@ -24,7 +24,7 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   inspect: async () => (await import("./commands/inspect.ts")).inspect,
   bench: async () => (await import("./commands/bench.ts")).bench,
   serve: async () => {
-    // SIGHUP would kill the process while the modules load. Ignoring it is safe: the settings are read afterwards.
+    // SIGHUP (reload settings) would kill the process during this import. Ignore it: the settings are not read yet.
     process.on("SIGHUP", () => {});
     return (await import("./commands/serve.ts")).serve;
   },

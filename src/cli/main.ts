@@ -7,7 +7,7 @@ import { Failure, UsageError } from "./shared/command.ts";
 import { Interrupted } from "./shared/interrupt.ts";
 import { isClosedPipe, report, sanitized } from "./shared/output.ts";
 
-// Sanitize each warning before the runtime's own listener prints it.
+// Escape control characters and mask passwords in each warning, before the runtime's own listener prints it.
 process.prependListener("warning", warning => {
   warning.message = sanitized(warning.message);
 });

@@ -48,7 +48,7 @@ export interface ArrowInput {
   read(): flechette.Table;
 }
 
-/** `fromArrow` in two steps, for a caller that limits decompression. */
+/** Like `fromArrow`, but reads only the metadata, so that the caller can check the decompressed size first. */
 export function openArrow(bytes: Uint8Array): ArrowInput {
   const tables = adapter();
   const ipc = reportingDamage(() => new IpcReader(bytes));

@@ -1,6 +1,6 @@
 /**
- * Exact values of Arrow cells, read from the raw buffers. flechette's own accessors round decimals and timestamps, throw on large
- * integers, strip a leading byte-order mark, and merge fields that have the same name.
+ * The exact value of an Arrow cell, read from the raw buffers. flechette's own accessors round decimals and timestamps,
+ * throw on large integers, strip a leading byte-order mark, and merge fields that have the same name.
  */
 import type { Table } from "@uwdata/flechette";
 import { hasBit } from "../arrow/bits.ts";
@@ -49,7 +49,7 @@ export function rowsOf({ names, children, numRows }: Table): Group {
   return new Group(numRows, structReader(names.map(String), columns));
 }
 
-/** Cached dictionary readers. Many batches can share a dictionary that itself has many batches. */
+/** One reader per dictionary, cached because many batches can share a dictionary, and building its reader is costly. */
 type Dictionaries = Map<Column, Reader>;
 
 function columnReader(column: Column, dictionaries: Dictionaries): Reader {

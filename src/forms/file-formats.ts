@@ -10,7 +10,7 @@ export type OwnFormat = Exclude<Form["name"], "raw"> | "jsonLines" | "save";
 interface FileFormat {
   /** A description that completes the phrase "it is ...". */
   readonly name: string;
-  /** The format to read the file (or the output of `command`) as. Undefined if that depends on the contents. */
+  /** The format in which to import the file, after running `command` if there is one. Undefined if unknown. */
   readonly readAs?: OwnFormat;
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
@@ -41,7 +41,7 @@ const compressed = (program: string) => ({
 
 const UNZIP = "python -m zipfile -e FILE DIRECTORY";
 
-/** The signatures match the first bytes as Latin-1. The first match wins. */
+/** Binary formats by signature, which is matched against a file's first bytes as Latin-1. The first match wins. */
 const BINARY_FORMATS: readonly (readonly [signature: string | RegExp, format: FileFormat])[] = [
   ["\x93NUMPY", { name: "a .npy file", readAs: "npy" }],
   ["ARROW1", { name: "an Arrow file", readAs: "arrow" }],
@@ -91,7 +91,7 @@ const JSON_LINES: FileFormat = {
   readAs: "jsonLines",
 };
 
-/** Converts JSON Lines to a JSON array. Unlike older versions of jq, Python keeps large integers. */
+/** A shell command that converts JSON Lines to a JSON array. It uses Python because old jq rounds large integers. */
 export const JSON_LINES_TO_JSON = python(
   'json; json.dump([json.loads(line) for line in open(sys.argv[1], "rb") if line.strip()], sys.stdout)',
   "FILE > OUT.json",
@@ -119,7 +119,7 @@ export function explainFormat(
   return readAs === given ? undefined : `it is ${name}: ${howToRead(readAs)}`;
 }
 
-/** Returns why a file was rejected. `explanation` follows a syntax or decode error, and replaces any other error. */
+/** Returns why a file was rejected. `explanation` is appended to a syntax or decode error, and replaces others. */
 export function reasonOf(error: unknown, explanation: string | undefined): string {
   const { message } = error as Error;
   if (explanation === undefined) return message;
@@ -163,10 +163,10 @@ function textOrEmpty(bytes: Uint8Array): string {
   }
 }
 
-/** Earlier delimiters win ties. The comma is last because other formats may contain decimal commas. */
+/** CSV delimiters; the earlier one wins a tie. The comma is last because it also appears in numbers such as 1,5. */
 const DELIMITERS = { "\t": "tab-separated CSV (TSV)", ";": "CSV with semicolons", "|": "CSV with bars", ",": "CSV" };
 
-/** Detects CSV: at least two lines, and at least half of all lines, have the same count of one delimiter. */
+/** Detects CSV: one delimiter must split at least half of the lines (and at least two) into equally many fields. */
 function csvFormatOf(head: string, encoding: string): FileFormat | undefined {
   const lines = head.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
   const candidates = Object.entries(DELIMITERS).flatMap(([delimiter, name]) => {

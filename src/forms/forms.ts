@@ -18,9 +18,7 @@ export interface Form {
   /** Whether the format can represent the value without loss. */
   fits(value: unknown): boolean;
   write(value: unknown): Uint8Array;
-  /**
-   * Like `write`, but returns views of large arrays instead of copying them. Asynchronous if the value contains Blobs.
-   */
+  /** Like `write`, but returns views of large arrays, not copies. Returns a promise if the value contains Blobs. */
   pieces?(value: unknown): Pieces | Promise<Pieces>;
   /** @throws if the bytes are not of this form */
   read(body: Uint8Array): unknown;
@@ -82,7 +80,7 @@ export const FORMS: readonly Form[] = [
     fits: () => true,
     write: value => encode(value),
     pieces: encodePieces,
-    // The application's classes are not available in this process.
+    // Keep instances of unknown classes as opaque values, because this process doesn't have the application's classes.
     read: body => decode(body, { unknown: "keep" }),
   },
 ];

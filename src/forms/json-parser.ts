@@ -1,4 +1,4 @@
-/** Maximum nesting of arrays and objects. Each level takes several hundred bytes until the value is stored. */
+/** Maximum nesting of arrays and objects, because each level costs several hundred bytes of memory. */
 export const MAX_JSON_DEPTH = 100_000;
 /** Maximum number of digits in an integer, because converting one to a BigInt takes superlinear time. */
 export const MAX_JSON_DIGITS = 10_000;
@@ -43,7 +43,7 @@ export class JsonParser {
           continue;
         }
       } else value = first === '"' ? this.#string() : this.#scalar();
-      // Adds the value to its container, and closes those that end here.
+      // Add the value to its parent, then close every array or object that ends after it.
       for (;;) {
         const parent = open.at(-1);
         if (parent === undefined) return this.#peek() === undefined ? value : this.#expected("nothing after the value");

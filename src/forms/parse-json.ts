@@ -1,7 +1,7 @@
 import { decodeText } from "../base/text-file.ts";
 import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 
-/** No JSON string contains a bare carriage return, so it can only end a line. */
+/** Matches a line. Splitting at carriage returns is safe, because JSON strings cannot contain them unescaped. */
 const LINES = /[^\r\n]+/g;
 
 /** Reads a JSON file. Integers that a double cannot hold become BigInts. @throws SyntaxError with the line and column */
@@ -63,7 +63,7 @@ function isTooDeep(json: string): boolean {
   return false;
 }
 
-/** Whether the nesting may exceed `MAX_JSON_DEPTH`. Counts opening brackets, except for siblings as in `},{`. */
+/** Whether the nesting may exceed `MAX_JSON_DEPTH`. Counts opening brackets, except those right after a closing one. */
 function hasManyOpenings(json: string): boolean {
   let count = 0;
   for (const bracket of ["[", "{"]) {

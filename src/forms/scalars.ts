@@ -6,15 +6,15 @@ export class Scalar {
   ) {}
 }
 
-/** Indexed by Arrow's time unit. */
+/** The symbol of each time unit, indexed by Arrow's `TimeUnit` value. */
 const UNITS = ["s", "ms", "us", "ns"];
 const PER_SECOND = [1n, 1000n, 1_000_000n, 1_000_000_000n];
 const NANOSECONDS = PER_SECOND.toReversed();
 
-/** The digit count of the widest decimal. A scale can be any 32-bit integer, so larger scales use exponent notation. */
+/** Decimals with a larger scale are shown in exponent notation. 76 is the digit count of Arrow's widest decimal. */
 const MAX_PLAIN_SCALE = 76;
 
-/** The Gregorian calendar repeats every 400 years. */
+/** The length of 400 years in each time unit. The Gregorian calendar repeats with this period. */
 const PER_CYCLE = PER_SECOND.map(count => 146_097n * 86_400n * count);
 
 /** Formats a 64-bit integer as JSON, quoted if `JSON.parse` would round it. */

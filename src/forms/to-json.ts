@@ -38,7 +38,7 @@ const MAX_STRING_LENGTH = 2 ** 31 - 1;
 /** Writes JSON text directly. Going through JavaScript values would reorder integer keys and round decimals. */
 class Writer {
   readonly #options: JsonOptions;
-  /** The objects that contain the current part. */
+  /** The objects that enclose the value being written, for detecting cycles. */
   readonly #ancestors = new Set<object>();
   readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
   readonly #labels = new Map<string, string>();
@@ -117,7 +117,7 @@ class Writer {
   }
 
   #cell(cell: Cell): string {
-    // In a table, null means a missing value, so NaN and the infinities need another spelling.
+    // Write NaN and the infinities as strings, because in a table null means a missing value.
     if (typeof cell === "number") return Number.isFinite(cell) ? numberJson(cell) : `"${cell}"`;
     if (typeof cell === "bigint") return int64Json(cell);
     if (cell instanceof Scalar) return cell.json;
@@ -154,7 +154,7 @@ class Writer {
     return keys === undefined ? `[${body}]` : `{${body}}`;
   }
 
-  /** Returns a quoted key followed by a colon. The first keys seen are cached, because rows repeat them. */
+  /** Returns a quoted key followed by a colon. Caches up to `MAX_LABELS` results, because rows repeat their keys. */
   #label(key: string): string {
     let label = this.#labels.get(key);
     if (label === undefined) {

@@ -5,9 +5,9 @@ import type { Body } from "./http/forms.ts";
 const MAX_COPIED_BYTES = 128 * 2 ** 20;
 /** Limit on the total bytes of large request bodies buffered in memory. */
 const MAX_READ_BYTES = 256 * 2 ** 20;
-/** A body is charged at most 1/MIN_BODIES of a memory budget, so that this many always fit. */
+/** This many bodies always fit in a memory budget: even a huge body counts as only 1/MIN_BODIES of the budget. */
 const MIN_BODIES = 4;
-/** Maximum entries in the ETag cache. A key includes the Accept header, so it can be up to 16 KiB. */
+/** Maximum entries in the ETag cache. Kept low because a key includes the Accept header, which can be 16 KiB. */
 const MAX_TAGS = 1024;
 
 /** A response body that stays valid until the last response using it has closed. */

@@ -31,7 +31,7 @@ class Feed {
   readonly #buffer: StoreEvent[] = [];
   readonly #readers = new Set<() => void>();
   #last = -1;
-  /** Timestamp of the current subscription. `#startNumber` is the sequence number just before its first event. */
+  /** The time at which the current subscription began. It is the prefix of every event id. */
   #subscribedAt = "";
   #startNumber = 0;
   #subscription: AsyncIterableIterator<StoreEvent> | undefined;
@@ -89,7 +89,7 @@ class Feed {
     return this.#subscribedAt + String(number).padStart(NUMBER_DIGITS, "0");
   }
 
-  /** Returns the sequence number in an event id. An id from an earlier subscription maps to before the buffer. */
+  /** Returns an event id's sequence number. For an id of an earlier subscription, it is low enough to report a gap. */
   #numberOf(id: string): number {
     const number = Number(id.slice(-NUMBER_DIGITS));
     return Math.min(number, id.slice(0, -NUMBER_DIGITS) === this.#subscribedAt ? this.#last : this.#startNumber - 1);

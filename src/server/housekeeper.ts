@@ -28,10 +28,10 @@ export interface HousekeeperListener {
   destroyed(store: string): void;
 }
 
-/** Intervals between spill checks and between compactions, in housekeeping ticks. */
+/** The housekeeper checks whether to spill every SPILL_EVERY ticks, and compacts every COMPACT_EVERY ticks. */
 const SPILL_EVERY = 4;
 const COMPACT_EVERY = 200;
-/** A scan for evictable bytes locks the store, so the pause after it is this many times as long as the scan. */
+/** Summing the evictable bytes locks the store, so after each sum, wait this many times as long as it took. */
 const SUM_PAUSE = 200;
 
 /**
@@ -98,8 +98,8 @@ export class Housekeeper {
     // Evictable objects need not be spilled: a put can evict them immediately.
     const evictable = this.#stats[Stats.evictable >> 2]!;
     if (this.#stats[Stats.spillFolders >> 2] === 0) {
-      // The store cannot spill, so request a GC unless enough is evictable. Compare object counts rather than bytes,
-      // because summing the bytes would lock the store.
+      // The store cannot spill, so ask clients to run a GC unless enough objects are evictable. Compare object counts
+      // rather than bytes, because summing the bytes would lock the store.
       if (evictable <= this.#stats[Stats.objects >> 2]! * (1 - spillFrom)) this.#requestCollection();
       return;
     }

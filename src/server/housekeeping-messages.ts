@@ -1,7 +1,7 @@
 import type { Message } from "../rpc/dispatch.ts";
 import type { SpillThresholds, StoreConfig } from "./housekeeper.ts";
 
-/** Directories to clean of files left by killed processes, and how often. */
+/** Where and how often to remove the files that killed processes left behind. */
 export interface Sweep {
   directory: string;
   spill: string[];
@@ -30,7 +30,7 @@ export interface Commands {
 
 export type Command = Message<Commands>;
 
-/** The bytes of a page, or their length if they were written to the listing's `memory`. */
+/** An object listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
 export type Body = Uint8Array | number;
 
 /** Messages from the housekeeping thread to the server. */

@@ -51,7 +51,7 @@ function sweep(options: Sweep): void {
 
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
   const bytes = Buffer.byteLength(json);
-  // Use the shared buffer only for large pages. The server knows when a large body has been sent, but not a small one.
+  // Use the shared buffer only for large pages: the server doesn't track when a small response is done with its bytes.
   if (memory !== undefined && bytes > SMALL_BODY_BYTES && bytes <= memory.byteLength) {
     report({ id, body: Buffer.from(memory).write(json) });
     return;
@@ -64,14 +64,14 @@ async function run(id: number, request: HousekeepingRequest): Promise<void> {
   const cancelled = new AbortController();
   running.set(id, cancelled);
   try {
-    // A destroyed store's name may have been reused by a store that this server does not serve.
+    // Fail if the served store was destroyed. Otherwise `Store.open` could open an unrelated store with the same name.
     housekeepers.get(request.store)?.requireStore();
     using store = Store.open(request.store, { directory, mustExist: true });
     if ("list" in request) {
       reportPage(id, await listObjects(store, new URLSearchParams(request.list), cancelled.signal), request.memory);
       return;
     }
-    // Parse without the store: a ref bound to it would hold the object in memory.
+    // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
     if ("evict" in request) store.internals.server.evict(parseTarget(ObjectRef, request.evict));
     else store.stats();
     report({ id });

@@ -86,8 +86,8 @@ export class Housekeeping {
   }
 
   /**
-   * Returns a page of objects as JSON, possibly as a view of `listing.memory`. `queueSignal` aborts the wait for a free
-   * slot, and `signal` the listing itself.
+   * Returns a page of objects as JSON, possibly as a view of `listing.memory`. `queueSignal` aborts the request while
+   * it is queued behind other listings; `signal` aborts it once it is running.
    *
    * @throws HttpError, AbortedError
    */

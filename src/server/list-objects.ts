@@ -33,8 +33,8 @@ interface Entry {
 }
 
 /**
- * Returns a page of a store's objects as JSON. Without `sort`, objects come in table order and a page needs no full
- * scan. Runs on the housekeeping thread, because collecting a large page's strings can pause the GC for 10 ms.
+ * Returns a page of a store's objects as JSON. Without `sort`, objects come in storage order, which avoids a full scan.
+ * Runs on the housekeeping thread, because the strings of a large page can cause a 10 ms GC pause.
  */
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const { objects, cursor } = await finishInTurns(pageSteps(store, query), signal);

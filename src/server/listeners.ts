@@ -88,7 +88,7 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     return { server, certificate, end: limit(server, settings) };
   };
   let current = await open(Number(match[3]));
-  /** Close functions of replaced servers that are still finishing requests with an old certificate. */
+  /** Functions that close the servers replaced by a certificate reload, which may still be finishing requests. */
   const old = new Set<() => void>();
   const { port } = current.server.address() as { port: number };
   const address = `${tlsCert === undefined ? "http" : "https"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
@@ -125,8 +125,8 @@ function connectionLimit(listeners: number): number {
 /** Applies connection limits and timeouts. Returns a function that closes the server and all its connections. */
 function limit(server: Server, { maxConnections, idleTimeout, listen }: ServeSettings): () => void {
   server.maxConnections = Math.min(maxConnections, connectionLimit(listen === undefined ? 1 : 2));
-  // By default Bun closes connections 5 s after their last request. Connections that never send a request are closed
-  // after 12 s regardless.
+  // Override Bun's keep-alive timeout, which defaults to 5 s. Whatever this is set to, Bun closes a connection after 12
+  // s if it has never sent a request.
   server.keepAliveTimeout = idleTimeout * 1000;
   const idle = watchIdle(server, idleTimeout);
   routeUpgrades(server);

@@ -6,7 +6,7 @@ export class Log {
     readonly output: (line: string) => void = line => process.stderr.write(line),
   ) {}
 
-  /** Newlines in `details` are escaped. */
+  /** Logs an event as one line. Newlines in `details` are escaped. */
   write(event: string, details: Record<string, unknown> = {}): void {
     const time = new Date().toISOString();
     if (this.format === "json") {

@@ -39,7 +39,7 @@ export class ServedStores {
     return [...this.#stores.keys()];
   }
 
-  /** Returns a store by name. @throws StoreNotFoundError if the server does not serve it */
+  /** @throws StoreNotFoundError if the server does not serve a store of this name */
   get(name: string): Store {
     const store = this.#stores.get(name);
     if (store === undefined) throw new StoreNotFoundError(`this server has no store "${name}"`);
@@ -61,7 +61,7 @@ export class ServedStores {
     return all;
   }
 
-  /** Destroys the stores that a failed start created. Otherwise the next start could not apply its options. */
+  /** After a failed startup, destroys the stores it created. If they remained, new options would not apply to them. */
   removeCreated(): void {
     for (const store of this.#created) {
       try {
@@ -78,7 +78,7 @@ export class ServedStores {
 
   close(): void {
     for (const store of this.#stores.values()) {
-      // Give up the server role explicitly, because open views or handles can keep this process attached after close.
+      // Unregister as the store's server first: `close` doesn't detach this process while it still has views or refs.
       store.internals.server.resign();
       store.close();
     }
@@ -107,7 +107,7 @@ function openServed(
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
 }
 
-/** Logs the options that an existing store ignores. Otherwise the user would notice only when the store is full. */
+/** Logs options that are ignored because the store already exists. Otherwise users would notice only when it fills. */
 function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, log: Log): void {
   const stats = store.stats();
   const report = (option: string, advice: string) =>

@@ -106,7 +106,7 @@ export class PlasmidServer {
         server.#context.tasks.join(settings.stores[0]!, node, report);
       }
     } catch (error) {
-      // Running workers would keep the process alive.
+      // Stop the task workers, which would otherwise keep the process alive.
       await server.#context.tasks.stop(0);
       server.#context.stores.removeCreated();
       server.#close();
@@ -175,7 +175,7 @@ export class PlasmidServer {
         }
         store = path.store;
         if (store !== undefined) this.#locks.check(store);
-        // A PUT sends 100 Continue only after checking that the body fits.
+        // PUT handlers send 100 Continue themselves, after checking that the body fits.
         if (route.method !== "PUT") sendContinue(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
@@ -183,7 +183,7 @@ export class PlasmidServer {
         const httpError = httpErrorOf(error);
         if (httpError.status === 500)
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
-        // Adapt the message for HTTP users, except on cluster routes, whose errors the library rethrows as they are.
+        // Reword the error's advice for HTTP users, except on cluster routes: their client is this library itself.
         const isOwn = request.url?.startsWith("/v1/cluster");
         sendError(response, httpError, isOwn ? httpError.message : messageFor(httpError, "http"));
       }

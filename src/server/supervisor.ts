@@ -10,7 +10,7 @@ export class Supervisor {
     this.#socket = environment.NOTIFY_SOCKET || undefined;
     const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
-    // Ping at half the watchdog interval, as systemd recommends. A blocked event loop then stops the pings.
+    // Ping twice per watchdog interval, as systemd recommends. If the event loop hangs, the pings stop.
     this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000).unref();
   }
 

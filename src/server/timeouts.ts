@@ -18,7 +18,7 @@ export const BODY_DISCARD_TIMEOUT_MS = 30_000;
 /** How long a large request body waits for its share of the memory budget. */
 export const BODY_BUDGET_TIMEOUT_MS = 30_000;
 
-/** How long a request without `wait` waits for an object to arrive from another node. */
+/** How long a GET waits for an object from another node, unless the request sets `?wait`. */
 export const REMOTE_OBJECT_TIMEOUT_MS = 30_000;
 
 /** Maximum time that a request waits for a name to be published. */
@@ -34,7 +34,7 @@ export const FEED_LINGER_MS = 30_000;
 
 // Housekeeping
 
-/** Interval between two checks of a store, and therefore between two spill passes. */
+/** Interval of the housekeeping timer. A store that is spilling to disk runs one spill pass per tick. */
 export const HOUSEKEEPING_POLL_MS = 50;
 
 /** Maximum interval between two measurements of a store's evictable bytes. */

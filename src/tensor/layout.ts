@@ -1,10 +1,9 @@
 import { isCount, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 
-/** The same limit as in numpy. */
+/** The maximum number of dimensions of a Tensor, which is also numpy's limit. */
 export const MAX_DIMENSIONS = 64;
 
-/** The number of elements of a shape. */
 export function sizeOf(shape: readonly number[]): number {
   return shape.reduce((size, length) => size * length, 1);
 }
@@ -24,7 +23,7 @@ export function columnMajor(shape: readonly number[]): number[] {
   return rowMajor([...shape].reverse()).reverse();
 }
 
-/** Whether `strides` is equivalent to `as`. Strides don't matter for axes of length 1, or for an empty Tensor. */
+/** Whether the strides `strides` and `as` give the same layout. Ignores axes of length 1; true for empty Tensors. */
 export function isLaidOut(shape: readonly number[], strides: readonly number[], as: readonly number[]): boolean {
   return shape.includes(0) || shape.every((length, axis) => length === 1 || strides[axis] === as[axis]);
 }
@@ -78,7 +77,7 @@ export function reshaped(
   const result = new Array<number>(to.length).fill(1);
   let from = 0;
   for (let axis = 0; axis < to.length; ) {
-    // Find the shortest runs of old and new axes that have the same number of elements.
+    // Find the smallest group of old axes and the smallest group of new axes that cover the same number of elements.
     const first = axis;
     const start = from;
     let wanted = to[axis++]!;

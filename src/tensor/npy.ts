@@ -4,7 +4,7 @@ import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } 
 import { Tensor } from "./tensor.ts";
 
 const MAGIC = "\x93NUMPY";
-/** The data offset is a multiple of this, so that it is aligned for every typed array. */
+/** The header is padded to a multiple of this many bytes, so that the data is aligned for every typed array. */
 const ALIGNMENT = 64;
 /** @internal Number of leading bytes needed to determine the header's length. */
 export const NPY_PREFIX_BYTES = 12;
@@ -76,7 +76,7 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
 }
 
 /**
- * @internal Returns the data offset. `head` holds the first `NPY_PREFIX_BYTES` of the file, or all of a shorter file.
+ * @internal Returns the offset at which the data starts. `head` is the file's first `NPY_PREFIX_BYTES`, if it has them.
  */
 export function npyHeaderEnd(head: Uint8Array, fileBytes: number): number {
   if (String.fromCharCode(...head.subarray(0, 6)) !== MAGIC) throw damaged("the magic string is missing");
@@ -133,7 +133,7 @@ function shapeIn(header: string): readonly number[] {
   // Split off at most two extra items: enough to allow a trailing comma and still detect too many dimensions.
   const items = tuple?.split(",", MAX_DIMENSIONS + 2).map(item => item.trim());
   if (items?.at(-1) === "") items.pop();
-  // Python 2 wrote long integers with an L.
+  // Allow an `L` suffix, which Python 2 wrote after long integers.
   if (!items?.every(item => /^\d+L?$/.test(item))) throw badHeader(header);
   return checkShape(items.map(item => Number.parseInt(item, 10)));
 }

@@ -200,7 +200,7 @@ export class Tensor<A extends TensorData = TensorData> {
     return nest(0, 0);
   }
 
-  /** @internal Serializes the Tensor (see docs/format.md). A sparse view is compacted first to save space. */
+  /** @internal Serializes the Tensor (see docs/format.md). A view that skips most of its data is copied first. */
   [Symbol.for("plasmid.reduce")](): unknown {
     const span = spanOf(this.shape, this.strides);
     const { data, shape, strides, dtype } = span > 2 * this.size ? this.copy() : this;

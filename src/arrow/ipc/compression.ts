@@ -23,14 +23,14 @@ function decompressZstd(input: Uint8Array, length: number): Uint8Array {
   return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
 }
 
-/** Returns the decompressor for a `BodyCompression` table. @throws RangeError */
+/** Returns the decompressor that a batch's `BodyCompression` metadata selects. @throws RangeError */
 export function codecOf(compression: FlatTable): Codec {
   const codec = [decompressLz4, decompressZstd][compression.number(0, 1)];
   check(codec !== undefined && compression.number(1, 1) === 0);
   return codec;
 }
 
-/** The length that a buffer of a compressed batch declares for its content. @throws RangeError */
+/** Returns the uncompressed length that a compressed buffer declares in its prefix. @throws RangeError */
 export function declaredLength(buffer: Uint8Array): number {
   if (buffer.length === 0) return 0;
   const length = viewOf(buffer).getBigInt64(0, true);
@@ -38,7 +38,7 @@ export function declaredLength(buffer: Uint8Array): number {
   return length === UNCOMPRESSED ? buffer.length - PREFIX_BYTES : Number(length);
 }
 
-/** Returns the content of a buffer of a compressed batch. Allocates no more than its declared length. @throws RangeError */
+/** Decompresses one buffer of a batch, allocating no more than the length it declares. @throws RangeError */
 export function decompress(codec: Codec, buffer: Uint8Array): Uint8Array {
   const length = declaredLength(buffer);
   if (length === 0) return new Uint8Array(0);

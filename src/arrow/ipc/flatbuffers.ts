@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 
 // The part of FlatBuffers that Arrow's metadata needs.
 
-/** Read budget per byte of metadata. Corrupt offsets could otherwise revisit the same table without end. */
+/** Limits the bytes read to this multiple of the metadata's size, because corrupt offsets could form a cycle. */
 const READS_PER_BYTE = 16;
 
 /** Asserts that the Arrow data is intact. @throws RangeError, like an out-of-bounds DataView read */
@@ -112,16 +112,16 @@ function encodeString(text: string): Buffer {
   return Buffer.from(text, isEscaped ? "latin1" : "utf8");
 }
 
-/** The fields of a table to write, by position. An undefined field has its default. */
+/** The field values of a FlatBuffers table to write, in schema order. An undefined field is omitted. */
 export type Fields = readonly (number | boolean | string | Reference | undefined)[];
 
-/** A table, a vector of tables, or a vector of integers or of structs with `members` integers each. */
+/** A field stored by offset: a table, or a vector of tables, integers or structs (of `members` integers each). */
 type Reference =
   | { readonly table: Fields }
   | { readonly tables: readonly Fields[] }
   | { readonly numbers: readonly number[]; readonly bytes: 4 | 8; readonly members?: number };
 
-/** Returns a buffer with this root table, padded to a multiple of 8 bytes. */
+/** Serializes `root` as a FlatBuffer, padded to a multiple of 8 bytes. */
 export function buildFlatBuffer(root: Fields): Uint8Array {
   return new Builder().finish(root);
 }

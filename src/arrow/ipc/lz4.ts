@@ -52,7 +52,7 @@ export function decompressLz4(input: Uint8Array, length: number): Uint8Array {
   return output;
 }
 
-/** Appends a block at `to`, and returns the new end. Matches may reach into earlier blocks, back to `frameStart`. */
+/** Decodes a block into `output` at offset `to`, and returns the end offset. Matches may reach back to `frameStart`. */
 function decodeBlock(block: Uint8Array, output: Uint8Array, to: number, frameStart: number): number {
   let at = 0;
   const lengthOf = (nibble: number) => {

@@ -76,8 +76,8 @@ function mergeColumn(field: StoredField, arrays: readonly StoredArray[]): readon
 }
 
 /**
- * Returns a dictionary with the values of all parts, and the new index of each value. Strings and fixed-width values become one
- * part without duplicates, which polars and pandas need. Other types stay in their parts, which are written as deltas.
+ * Merges the parts of a dictionary, and returns it with each value's new index. Strings and fixed-width values are
+ * deduplicated into one part, as polars and pandas require. Other types keep their parts, which are written as deltas.
  */
 function mergeParts(
   field: StoredField,

@@ -1,17 +1,17 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { check, FlatTable, viewOf } from "./flatbuffers.ts";
 
-// The framing of streams and files. The positions of the fields are those of Arrow's Message.fbs and File.fbs.
+// Splits Arrow IPC streams and files into messages. The field indexes come from Arrow's Message.fbs and File.fbs.
 
 export const Kind = { SCHEMA: 1, DICTIONARY: 2, BATCH: 3 } as const;
 
 /** Arrow's metadata version numbers, as encoded in messages. */
 export const Version = { V4: 3, V5: 4 } as const;
 
-/** The first and last bytes of a file. */
+/** The signature at the start and the end of an Arrow IPC file. */
 export const MAGIC = "ARROW1";
 
-/** Precedes the length of each message since Arrow 0.15. */
+/** The 32-bit marker that precedes each message's length, since Arrow 0.15. */
 export const CONTINUATION = -1;
 
 export interface Message {
@@ -19,14 +19,14 @@ export interface Message {
   readonly kind: number;
   readonly header: FlatTable;
   readonly body: Uint8Array;
-  /** Where the next message begins. */
+  /** The offset in the input at which the next message begins. */
   readonly end: number;
 }
 
 export interface Messages {
   readonly isFile: boolean;
   readonly schema: FlatTable;
-  /** Dictionaries and record batches, and any repetition of the schema. */
+  /** The messages after the schema: dictionaries, record batches, and any repeated copies of the schema. */
   readonly messages: readonly Message[];
   /** The bytes after the last message of a stream. */
   readonly rest: Uint8Array;
@@ -88,7 +88,7 @@ function messageAt(bytes: Uint8Array, start: number): Message | undefined {
   return { version: message.number(0, 2), kind: message.number(1, 1), header, body, end };
 }
 
-/** Checks that ignoring the `rest` of a stream loses no rows. @throws RangeError, InvalidArgumentError */
+/** Checks that no rows are lost by ignoring the bytes after a stream's end. @throws RangeError, InvalidArgumentError */
 export function checkRest(rest: Uint8Array): void {
   // Fewer than 4 bytes can't be an end marker. Unless they are zero padding, they begin a truncated message.
   check(rest.length >= 4 || rest.every(byte => byte === 0));

@@ -8,15 +8,13 @@ import { check } from "./flatbuffers.ts";
 import { Kind, type Message, readMessages, Version } from "./messages.ts";
 import { isBigEndian, readSchema } from "./schema.ts";
 
-// Replaces the readers of apache-arrow and flechette, which trust declared lengths and misread some valid input.
+// The IPC readers of apache-arrow and flechette are not used: they trust declared lengths and misread some valid input.
 
 /** Maximum decompressed size of a stream or file. Matches the limit for uncompressed input. */
 const MAX_DECOMPRESSED_BYTES = 2 ** 32;
 
 export interface IpcArray extends StoredArray {
-  /**
-   * The dictionary's length when this array appeared in the stream. The array must not use values from later deltas.
-   */
+  /** How many values the dictionary had when this array was read. Values appended later are invalid for this array. */
   readonly dictionaryLength?: number;
 }
 
@@ -59,7 +57,7 @@ export class IpcReader {
       .reduce((sum, length) => sum + length, 0);
   }
 
-  /** Reads the record batches. Call only once, then `checkBatches`. @throws the same errors as the constructor */
+  /** Reads the record batches. Call it only once; pass the result to `checkBatches`. @throws like the constructor */
   read(): StoredBatch[] {
     if ((this.convertedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
       throw new InvalidArgumentError(
@@ -129,7 +127,7 @@ function layoutOf({ format, children = [], dictionary }: StoredField): string {
   return `${format}(${(dictionary ? [dictionary] : children).map(layoutOf)})`;
 }
 
-/** The arrays of a record batch or dictionary, in the order of a depth-first walk of their fields. */
+/** A cursor over the lengths, null counts and buffers of one batch or dictionary, in depth-first field order. */
 class Body {
   readonly message: Message;
   readonly length: number;
@@ -152,7 +150,7 @@ class Body {
     check(this.length >= 0 && (this.#nodes[0] ?? this.length) === this.length);
     const compression = batch.table(3);
     this.codec = compression && codecOf(compression);
-    // Before metadata version 4, a page number preceded the offset and the length.
+    // Before metadata version 4, each buffer's entry had a page number in front of its offset and length.
     const members = version < Version.V4 ? 3 : 2;
     const regions = batch.numbers(2, 8, members);
     for (let i = members - 2, total = 0; i < regions.length; i += members) {

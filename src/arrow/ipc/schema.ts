@@ -3,7 +3,7 @@ import { formatOf, parseFormat, Type, type TypeInfo } from "../format.ts";
 import type { StoredField, StoredSchema } from "../stored.ts";
 import { check, type Fields, type FlatTable } from "./flatbuffers.ts";
 
-// The positions of the fields in this file are those of Arrow's Schema.fbs.
+// The field indexes in this file come from Arrow's Schema.fbs.
 
 type Parameter = readonly [name: keyof TypeInfo, bytes: 1 | 2 | 4, fallback?: number];
 
@@ -42,7 +42,7 @@ export function readSchema(schema: FlatTable, ids: Map<StoredField, bigint>): St
   return { fields: schema.tables(1).map(field => readField(field, ids)), ...readMetadata(schema, 2) };
 }
 
-/** Whether the numbers in the buffers are big-endian. Those in the metadata never are. @throws RangeError */
+/** Whether the column data is big-endian. The metadata is always little-endian. @throws RangeError */
 export function isBigEndian(schema: FlatTable): boolean {
   const endianness = schema.number(0, 2);
   check(endianness === 0 || endianness === 1);
@@ -90,7 +90,7 @@ function readFormat(typeId: number, type: FlatTable | undefined, childCount: num
     timezone: typeId === Type.Timestamp ? type?.string(1) : undefined,
     typeIds: typeIds?.length ? typeIds : Array.from({ length: childCount }, (_, i) => i),
   });
-  // Detect out-of-range parameters by converting the type to its format string and back, which would change them.
+  // An out-of-range parameter does not survive a round trip through the format string, so parse it back and compare.
   check(format !== undefined);
   const facts = parseFormat(format);
   check(parameters.every(([name, value]) => Number(facts[name]) === value));
@@ -106,7 +106,7 @@ function checkChildren({ typeId, typeIds }: TypeInfo, children: readonly StoredF
   else if (typeId !== Type.Struct) check(children.length === (typeIds?.length ?? (LISTS.includes(typeId) ? 1 : 0)));
 }
 
-/** Returns the table of a schema, and assigns an id to each dictionary-encoded field in `ids`. @throws InvalidArgumentError */
+/** Builds a schema's FlatBuffers table. Adds an id to `ids` for each dictionary field. @throws InvalidArgumentError */
 export function writeSchema({ fields, metadata }: StoredSchema, ids: Map<StoredField, number>): Fields {
   return [undefined, { tables: fields.map(field => writeField(field, ids)) }, writeMetadata(metadata)];
 }
@@ -125,7 +125,7 @@ function writeField(field: StoredField, ids: Map<StoredField, number>): Fields {
     );
   }
   if (field.dictionary !== undefined) ids.set(field, ids.size);
-  // apache-arrow lets the entries of a map be nullable, and pyarrow refuses such a schema.
+  // Mark a map's entries as non-nullable: apache-arrow allows nullable entries, but pyarrow rejects them.
   const children = values.format === "+m" ? [{ ...values.children![0]!, nullable: false }] : (values.children ?? []);
   return [
     field.name,

@@ -24,7 +24,7 @@ export function validateRows({ fields }: StoredSchema, batches: readonly StoredB
   const dictionaryLengths = new Map<readonly StoredArray[], number>();
   const visit = (field: StoredField, array: IpcArray, column: string, hasExactNulls = true): void => {
     const { children, dictionary } = array;
-    // flechette's null count omits the children of a null fixed-size list, so don't require an exact count there.
+    // Below a fixed-size list, allow a null count that is too low: flechette doesn't count the children of null lists.
     const isExactBelow = hasExactNulls && !field.format.startsWith("+w:");
     for (const [i, child] of children?.entries() ?? []) visit(field.children![i]!, child, column, isExactBelow);
     const total =

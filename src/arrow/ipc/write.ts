@@ -36,7 +36,7 @@ class Writer {
   #length = 0;
   /** For each kind of message: the offset, metadata length and body length of each one, for the footer. */
   readonly #blocks = new Map<number, number[]>();
-  /** The dictionary that the reader currently has for each field. */
+  /** The dictionary last written for each field, so that an unchanged one is not written again. */
   readonly #sent = new Map<StoredField, readonly StoredArray[]>();
 
   add(piece: ArrayBufferView): void {

@@ -76,7 +76,7 @@ function timePerCall(call: () => unknown, calls = BATCH_SIZE): number {
 async function wakeLatency(store: Store, directory: string | undefined): Promise<number> {
   const self = Bun.main.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, Bun.main];
   const args = ["bench", "--answer", store.name, ...(directory === undefined ? [] : ["--directory", directory])];
-  // The child's debugger would conflict with this process's debugger port.
+  // Unset BUN_INSPECT, or the child would try to listen on this process's debugger port.
   const env = { ...process.env, BUN_INSPECT: undefined };
   await using other = Bun.spawn([...self, ...args], { env, stdin: "ignore", stdout: "ignore", stderr: "inherit" });
   const ask = async (i: number) => {

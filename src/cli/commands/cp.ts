@@ -62,7 +62,7 @@ export const cp = command("cp", {
           return target.putAsync({ inband, buffers, references: contained }, binding);
         });
         const copy = await copier.copy(ref, false);
-        // Record the copy for removal on interrupt. Not with --replace: the object it replaced cannot be restored.
+        // Remember the copy, so that Ctrl-C can remove it. Skip this with --replace: the old object cannot be restored.
         if (!replace) created.push(ObjectRef.parse(copy.toString()));
         if (options.json) printJson({ name: newName, ref: copy.toString() });
       }
@@ -71,6 +71,6 @@ export const cp = command("cp", {
 
 /** Returns the ref of a named object. @throws ObjectNotFoundError */
 function refOf(store: Store, name: string): ObjectRef {
-  // For a missing object, the lease below throws an error with the reason.
+  // If `find` returns nothing, try to lease the object, because `lease` throws an error that says why it is missing.
   return store.find(name) ?? (store.lease(name).use(() => store.find(name)) as ObjectRef);
 }

@@ -71,7 +71,7 @@ function damageText({ ref, name, recovered }: DamagedObject, isCheck: boolean): 
   return `${damage} It is quarantined: put it again`;
 }
 
-// Runs a check and returns the fault that it found, or null. After a fault, the next core call rebuilds the tables.
+// Runs a check and returns the fault it found, or null. After a fault, the store repairs itself on its next operation.
 function faultOf(check: () => void): string | null {
   try {
     check();

@@ -56,7 +56,7 @@ get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
   using store = openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
   const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
-  // Leave Ctrl-C to its default action: a handler could not run while a large value is being formatted.
+  // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
   await lease.use(async message => {
     const value = await decodeObject(message as EncodedValue);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
@@ -75,7 +75,7 @@ get.action(async (name: string, options: Options) => {
   });
 });
 
-/** Leases the object. For a ref, may first wait for a fetch from another node. */
+/** Leases the object. If it is not sealed yet, for example while it is fetched from another node, waits for it. */
 async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promise<Lease<unknown>> {
   try {
     return store.lease(target);
@@ -100,9 +100,9 @@ function asJson(write: () => string): string {
   }
 }
 
-/** Serializes a value for output. @throws Failure if the format cannot hold it, or it has no default format */
+/** Serializes a value for output. @throws Failure if the chosen format can't hold the value, or no format applies */
 function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8Array | Promise<Uint8Array> {
-  // Feather is Arrow, but its readers accept only the file format, not a stream.
+  // For a .feather file, write Arrow's file format, because Feather readers do not accept the stream format.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";
   const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
   if (kind === "json" || kind === "jsonLines") {

@@ -72,7 +72,7 @@ async function probe({
 
 function reasonOf({ name, code, message }: NodeJS.ErrnoException): string {
   if (name === "TimeoutError") return "timed out; use a longer --timeout";
-  // fetch's own messages blame the URL, which is misleading here.
+  // Replace fetch's message for a failed connection, which wrongly suggests a typo in the URL.
   const isClosed = ["ENOENT", "ECONNREFUSED", "ConnectionRefused", "FailedToOpenSocket"].includes(code ?? "");
   return isClosed ? "no server is listening there. `plasmid serve STORE` starts one" : message;
 }
@@ -82,7 +82,7 @@ function readToken(file: string): string {
   for (const line of decodeText(readFileSync(file)).split("\n")) {
     const match = /^\s*(?:(?:read|write)\s+)?([^\s#]\S*)\s*$/.exec(line);
     if (match === null) continue;
-    // Validate the token here, because fetch's error for an invalid header would print it.
+    // Validate the token here, because fetch's error about an invalid header would reveal the token.
     if (/[^!-\xff]/.test(match[1]!)) throw new Failure(`the token in ${file} has a character that HTTP does not allow`);
     return match[1]!;
   }

@@ -98,7 +98,7 @@ function destroyUnused(store: Store, { directory }: Options): void {
   if (clients === 1 && sealedTotal === 0) Store.destroy(store.name, { directory });
 }
 
-/** Returns the size of a regular file, or undefined if unknown. Files in /proc report 0. */
+/** Returns the size of a regular file, or undefined if unknown. Size 0 counts as unknown: files in /proc report it. */
 function sizeOf(fd: number): number | undefined {
   const info = fstatSync(fd);
   return info.isFile() && info.size > 0 ? info.size : undefined;

@@ -72,10 +72,10 @@ async function run(start: () => Promise<PlasmidServer>, log: Log, read: () => Se
   // Without a listener, writing to a closed log pipe would set the exit code to 1.
   process.stderr.on("error", () => {});
   const signal = Promise.withResolvers<string>();
-  // A second signal kills the process immediately.
+  // Use `once`, so that sending the same signal again kills the process immediately.
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => signal.resolve(name));
   const supervisor = new Supervisor();
-  // Signals are deferred until startup completes. Otherwise the process would exit and leave its socket behind.
+  // Act on signals only after startup has completed. Exiting halfway would leave the socket file behind.
   const starting = start();
   const reload = async () => {
     supervisor.reloading();

@@ -8,6 +8,6 @@ export const unpin = storeCommand("unpin", {
 })
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
-    // Pass the original string: an exported ref may identify its pin, which parsing discards.
+    // Pass the unparsed string: one from `ref.export()` can say which pin to remove, and parsing would lose that.
     forEachTarget(options, names, (store, _, text) => store.unpin(text));
   });

@@ -60,7 +60,7 @@ export async function reportOf(options: TaskOptions): Promise<HostReport> {
   return await server.request<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
 }
 
-// Adds a hint to a "server unavailable" error: the user may be expecting to see an application's own pool.
+// Adds a hint to a "server unavailable" error, for users who expect to see a pool that runs inside their application.
 function explain(error: unknown): never {
   if (!(error instanceof NodeUnavailableError)) throw error;
   const advice =

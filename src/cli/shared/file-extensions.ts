@@ -1,4 +1,4 @@
-/** Chooses what `plasmid get -o FILE` writes from the extension of FILE. */
+/** The output formats that `plasmid get -o FILE` can infer from the extension of FILE. */
 import { extname } from "node:path";
 import { isJson } from "../../forms/is-json.ts";
 import { parseJson, parseJsonLines } from "../../forms/parse-json.ts";
@@ -11,7 +11,7 @@ interface Extension {
   /** The format to convert values to. Absent if no conversion exists. */
   readonly format?: FileFormat;
   readonly isText?: true;
-  /** Matches the first bytes of such a file, read as Latin-1. */
+  /** Matches the first bytes, decoded as Latin-1, of a valid file with this extension. */
   readonly start?: RegExp;
 }
 
@@ -38,8 +38,8 @@ export function extensionOf(file: string): string {
 }
 
 /**
- * Returns the format to convert the value to, or undefined for its default format. Bytes and strings that already hold
- * the contents of such a file are not converted.
+ * Returns the format that the file's extension implies, or undefined to use the value's default format. Bytes and
+ * strings that are already valid contents for that extension are not converted.
  *
  * @throws Failure if the value cannot be written in the format that the extension implies
  */
@@ -58,14 +58,14 @@ export function formatOfFile(file: string, value: unknown): FileFormat | undefin
   );
 }
 
-/** Returns the bytes of a value that could be file contents. Typed arrays with wider elements do not qualify. */
+/** Returns the bytes of an ArrayBuffer, Uint8Array or DataView, which may be file contents; otherwise undefined. */
 export function plainBytes(value: unknown): Buffer | undefined {
   if (value instanceof ArrayBuffer) return Buffer.from(value);
   const isBytes = value instanceof Uint8Array || value instanceof DataView;
   return isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined;
 }
 
-/** Returns the format to convert bytes to, as an array of numbers, or undefined to write them unchanged. */
+/** Returns undefined if the bytes should be written unchanged, or else the format for writing them as numbers. */
 function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: Extension): FileFormat | undefined {
   const head = bytes.toString("latin1", 0, 1024);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they distinguish binary data from text

@@ -12,7 +12,7 @@ export function write(bytes: Uint8Array): void {
     try {
       at += writeSync(STDOUT, bytes, at);
     } catch (error) {
-      // Another process may have made the pipe non-blocking.
+      // Retry on EAGAIN, which occurs if another process has made the pipe non-blocking.
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
       Bun.sleepSync(1);
     }
@@ -76,7 +76,7 @@ export function sanitized(text: string): string {
   return printableLines(process.argv.reduce(hide, text));
 }
 
-/** Control and bidirectional formatting characters. Terminals interpret them, and names and values are untrusted. */
+/** Control and bidirectional formatting characters, with which an untrusted name could manipulate the terminal. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
 const CONTROLS = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 

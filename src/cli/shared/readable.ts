@@ -23,7 +23,7 @@ function textOf(value: unknown, depth: number): string {
   // Install the `inspect` hook on all objects, because tables and tensors can be nested anywhere in the value.
   Object.defineProperty(Object.prototype, inspect.custom, { value: inspectPart, configurable: true });
   try {
-    // Bun.inspect would drop properties named "constructor", and the sign of -0 in typed arrays.
+    // Use Node's `inspect`: Bun.inspect omits properties named "constructor", and prints -0 in typed arrays as 0.
     return inspect(value, { depth, stylize } as InspectOptions);
   } finally {
     Reflect.deleteProperty(Object.prototype, inspect.custom);
@@ -50,7 +50,7 @@ function inspectPart(this: object, depth: number, options: InspectOptions): unkn
     return depth < 0
       ? `[${this.class.name}]`
       : `${this.class.name} ${inspect(opaqueParts(this), { ...options, depth })}`;
-  // `inspect` shows these as empty.
+  // Node's `inspect` would show a Blob or Headers as empty.
   if (this instanceof Blob || this instanceof Headers) return Bun.inspect(this);
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;
 }

@@ -57,7 +57,7 @@ export function parseStoreArguments(
   throw new UsageError(`an argument is missing: specify STORE and ${what}, or ${what} and --store NAME`);
 }
 
-/** Options that open an existing store without converting it, because clients of an older version may still need it. */
+/** Opens an existing store without upgrading its format, because clients of an older version may still need it. */
 export const AS_IS = { mustExist: true, convert: false } as const;
 
 export function openStore(options: StoreOptions): Store {
@@ -81,7 +81,7 @@ export function forEachTarget(
 
 /**
  * Opens each existing store in turn and calls `work`. On failure, prints the error, sets exit code 1 and continues.
- * This process counts as an ordinary client: a "last-close" store survives only if another process has it open.
+ * Closing a store with the "last-close" lifetime destroys it, unless another process has it open.
  */
 export function withEachStore(
   names: readonly string[],

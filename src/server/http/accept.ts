@@ -16,7 +16,7 @@ function mediaRangeOf(range: string): MediaRange {
   return { type: essenceOf(range), quality, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
 }
 
-/** Returns the acceptable forms, best first. The most specific matching range sets a type's quality. */
+/** Returns the acceptable formats, best first. Each gets the q-value of the most specific range that matches it. */
 function ranked<F extends { type: string }>(ranges: readonly MediaRange[], forms: readonly F[]): F[] {
   const byFit = ranges.toSorted((a, b) => b.fit - a.fit);
   return forms
@@ -29,7 +29,7 @@ function ranked<F extends { type: string }>(ranges: readonly MediaRange[], forms
     .map(({ form }) => form);
 }
 
-/** Returns the forms that an Accept header allows, best first. */
+/** Returns the formats that an Accept header allows, best first. */
 export function accepted<F extends { type: string }>(header: string | undefined, forms: readonly F[]): readonly F[] {
   if (header === undefined || header === "" || header === "*/*") return forms;
   const ranges = listOf(header).map(mediaRangeOf);

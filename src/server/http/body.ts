@@ -115,7 +115,7 @@ export async function forEachChunk(
   }
 }
 
-/** A body up to this size uses no more memory than its connection's buffers. */
+/** Bodies up to this size are read without reserving memory: they need no more than the connection's own buffers. */
 const SHORT_BYTES = 64 * 1024;
 
 /**

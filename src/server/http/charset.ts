@@ -7,7 +7,7 @@ const ASCII = /^(?:(?:us-)?ascii|ansi_x3\.4-1968)$/;
 
 function charsetOf(contentType: string): string {
   const charset = parametersOf(contentType).get("charset");
-  // Decode "ASCII" as UTF-8, because some clients mislabel it. Text in other ASCII supersets is rejected.
+  // Treat "ASCII" as UTF-8, because some clients label UTF-8 that way. Invalid UTF-8 is still rejected.
   return !charset || ASCII.test(charset) ? "utf-8" : charset;
 }
 

@@ -88,7 +88,7 @@ function acceptedOffers(header: string | undefined): readonly Offer[] {
   return lastAccepted.offers;
 }
 
-/** The charset is explicit because some clients would otherwise assume Latin-1. */
+/** The Content-Type for text. It names the charset, because some clients would otherwise assume Latin-1. */
 const TEXT = "text/plain; charset=utf-8";
 
 export interface Body {
@@ -99,8 +99,8 @@ export interface Body {
 }
 
 /**
- * Serializes a value in the client's preferred form. Tables, and values that only the Plasmid format can represent,
- * fall back to approximate JSON. Returns a promise only if the value contains Blobs.
+ * Serializes a value in the client's preferred format. If the client accepts JSON, a table or a value that fits only
+ * Plasmid's own encoding falls back to approximate JSON. Returns a promise only if the value contains Blobs.
  *
  * @throws HttpError if no accepted form can represent the value
  */
@@ -139,7 +139,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
 /** Maximum nested values converted to JSON for one response. More would block other requests for too long. */
 const MAX_PARTS = 1_000_000;
 
-/** Maximum length of a table's JSON, which can be far larger than a run-end or dictionary encoded table. */
+/** Maximum length of a table's JSON. A small table can expand enormously if it uses run-end or dictionary encoding. */
 const MAX_TABLE_CHARACTERS = 2 ** 27;
 
 function approximateJson(value: unknown): Body {

@@ -11,9 +11,9 @@ export interface Guard {
 
 const LOOPBACK = ["localhost", "127.0.0.1", "[::1]"];
 
-/** Host names that a TCP listener accepts: loopback, its listen address, and those from --allow-host. */
+/** Returns the host names that a TCP listener accepts: loopback names, its own address, and any from --allow-host. */
 export function hostsOf(address: string, allowed: readonly string[]): Set<string> {
-  // `nameOf` fails only for an IPv6 address without brackets.
+  // `nameOf` returns undefined only for an IPv6 address without brackets, so add them.
   return new Set([...LOOPBACK, address, ...allowed].map(host => nameOf(host) ?? `[${host.toLowerCase()}]`));
 }
 

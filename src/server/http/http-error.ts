@@ -43,7 +43,7 @@ const STATUS: Record<string, number> = {
 /** Maps any error to an HttpError. Unexpected errors get a generic message, to avoid leaking server details. */
 export function httpErrorOf(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
-  // Waits are aborted only by shutdown or by a client disconnect, in which case the response is never read.
+  // An abort means either shutdown or a client disconnect. Report shutdown: a disconnected client reads no response.
   if (error instanceof AbortedError) return stoppingError();
   if (error instanceof PlasmidError) {
     const status = STATUS[error.code.replace("ERR_PLASMID_", "")] ?? 500;

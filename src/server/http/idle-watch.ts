@@ -20,7 +20,7 @@ export function watchIdle(server: Server, timeoutS: number): Timeout {
   return startInterval(() => {
     const before = now() - timeoutS * 1000;
     for (const [socket, since] of idle) {
-      if (since >= before) break; // a Map iterates in insertion order
+      if (since >= before) break; // sockets are in the order they became idle
       idle.delete(socket);
       socket.destroy();
     }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { listOf } from "./fields.ts";
 import { badRequest, HttpError } from "./http-error.ts";
 
-/** After a framing error the start of the next request is unknown, so the connection must close. */
+/** Headers that close the connection. After a framing error, the server can't tell where the next request starts. */
 const CLOSE = { connection: "close" };
 
 /** Lists the codings in a Transfer-Encoding or Content-Encoding header, except `identity`. */

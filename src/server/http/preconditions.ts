@@ -5,7 +5,7 @@ import { HttpError } from "./http-error.ts";
 export interface Validators {
   /** Whether the tag satisfies If-Match. It may begin with `W/`. */
   satisfies(tag: string): boolean;
-  /** Whether the tag is current for If-None-Match, whose comparison ignores `W/`. */
+  /** Whether the tag matches for If-None-Match. The caller has already removed any `W/` prefix. */
   isCurrent(tag: string): boolean;
 }
 

@@ -50,7 +50,7 @@ function percentDecoded(text: string): string {
   }
 }
 
-/** Parses a query string. @throws HttpError for invalid UTF-8, with which distinct names could decode alike */
+/** Parses a query string. @throws HttpError for invalid UTF-8, which could make two different names decode the same */
 function queryOf(text: string): URLSearchParams {
   if (text.includes("%")) text.match(/(?:%[0-9a-f]{2})+/gi)?.forEach(percentDecoded);
   return new URLSearchParams(text);

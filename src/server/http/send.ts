@@ -6,7 +6,7 @@ import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
-/** Bodies up to this size are copied, so their lease need not be held until the client has read them. */
+/** Response bodies up to this size are copied, so the object can be released before the client has read them. */
 export const SMALL_BODY_BYTES = 65_536;
 /** Bytes per write. A stalled client can leave up to this much buffered in the process. */
 const CHUNK_BYTES = 524_288;
@@ -88,7 +88,7 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
   const from = first === "" ? Math.max(0, length - Number(last)) : Number(first);
   const to = first === "" || last === "" ? length : Math.min(length, Number(last) + 1);
   if (from < to) return { from, to };
-  // For the last N bytes of an empty body, send a full response: Content-Range cannot express an empty range.
+  // If the client asks for the last N bytes of an empty body, ignore Range: Content-Range can't express an empty range.
   if (first === "" && Number(last) > 0) return undefined;
   throw new HttpError(416, "ERR_PLASMID_RANGE", `the representation has ${length} bytes`, {
     "content-range": `bytes */${length}`,
@@ -153,7 +153,7 @@ function sendChunks(response: ServerResponse, chunks: Pieces, stalls: StallWatch
     let yieldAt = CHUNK_BYTES;
     const write = () => {
       while (next < chunks.length && !response.destroyed) {
-        // Yield explicitly: with a fast client, neither `write` nor "drain" returns to the event loop.
+        // Yield to the event loop regularly. With a fast client, this loop would otherwise block other requests.
         if (written >= yieldAt) {
           yieldAt = written + CHUNK_BYTES;
           inNextTurn(write);

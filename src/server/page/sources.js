@@ -30,7 +30,7 @@ export default {
   "uplot.css": uplotStyle,
   // This build of uPlot is a plain script that declares a variable, so add an export.
   "uplot.js": `${uplot}\nexport default uPlot;\n`,
-  // Rebuilt from its functions' source: the server imports it as a module, so it cannot also be imported as text.
+  // Rebuild size-text.ts from its functions. The server imports it as a module, so it can't also be imported as text.
   "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),
   "api.ts": api,
   "chart.ts": chart,

@@ -24,7 +24,7 @@ function shortest(float: number): number {
   return float;
 }
 
-/** Builds a histogram from a sample of the elements. Returns undefined without two distinct finite values. */
+/** Builds a histogram from a sample of the elements. Returns undefined if it has under two distinct finite values. */
 function histogramOf(tensor: Tensor): Histogram | undefined {
   const { size } = tensor;
   const step = Math.max(1, size / SAMPLE);

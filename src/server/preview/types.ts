@@ -36,7 +36,7 @@ export type Preview =
   /** The value cannot be decoded without its application's code. `lines` shows the encoded structure. */
   | { kind: "message"; reason: string; lines: string[] }
   | { kind: "too-large"; bytes: number }
-  /** The value is on disk, and restoring it could displace other objects. */
+  /** No preview, because the value is on disk and loading it could push other objects out of memory. */
   | { kind: "on-disk" }
-  /** A shared structure, which is modified in place and has no value to show. */
+  /** No preview, because the object is a shared structure, such as a lock, and holds no encoded value. */
   | { kind: "structure" };

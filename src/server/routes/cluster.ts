@@ -93,7 +93,7 @@ function routesFor(path: string): ServerRoute[] {
         const node = nodeOf(call);
         const { ref, replace } = await readPublication(call.request, call.context);
         await checkPreconditions(call);
-        // The cluster directory arbitrates between concurrent requests to create a name.
+        // For a create-only request, never replace. If two such requests race, the cluster directory rejects one.
         await node.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
         call.response.writeHead(204).end();
       },

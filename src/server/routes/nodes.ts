@@ -87,7 +87,7 @@ async function channel(call: ServerCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
-  // A new channel would delay shutdown. The peer falls back to HTTP requests.
+  // Refuse new channels during shutdown, which they would delay. The peer then sends plain HTTP requests instead.
   if (context.stopping.aborted) throw stoppingError();
   await serveChannel(response, {
     key: node.link.channelKey(request),

@@ -5,7 +5,7 @@ import { parseTarget } from "../../store/target.ts";
 import type { Body, Offer } from "../http/forms.ts";
 import type { Validators } from "../http/preconditions.ts";
 
-/** Resolves a name or ref string to a ref that does not hold the object. @throws ObjectNotFoundError */
+/** Resolves a name or ref string to a ref, without protecting the object from eviction. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
   const target = parseTarget(store.internals.refs, text);
   const ref = typeof target === "string" ? store.internals.refs.lookUp(target) : target;
@@ -13,7 +13,7 @@ export function lookUp(store: Store, text: string): ObjectRef {
   throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
 }
 
-/** Returns the ETag `"ID-FORM"`. Object ids are random and identical on all nodes. */
+/** Returns an ETag made of the object's id and the format name. An object has the same id on every cluster node. */
 export function formTag(ref: ObjectRef, form: Offer["name"]): string {
   return `"${idText(ref)}-${form}"`;
 }
@@ -22,8 +22,8 @@ export function formTag(ref: ObjectRef, form: Offer["name"]): string {
 const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", "npy"]);
 
 /**
- * Returns the ETag of a representation. If the bytes may vary by release, library or node (refs as text), the tag ends
- * with a hash. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes.
+ * Returns the ETag of a response body. If the format's bytes can differ between releases or nodes, the tag ends with a
+ * hash of the body. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes.
  */
 export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBufferLike[]): string {
   if (body.form !== undefined && FIXED_FORMS.has(body.form)) return formTag(ref, body.form);
@@ -34,7 +34,7 @@ export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBuffer
   return `"${idText(ref)}-${body.form ?? "nearest"}-${hash.toString(16)}"`;
 }
 
-/** Validators for requests that modify an object: the ETag of any of its forms matches. */
+/** Returns the ETag checks for a request that modifies an object. The object's ETag in any format matches. */
 export function objectValidators(ref: ObjectRef): Validators {
   const id = idText(ref);
   const isOwn = (tag: string) => tag === `"${id}"` || tag.startsWith(`"${id}-`);
@@ -42,10 +42,10 @@ export function objectValidators(ref: ObjectRef): Validators {
   return { satisfies: tag => isOwn(tag) || tag === `W/"${id}"`, isCurrent: isOwn };
 }
 
-/** Validators for a GET that selected the representation with this ETag. */
+/** Returns the ETag checks for a GET whose response would have this `etag`. */
 export function representationValidators(ref: ObjectRef, etag: string, hasRange: boolean): Validators {
   const object = objectValidators(ref);
-  // Also accept the tag without its hash, as a PUT returns it. The bare id is not enough: it identifies no format.
+  // Also accept the tag without its hash suffix, which is what a PUT returns. An id without a format does not match.
   const isCurrent = (tag: string) => tag === etag || tag === etag.replace(/-[0-9a-f]+"$/, '"');
   // A range request must match the format too, so that a client never joins ranges of different formats.
   const satisfies = (tag: string) => object.satisfies(tag) && (!hasRange || isCurrent(tag) || !tag.includes("-"));

@@ -43,7 +43,8 @@ function checkedTargetOf(call: ServerCall, store: Store): string {
   const text = targetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
-  // Skip the preconditions for a missing object, so that the request fails as usual. In a cluster it may be remote.
+  // If the ref's object is missing, skip the preconditions, so that the request fails with the usual error. In a
+  // cluster, check them anyway, because the object may be on another node.
   if (isRefText(text) && call.context.node === undefined && store.internals.server.localRef(ref) === undefined)
     return text;
   evaluatePreconditions(call.request, objectValidators(ref));
@@ -64,7 +65,6 @@ function isRemote({ context }: ServerCall, store: Store, text: string): boolean 
   return context.node !== undefined && isRefText(text) && !store.contains(store.internals.refs.parse(text));
 }
 
-/** Fetches the object of a ref from its node, and sends it. */
 async function fetchAndSend(call: ServerCall, store: Store, text: string): Promise<void> {
   const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : REMOTE_OBJECT_TIMEOUT_MS;
   const ref = store.parse(text);
@@ -104,14 +104,14 @@ async function write(call: ServerCall): Promise<void> {
       return NEVER;
     }
   };
-  // Without `replace`, the store itself rejects a name that is taken.
+  // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
   const options: ConditionalPutOptions = {
     name,
     replace,
     pin,
     [CONDITION]: hasCondition && replace ? condition : undefined,
   };
-  // Check early, to spare the client an upload that would be rejected.
+  // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
   if (hasCondition) check(store.internals.refs.lookUp(name));
   let ref: ObjectRef;
   try {
@@ -144,7 +144,7 @@ function remove(call: ServerCall): void {
   call.response.writeHead(204).end();
 }
 
-/** Handles POST .../objects/NAME/ACTION and .../objects/ACTION?name=NAME. */
+/** An operation on an object, requested with POST .../objects/NAME/ACTION or .../objects/ACTION?name=NAME. */
 interface Action {
   about: string;
   /** Descriptions of the action's own errors, by status. */
@@ -214,7 +214,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     about: "Keeps an object until it is unpinned or freed.",
     act: (store, name) => store.pin(parseTarget(store.internals.refs, name)),
   },
-  // Pass the string: an exported ref may identify its pin, which parsing would discard.
+  // Pass the unparsed string: one from `ref.export()` can say which pin to remove, and parsing would lose that.
   unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
     about: "Marks an object as recently used, which delays its eviction.",

@@ -13,7 +13,7 @@ import { objectValidators } from "./object-tags.ts";
 import { sendReport } from "./send-report.ts";
 
 const MAX_RELATED = 1000;
-/** Larger objects are restored from disk only with `?restore`. */
+/** A preview loads a spilled object larger than this from disk only if the request has `?restore`. */
 const MAX_RESTORED_BYTES = 2 ** 20;
 
 /** An object that contains, or is contained in, the previewed one. */

@@ -17,7 +17,7 @@ export async function putArrow(
   length: number,
   options: PutOptions,
 ): Promise<ObjectRef> {
-  // Buffer a small body in memory. Its table is encoded in-band, so there is no store buffer to stream into.
+  // Read a small body into memory. Small tables are encoded inline, without a separate buffer to stream the body into.
   if (length < BUFFER_THRESHOLD) {
     return await withWholeBody(call, async (body, resize) => {
       const input = open(call, body);
@@ -26,7 +26,7 @@ export async function putArrow(
     });
   }
   checkArrayBytes(length);
-  // Store the stream verbatim, because its batches are not known until it has been read to the end.
+  // Copy the body into the store unparsed, because the table's layout is unknown until the whole body has arrived.
   using draft = await allocateAround(call, store, length, options, buffer => new StoredStream(new Uint8Array(buffer)));
   await copyBody(call, draft.ownView);
   const { convertedBytes, read } = open(call, draft.ownView);

@@ -12,7 +12,7 @@ import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import { allocateAround } from "./read-body.ts";
 
-/** A .npy header up to this size, the maximum in format version 1, is allowed regardless of `max-body`. */
+/** The largest header in .npy version 1. Headers up to this size are accepted even if `max-body` is smaller. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
 
 /** Stores a `.npy` body of nonzero `length` as a Tensor. Large arrays stream directly into it. @throws HttpError */
@@ -28,7 +28,7 @@ export async function putNpy(call: ServerCall, store: Store, length: number, opt
     const bytes = length - layout.start;
     checkArrayBytes(bytes);
     if (bytes < BUFFER_THRESHOLD) {
-      // A small Tensor's elements are encoded in-band, so there is no draft buffer to stream into.
+      // Read a small array into memory. Small Tensors are encoded inline, without a separate buffer to stream into.
       const buffer = new ArrayBuffer(bytes);
       small = tensorOf(layout, buffer);
       elements = new Uint8Array(buffer);

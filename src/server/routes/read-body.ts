@@ -51,8 +51,8 @@ export function copyBody({ request, context }: ServerCall, to: Uint8Array): Prom
 }
 
 /**
- * Allocates a draft for a value that wraps a single buffer, to be filled from the request body. `around` builds the
- * value from a placeholder, which it must not read: only the buffer's type and length are encoded.
+ * Allocates a draft (an unsealed object) for a value that wraps one buffer, which the caller fills from the request
+ * body. `around` builds the value from a placeholder buffer, and must not read the placeholder's contents.
  */
 export function allocateAround(
   call: ServerCall,

@@ -8,7 +8,7 @@ import { requestSignal } from "./call.ts";
 export async function sendEvents(call: ServerCall): Promise<void> {
   const { context, path, request, response } = call;
   const store = context.stores.get(path.store!);
-  // Throws if the store was destroyed. Do that now, since an error cannot be sent after the headers.
+  // `stats()` throws if the store was destroyed. Check that now, because no error can be sent after the headers.
   store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
   const signal = requestSignal(call);
@@ -30,7 +30,7 @@ export async function sendEvents(call: ServerCall): Promise<void> {
   }
 }
 
-/** Waits for the response to drain. Disconnects a stalled client, because a subscription slows down small puts. */
+/** Waits for the response to drain. Disconnects a stalled client, because its event subscription slows down puts. */
 async function drained({ context, response }: ServerCall, signal: AbortSignal): Promise<void> {
   const unwatch = context.stalls.watch(
     () => 0,

@@ -24,7 +24,7 @@ interface Leased {
   readonly lease: Lease<unknown>;
 }
 
-/** Sends an object in the client's preferred form. Small objects are sent synchronously. */
+/** Sends an object in the client's preferred format. Small objects are sent synchronously. */
 export function sendObject(
   call: ServerCall,
   store: Store,
@@ -63,7 +63,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
     if (!isLarge(call.request, body.bytes, etag)) return sendBody(call, body, etag);
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
-    // An object that is still spilled was read into process memory, so all of it counts as copied.
+    // If the object is only on disk, its bytes were read into process memory, so count the whole body as copied.
     const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
     // Small copies, such as a .npy header, don't count against the memory budget for responses.
     const bytes = copied > SMALL_BODY_BYTES ? copied : 0;

@@ -35,7 +35,7 @@ export function readConfigFile(file: string): Map<string, FromFile> {
   }
   const found = new Map<string, FromFile>();
   for (const [key, value] of Object.entries(table)) {
-    // Check each key at once: locating one reparses the file, so a file of unknown keys should fail early.
+    // Check each key before locating the next. Locating reparses the file, which is slow if it has many unknown keys.
     found.set(key, { value, ...locateKey(file, text, key) });
     checkKey(key, found.get(key)!);
   }
@@ -56,8 +56,8 @@ function checkKey(key: string, { location, column }: FromFile): void {
 }
 
 /**
- * Locates a top-level key, however it is quoted: prepends a definition of the same key, and reads the position from the
- * parser's duplicate-key error.
+ * Returns the line and column of a top-level key. The parser reports positions only in errors, so this prepends a
+ * second definition of the key and reads the position from the duplicate-key error.
  */
 function locateKey(file: string, text: string, key: string): Pick<FromFile, "location" | "column"> {
   try {
@@ -77,7 +77,7 @@ function locateKey(file: string, text: string, key: string): Pick<FromFile, "loc
  * @throws SettingsError that suggests the correct name
  */
 export function checkVariables(environment: Record<string, string | undefined>): void {
-  // PLASMID_STORE belongs to the other commands, and would look like a typo for PLASMID_STORES.
+  // Allow PLASMID_STORE, which the other CLI commands use. It would otherwise be rejected as a typo for PLASMID_STORES.
   const known = ["PLASMID_STORE", CONFIG_VARIABLE, ...SETTINGS.map(variableOf)];
   for (const name of Object.keys(environment)) {
     if (!name.startsWith("PLASMID_") || known.includes(name)) continue;

@@ -58,7 +58,7 @@ function parseVariable({ kind }: Setting, text: string): unknown {
       .map(part => part.trim())
       .filter(part => part !== "");
   if (kind !== "flag") return text;
-  // Other text stays a string and is rejected later. A wrong guess could enable `insecure` or `allow-code`.
+  // Don't guess at unrecognized text, which could turn on `insecure` or `allow-code`. It is rejected later.
   if (/^\s*(1|true|yes|y|on)\s*$/i.test(text)) return true;
   return /^\s*(0|false|no|n|off)\s*$/i.test(text) ? false : text;
 }

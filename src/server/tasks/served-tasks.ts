@@ -19,7 +19,7 @@ import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 
-/** Once a client has this many bytes unread, console output for it is dropped, to protect the server's memory. */
+/** If this many bytes are waiting to be sent to a client, the server drops its tasks' console output to save memory. */
 const MAX_BUFFERED_BYTES = 1 << 20;
 
 /** Runs clients' tasks, with one TaskHost per served store. */

@@ -1,4 +1,4 @@
-/** Requests to the server that served the page. The token is stored per tab and sent only to that server. */
+/** The sessionStorage key of the user's token, which is kept per tab and sent only to this page's server. */
 import { failure } from "./elements.ts";
 
 const TOKEN = "plasmid-token";
@@ -56,7 +56,7 @@ export async function repeat(pauseMs: number, signal: AbortSignal, work: () => P
     const since = performance.now();
     if (!document.hidden) await work();
     const took = performance.now() - since;
-    // Back off only after two slow responses in a row: the first request competes with the page load.
+    // Back off only after two slow responses in a row, because the first one may just be delayed by the page load.
     const pause = Math.max(pauseMs, Math.min(took, before) * 10);
     before = took;
     await new Promise(resolve => setTimeout(resolve, pause));

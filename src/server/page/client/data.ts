@@ -26,7 +26,7 @@ export interface ClusterNode {
   capacity: number;
   used: number;
   isSelf: boolean;
-  /** Number of this server's objects that the node references or has copies of. */
+  /** How many of the local server's objects this node refers to or has copied. */
   references: number;
   sentBytes: number;
   receivedBytes: number;

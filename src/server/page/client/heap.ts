@@ -5,7 +5,7 @@ import { bytesText, countText } from "./units.ts";
 
 const POLL_MS = 2000;
 const PARTS = 1024;
-/** Column counts that divide `PARTS` evenly, for wide screens down to phones. */
+/** The grid widths to choose from, depending on the screen size. Each one divides `PARTS` evenly. */
 const COLUMNS = [128, 64, 32];
 const MIN_CELL_PX = 8;
 const GAP = 1;

@@ -73,7 +73,7 @@ async function show(): Promise<void> {
   // Scroll the current link into view, because on a phone only some of the links fit on screen.
   nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
   container.replaceChildren();
-  // Move screen readers to the new view, except on first load, when they start from the top.
+  // Focus the new view, so that screen readers jump to it. On first load, let them start at the top of the page.
   if (!isFirst) container.focus();
   isFirst = false;
   try {
@@ -125,7 +125,7 @@ select.addEventListener("change", () => {
   location.hash = addressOf(select.value, "overview");
 });
 document.getElementById("skip")!.addEventListener("click", event => {
-  // Don't change the URL hash, which identifies the view.
+  // Don't follow the skip link: that would change the URL hash, which selects the current view.
   event.preventDefault();
   container.focus();
 });

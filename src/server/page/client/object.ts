@@ -78,7 +78,7 @@ function withoutSite(): HTMLElement {
   return el("p", {}, text, el("code", {}, "callSites: true"), ".");
 }
 
-/** Links to related objects. `objects` may be a subset of the `count` that exist. */
+/** Renders links to related objects. `count` is their total number; `objects` may hold only some of them. */
 function related(store: string, title: string, objects: readonly Related[], count: number): HTMLElement[] {
   if (objects.length === 0) return [];
   const listed = objects.slice(0, MAX_LINKS);

@@ -12,7 +12,7 @@ export interface Sample {
   stats: Stats;
   /** Bytes kept alive by each kind of holder, such as pins. An object can count under several kinds. */
   kept: Record<Usage["kind"], number>;
-  /** Per second, since the previous sample. */
+  /** Operations per second, averaged since the previous sample. */
   rates: { puts: number; evictions: number; spills: number; restores: number };
 }
 

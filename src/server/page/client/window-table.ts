@@ -2,9 +2,9 @@ import { el } from "./elements.ts";
 
 /** Must match the row height in style.css. */
 const ROW_HEIGHT = 36;
-/** Rows rendered beyond the visible ones, so that Tab always has a next row to focus. */
+/** Extra rows rendered above and below the visible ones, so that the Tab key always has a next row to focus. */
 const OVERSCAN = 12;
-/** Maximum height in pixels, near the limit of browsers. For longer lists, the scroll position is scaled. */
+/** Maximum table height in pixels, just below what browsers support. Longer lists scale the scroll position to fit. */
 const MAX_HEIGHT = 16_000_000;
 
 export interface Batch<Row> {
