@@ -73,7 +73,7 @@ export class Cache<T = unknown> implements Disposable {
   readonly #entries: Entries;
   readonly #names: EntryNames;
   readonly #times: Durations;
-  /** The invalidation slots of the enclosing namespaces and of this one, outermost first. */
+  /** For each namespace from the root to this one, the slot of the invalidation table that records its last `clear`. */
   readonly #levels: readonly number[];
   readonly #decoded: DecodedEntries;
   readonly #isNamespace: boolean;
@@ -340,7 +340,7 @@ export class Cache<T = unknown> implements Disposable {
     return durationsOf(options, this.#times);
   }
 
-  // Validates options on a hit, which doesn't use them, so that mistakes are reported before the first miss.
+  // A hit doesn't use the options. Validate them anyway, so that mistakes are reported before the first miss.
   #checkUnused(options: GetOrSetOptions): void {
     this.#timesOf(options);
     tagsOf(options);
@@ -366,13 +366,13 @@ export class Cache<T = unknown> implements Disposable {
     const entry = ref && this.#entries.read(name, key, this.#levels, ref);
     if (entry !== undefined && !decoded.isShared && builtObjects() !== built) return entry;
     if (entry !== undefined) return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!), changes);
-    // The name may have been rebound since the lookup.
+    // Read by name: either the lookup above was skipped, or the object that it found may have been replaced since.
     const other = this.#entries.read(name, key, this.#levels);
     if (decoded.isShared) deepFreeze(other?.value);
     return other;
   }
 
-  /** Returns the invalidation slots for an entry's tags: one per tag and enclosing namespace. */
+  /** Returns the invalidation table's slots for an entry's tags: one per tag in this namespace and in each parent. */
   #slotsOf(options: SetOptions | undefined): readonly number[] {
     const { invalidations } = this.#entries;
     if (options?.tags === undefined) return NO_SLOTS;
@@ -411,9 +411,7 @@ export class Cache<T = unknown> implements Disposable {
     }
   }
 
-  /**
-   * Returns a computed value to one waiting caller, copying it if necessary so that callers share no mutable object.
-   */
+  /** Returns the computed value for one caller. Copies it if needed, so that no two callers share a mutable object. */
   #ownValue(key: string, value: unknown, isFirst: boolean, job: ComputeRequest): T {
     if (typeof value !== "object" || value === null) return value as T;
     if (isFirst && !this.#decoded.isShared && (lastReturnedBy.get(memoryOf(value)) ?? job.id) === job.id)
@@ -421,7 +419,7 @@ export class Cache<T = unknown> implements Disposable {
     const { createdAt } = job;
     const stored = createdAt === undefined ? undefined : this.#read(key);
     if (stored !== undefined && stored.createdAt === createdAt) return stored.value as T;
-    // Copy even in shared mode: `compute` may have returned an object that the application still mutates.
+    // Copy even with `decoded: "shared"`: `compute` may have returned an object that the application still mutates.
     const copy = copyOf(job.copy ?? value);
     return (this.#decoded.isShared ? deepFreeze(copy) : copy) as T;
   }
@@ -441,7 +439,7 @@ export class Cache<T = unknown> implements Disposable {
     let found: Pick<Entry, "since" | "slots"> | undefined;
     /** The object that holds the value, if another thread computed it. */
     let foundRef: ObjectRef | undefined;
-    // Copied because the caller may also receive the stale value, and either side may mutate it.
+    // Give `compute` its own copy of the stale value, because the caller may get that value too and mutate it.
     const old = !this.#decoded.isShared && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
     const job: ComputeRequest = {
       id: ++jobCount,
@@ -491,7 +489,7 @@ export class Cache<T = unknown> implements Disposable {
 
 /** Whether a result must be awaited: false for a plain value and for a promise that is already fulfilled. */
 function isPending(result: unknown): boolean {
-  // Only peek at native promises, because a Promise subclass may start its work in `then`.
+  // Don't inspect the status of a Promise subclass, because it may only start its work when `then` is called.
   if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
   return isThenable(result);
 }

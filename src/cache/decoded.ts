@@ -6,14 +6,14 @@ import { Template } from "./template.ts";
 /** Estimated bookkeeping overhead per decoded entry. */
 const OVERHEAD_BYTES = 200;
 
-/** Unless values are shared, only one read in this many keeps its decoded value, so mostly hot keys are kept. */
+/** With `decoded: "fresh"`, only one read in this many caches its decoded value, which favours frequently read keys. */
 const CACHE_EVERY = 64;
 
 /** The memory that a decoded value retains. */
 export interface ValueSize {
   /** The encoded size, including out-of-band arrays. */
   readonly bytes: number;
-  /** Large arrays are views of the store, which prevent their object from being evicted. */
+  /** True if the value has large arrays. They are views of store memory, so they keep the object from being evicted. */
   readonly hasArrays: boolean;
 }
 
@@ -22,9 +22,9 @@ export interface DecodedEntry extends ValueSize {
   readonly entry: Entry;
   /** Creates a copy of the value for each caller; undefined if callers share `entry.value`. */
   readonly template: Template | undefined;
-  /** The object that it was decoded from. */
+  /** The store object that the value was decoded from. */
   readonly ref: ObjectRef;
-  /** The value of `Invalidations.changes` when the entry was last validated. */
+  /** The cache's invalidation counter when this entry was last found valid. No recheck is needed until it changes. */
   checked: number;
   isUsed: boolean;
 }
@@ -90,7 +90,7 @@ export class DecodedEntries {
     }
   }
 
-  /** Drops the values whose views may be holding space in the store. */
+  /** Drops the values that contain large arrays, because those arrays occupy space in the store. */
   dropArrays(): void {
     for (const [prefix, space] of this.#spaces) {
       for (const [key, { hasArrays }] of space) if (hasArrays) this.delete(prefix, key);

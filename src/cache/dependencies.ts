@@ -4,15 +4,15 @@ import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
-/** Size of the wait-for graph, in groups of 64 rows. A wait that gets no row is not checked for deadlock. */
+/** Capacity of the wait-for graph, in groups of 64 waits. When it is full, new waits aren't checked for deadlock. */
 const GROUPS = 16;
 
-/** Claim settings that let any number of threads record the same wait. */
+/** Each wait is recorded by taking a permit. The limit is huge, so any number of threads can record the same wait. */
 const SHARED = { permits: 1, limit: 1e9, joins: true };
 
-/** A value that a function is computing or waiting for. */
+/** A node of the wait-for graph: a cached value that is being computed or awaited. */
 export interface WaitNode {
-  /** Identifies its entry among those of all caches. */
+  /** Identifies the value's cache entry; unique across all caches. */
   readonly id: string;
   /** The wait-for graph of the value's cache. */
   readonly dependencies: Dependencies;
@@ -20,7 +20,7 @@ export interface WaitNode {
 
 /**
  * A cross-process wait-for graph for deadlock detection. An edge means that one value's computation is waiting for
- * another value. Edges are stored as claims, so they disappear when their thread dies.
+ * another value. Each edge is stored like a held lock, so it disappears when its thread dies.
  */
 export class Dependencies {
   readonly #structures: SharedStructures;
@@ -40,7 +40,7 @@ export class Dependencies {
       timer.cancel();
       for (const each of cleanups.splice(0)) each();
     };
-    // Each wait is recorded before the others are read, so the last one to join a cycle sees all of it.
+    // Record this wait before reading the others, so that the thread that closes a cycle sees all of its edges.
     const check = () => {
       const [low, high] = [from, to].map(({ id }) => Bun.hash.xxHash32(id)) as [number, number];
       const waits = [...new Set([from.dependencies, to.dependencies])].flatMap(one => one.#record(low, high, cleanups));

@@ -28,7 +28,7 @@ import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
 /** A cache's store is named with this prefix followed by the cache's name. */
 const STORE_PREFIX = "cache/";
 
-/** The table of running computations gets 64 rows per this much capacity. If it fills up, work may be duplicated. */
+/** The table of running computations gets 64 rows per this many bytes of cache. A full table may duplicate work. */
 const BYTES_PER_GROUP = 2 ** 18;
 const MAX_GROUPS = 1024;
 
@@ -53,7 +53,7 @@ export class Entries {
   readonly counters: StatsRecorder;
   readonly flights: Flights;
   readonly failures: Failures;
-  /** The shared structure behind `invalidations`. */
+  /** The shared memory in which `invalidations` keeps its table. */
   readonly #invalidationTable: SharedStructure;
   readonly #clock: SharedClock;
 
@@ -66,7 +66,7 @@ export class Entries {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
       this.objects = this.store.internals.cachedObjects();
-      // This structure holds the format version of the whole cache, so it is opened first.
+      // Open the statistics table first, because it also holds the format version of the whole cache.
       const counters = this.#structure(STATS_NAME, { bytes: STATS_BYTES });
       this.#invalidationTable = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
       this.invalidations = new Invalidations(this.#invalidationTable);
@@ -88,7 +88,7 @@ export class Entries {
     return this.#clock.read();
   }
 
-  /** Returns a key's entry unless it is past its grace period or invalidated. `levels` are its namespaces' slots. */
+  /** Returns a key's entry, unless it is past its grace period or invalidated. `levels` identifies its namespaces. */
   read(name: string, key: string, levels: readonly number[], ref?: ObjectRef): Entry | undefined {
     return this.#validEntry(this.#peek(ref ?? name), name, key, levels);
   }
@@ -103,7 +103,7 @@ export class Entries {
     return this.isAlive(entry, levels) ? entry : undefined;
   }
 
-  // Throws if a later release wrote the entry. Treating it as a miss would make releases overwrite each other.
+  // Throws if a newer release wrote the entry. Treating it as a miss would make two releases overwrite each other.
   #rejectLaterVersion(stored: unknown, key: string): void {
     const version = laterVersionOf(stored);
     if (version === undefined) return;
@@ -115,14 +115,14 @@ export class Entries {
     const { segment } = this.store.internals.structures;
     const inband = this.objects.lastReadBytes;
     if (segment.counts[Exchange.buffers / 4] === 0) return { bytes: inband, hasArrays: false };
-    // If the object is already gone, Infinity keeps it from being cached.
+    // If the object is already gone, report an infinite size, so that the caller doesn't cache its decoded value.
     return { bytes: objectInfoOf(segment, ref)?.bytes ?? Infinity, hasArrays: true };
   }
 
   /** Whether the entry is within its ttl or grace period. Also updates `entry.isFresh`. */
   isServable(entry: Entry): boolean {
     const { freshUntil, grace, createdAt } = entry;
-    // Skip reading the clock, which costs as much as the rest of a hit.
+    // An entry that never expires needs no clock read, which would cost as much as the rest of a cache hit.
     if (freshUntil === Infinity) return true;
     const time = this.clock();
     // Reject an entry from the future, whose age is unknown. That happens when a store on disk or from a backup
@@ -138,12 +138,12 @@ export class Entries {
 
   /** Invalidates all entries that depend on this slot. @throws StoreClosedError, StoreDestroyedError. */
   invalidate(slot: number): void {
-    // Throw if the cache is closed or destroyed. The slots stay mapped then, so the write alone would not fail.
+    // Throw if the cache is closed or destroyed. The table stays mapped in that case, so the write below won't fail.
     this.store.internals.structures.exists(this.#invalidationTable);
     this.invalidations.invalidate(slot);
   }
 
-  /** Returns a condition under which a computation may store its result: the key was not set or deleted since. */
+  /** Returns the condition for storing a computed result: the key has not been set or deleted since this call. */
   stateOf(name: string): PutCondition {
     const { invalidations, objects } = this;
     // Read the sequence number first, so that any later deletion has a greater one.
@@ -179,14 +179,14 @@ export class Entries {
     const ref = this.objects.find(name);
     if (ref === undefined) return false;
     if (this.#hasValue(name, key, levels, ref)) return this.store.free(name);
-    // Free by ref, because the name may be rebound at any time.
+    // Free the dead entry by ref, not by name: another process may have stored a new value under the name by now.
     this.store.free(ref);
     return false;
   }
 
   #hasValue(name: string, key: string, levels: readonly number[], ref: ObjectRef): boolean {
     try {
-      // Use a lease: otherwise views of large arrays would hold their space until garbage collection.
+      // Read through a lease, so that the value's large arrays are released now rather than at garbage collection.
       return this.store.lease(ref).use(stored => this.#validEntry(stored, name, key, levels) !== undefined);
     } catch {
       // The value was just replaced, or this process can't decode it. Delete the key anyway.
@@ -235,8 +235,8 @@ export class Entries {
   }
 
   /**
-   * Stores a computation's error for the threads that wait for its value. `since` is `Invalidations.sequence` at its
-   * start.
+   * Stores a computation's error for the threads that wait for its value. `since` is the invalidation sequence number
+   * at the start of the computation.
    */
   writeError(
     name: string,
@@ -264,7 +264,7 @@ export class Entries {
   /** Returns a key's stored error if it occurred after time `since`, or is still within its `errorTtl`. */
   readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
     const entry = this.#errorEntry(name, key, levels);
-    // The error's timestamp can equal `since` under fake timers. Ties count as the error being older.
+    // Under fake timers the error's timestamp can equal `since`. Such an error counts as having occurred before.
     if (entry === undefined || entry.createdAt > since) return entry;
     if (!entry.isFresh) return undefined;
     // A value set after the error supersedes it, even if that value has since expired.
@@ -278,7 +278,7 @@ export class Entries {
       if (entry !== undefined) this.failures.restoreClass(name, entry);
       return entry;
     } catch (error) {
-      // Only the writer has registered the error's class. Return nothing, so this thread runs the function itself.
+      // The error's class is not registered in this process. Report no error, so this thread computes the value itself.
       if (error instanceof DecodeError) return undefined;
       throw error;
     }
@@ -312,7 +312,7 @@ export class Entries {
     attempt();
   }
 
-  // Frees an entry if its namespace was cleared. Frees by ref, because the name may be rebound at any time.
+  // Frees an entry if its namespace was cleared. Frees by ref, so a new value under the same name is not affected.
   #freeIfDead(name: string, level: number): void {
     const ref = this.objects.find(name);
     const entry = ref && unpackEntry(this.#peek(ref));

@@ -1,22 +1,22 @@
-/** An unpacked cache entry. Timestamps are on `CachedObjects.clock`. */
+/** An unpacked cache entry. Timestamps are milliseconds on a monotonic clock that all processes share. */
 export interface Entry {
   readonly value: unknown;
   /** When the value was stored. */
   readonly createdAt: number;
   readonly freshUntil: number;
-  /** Updated by each freshness check. */
+  /** Whether the ttl had not yet expired at the last check; set by `Entries.isServable`. */
   isFresh: boolean;
   /** Milliseconds after `freshUntil` during which the stale value may still be served. */
   readonly grace: number;
-  /** `Invalidations.sequence` when the value began to be computed. */
+  /** The invalidation sequence number when the computation began. Only later invalidations affect this entry. */
   readonly since: number;
-  /** The invalidation slots of the entry's tags. */
+  /** Positions in the invalidation table that record when each of the entry's tags was last deleted. */
   readonly slots: readonly number[];
   /** The full key, if the object's name is a hash of it. */
   readonly key: string | undefined;
 }
 
-/** The format that `packEntry` writes. Version 1 has no tag, so that it costs no bytes: see `laterVersionOf`. */
+/** The format version of cache entries. To save space, version 1 entries don't store it; see `laterVersionOf`. */
 export const ENTRY_VERSION = 1;
 
 /** Stands for an infinite duration. Durations are stored as integers, which decode fastest. */

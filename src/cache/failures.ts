@@ -9,7 +9,7 @@ const MAX_CLASSES = 1024;
 /** Per-thread state about failed computations that is not stored in the shared cache. */
 export class Failures {
   readonly #cache: string;
-  /** Indexed by entry name. */
+  /** By entry name, the prototype of the last error that this thread stored, and when it was stored. */
   readonly #classes = new Map<string, { createdAt: number; prototype: object }>();
   #nextWarningAt = -Infinity;
 
@@ -17,7 +17,7 @@ export class Failures {
     this.#cache = cache;
   }
 
-  /** Remembers the class of a stored error. An unregistered class is decoded as its nearest built-in ancestor. */
+  /** Remembers the class of a stored error. Decoding loses the class unless it is registered with the codec. */
   rememberClass(name: string, createdAt: number, error: unknown): void {
     this.#classes.delete(name);
     if (!Error.isError(error)) return;

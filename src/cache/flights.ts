@@ -12,9 +12,9 @@ export type Outcome = { readonly value: unknown } | { readonly error: unknown };
 
 /** A request to compute one value. */
 export interface ComputeRequest {
-  /** Unique in this thread. */
+  /** The request's id, unique within this thread. */
   readonly id: number;
-  /** The name of its entry. */
+  /** The name of the store object that will hold the value. */
   readonly name: string;
   readonly hardTimeout: number;
   /** True if the first caller has a stale value and doesn't have to wait. */
@@ -22,7 +22,7 @@ export interface ComputeRequest {
   /** Computes and stores the value. `hasOthers` returns whether several callers in this thread are waiting for it. */
   run(signal: AbortSignal, hasOthers: () => boolean): Promise<unknown>;
   /**
-   * Whether the key was invalidated after the computation began or its result arrived, so new callers must not join.
+   * True if the key was invalidated since this request began or got its result. New callers then need a new request.
    */
   isOutdated(): boolean;
   /** Stores an error for other threads. */
@@ -37,12 +37,12 @@ export interface ComputeRequest {
   copy?: unknown;
 }
 
-/** A computation in progress, either in this thread or awaited from another. */
+/** A computation in progress: this thread is either running it or waiting for another thread to finish it. */
 export interface Flight {
   readonly job: ComputeRequest;
   readonly result: Promise<unknown>;
   readonly abort: AbortController;
-  /** The exclusive right to compute the value. Undefined while another thread has it, or if no claim row was free. */
+  /** The exclusive right to compute the value. Undefined while another thread has it, or if the claim table is full. */
   claim: Claim | undefined;
   /** Timer for the next check of whether other threads are still waiting. */
   pollTimer?: Timeout;
@@ -50,7 +50,7 @@ export interface Flight {
   isFinished: boolean;
 }
 
-/** One caller's wait for a flight. */
+/** One caller's wait for a computation in progress. */
 export interface Wait {
   readonly result: Promise<unknown>;
   /** Stops waiting. */
@@ -136,7 +136,7 @@ export class Flights {
     return { result, end };
   }
 
-  /** Removes a caller from a flight. With `isNeeded`, the computation continues even if no callers remain. */
+  /** Removes a caller from a computation. The last caller to leave aborts it, unless `isNeeded` is true. */
   leave(flight: Flight, isNeeded: boolean): void {
     flight.pollTimer?.cancel();
     if (--flight.callers === 0 && !isNeeded) this.#abortUnlessAwaited(flight);
@@ -190,7 +190,7 @@ export class Flights {
       arrived = job.storedOutcome();
       return arrived !== undefined;
     };
-    // Started before the first `await`, because a test may advance fake timers right after the call.
+    // Start this timer before the first `await` if possible: a test may advance fake timers right after the call.
     let timer: Timeout | undefined;
     const claiming = this.#claim(job, abort.signal, poll);
     if (!(claiming instanceof Promise)) timer = this.#startHardTimeout(flight);
@@ -198,7 +198,7 @@ export class Flights {
     flight.claim = claim;
     try {
       timer ??= this.#startHardTimeout(flight);
-      // The claim's previous owner may have stored the value since the last check.
+      // The thread that held the claim before this one may have stored the value since the last check.
       if (claim !== undefined) poll();
       if (arrived === undefined) return await this.#compute(flight);
       if ("error" in arrived) throw arrived.error;
@@ -214,7 +214,7 @@ export class Flights {
     return startUserTimeout(() => abort.abort(this.#timeoutError()), job.hardTimeout);
   }
 
-  /** Acquires the right to compute the value. The result is undefined if the value arrives first or no row is free. */
+  /** Acquires the right to compute the value. Gives up if the value arrives first or the claim table is full. */
   #claim(
     job: ComputeRequest,
     signal: AbortSignal,
@@ -222,7 +222,7 @@ export class Flights {
   ): Claim | undefined | Promise<Claim | undefined> {
     const request = requestFor(job.name);
     const claim = this.#claims.tryAcquire(request);
-    // If no row is free, compute without a claim. Another thread may then duplicate the work.
+    // If the claim table is full, compute without a claim. Another thread may then duplicate the work.
     if (claim !== undefined || hasArrived() || this.#claims.isFull) return claim;
     job.onWait();
     return this.#claims.acquire(
@@ -246,7 +246,7 @@ export class Flights {
     try {
       signal.throwIfAborted();
       const result = computing.run(own, () => job.run(signal, () => flight.callers > 1));
-      // The function may ignore its signal, and the next computation must not wait for it.
+      // Stop waiting on abort even if the function ignores its signal, so that it can't block the next computation.
       return await race(result, { signal });
     } catch (error) {
       // Don't store the error of an abandoned computation, so that a later caller can retry.
@@ -264,7 +264,7 @@ export class Flights {
   }
 }
 
-// Builds the claim for computing an entry. If two names' hashes collide, they are just computed one after the other.
+// Builds the request for an exclusive lock on an entry. Entries whose name hashes collide are computed in turn.
 function requestFor(name: string): ClaimRequest {
   return { low: Bun.hash.xxHash32(name, 1) | 0, high: Bun.hash.xxHash32(name, 2) | 0, permits: 1, limit: 1 };
 }

@@ -1,4 +1,4 @@
-/** Replaces the mutating methods of a shared value. */
+/** Installed in place of each mutating method of a value that several callers share. */
 function throwReadOnly(): never {
   throw new TypeError(
     'this cached value is shared and cannot be modified: make a copy, or open the cache with decoded: "fresh"',

@@ -5,7 +5,7 @@ const FIRST_SLOT = 2;
 const NUMBER = 0;
 const CHANGES = 1;
 
-/** Bounds on the number of tag slots. The table also has a quarter as many words for keys, and again for namespaces. */
+/** Bounds on the table's number of slots for tags. For N of them, it has N/4 words for keys and N/4 for namespaces. */
 const MIN_SLOTS = 4096;
 const MAX_SLOTS = 65_536;
 const WORDS_PER_TAG_SLOT = 1.5;
@@ -31,7 +31,7 @@ export function invalidationBytes(capacity: number): number {
  * the whole cache.
  */
 export class Invalidations {
-  /** The token of the shared structure that holds the slots. */
+  /** The number by which native calls identify the shared memory that holds the table. */
   readonly token: number;
   readonly #words: BigInt64Array;
   readonly #slots: number;
@@ -60,24 +60,24 @@ export class Invalidations {
     return this.#halves[CHANGES * 2]!;
   }
 
-  /** Returns the slot of a tag within the namespace whose slot is `level`. */
+  /** Returns the table position for a tag. `level` is the position for the tag's namespace, and identifies it. */
   slotOfTag(level: number, tag: string): number {
     return FIRST_SLOT + (Bun.hash.xxHash32(`${level}:${tag}`) % this.#slots);
   }
 
-  /** Returns the slot for deletions of the entry `name`. Only computations in progress need it. */
+  /** Returns the table position that records deletions of `name`, so that a running computation can detect them. */
   slotOfKey(name: string): number {
     return FIRST_SLOT + this.#slots + (Bun.hash.xxHash32(name) % (this.#slots / 4));
   }
 
-  /** Returns a namespace's slot. Namespaces share a slot only if there are thousands of them. */
+  /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
     const words = this.#words;
     const hash = BigInt.asIntN(64, Bun.hash.xxHash64(prefix)) || 1n;
     const pairs = this.#slots / 8;
     const first = FIRST_SLOT + 1.25 * this.#slots;
     const home = Number(BigInt.asUintN(32, hash)) % pairs;
-    // Each bucket is a pair of words: the namespace's hash, and its slot.
+    // Each bucket is two words: the namespace's hash, then the sequence number of its last `clear`.
     for (let probe = 0; probe < MAX_PROBES; probe++) {
       const at = first + 2 * ((home + probe) % pairs);
       const owner = Atomics.compareExchange(words, at, 0n, hash);
@@ -95,7 +95,7 @@ export class Invalidations {
       if (seen === now) break;
       now = seen;
     }
-    // Must come last, because readers revalidate their entries only when this changes.
+    // Increment the change counter last, because readers revalidate their entries only when it changes.
     Atomics.add(words, CHANGES, 1n);
   }
 

@@ -126,7 +126,7 @@ export const OPEN_OPTION_NAMES = new OptionNames<CacheOptions & GetOrSetOptions>
   decodedBytes: 1,
 });
 
-/** The settings in milliseconds. */
+/** The cache's time settings, parsed. All but `jitter` are in milliseconds. */
 export interface Durations {
   ttl: number;
   grace: number;

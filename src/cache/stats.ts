@@ -9,13 +9,13 @@ const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 export const Stat = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
 type Stat = (typeof Stat)[keyof typeof Stat];
 
-/** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
+/** Word 0 of a row holds the id of the process that owns it. In row 0 it holds the cache's format version minus 1. */
 const PID = 0;
 
 /** In row 0, the last word holds how far the cache's clock is ahead of real time, in ms; see `SharedClock`. */
 const CLOCK_LEAD = WORDS - 1;
 
-/** The name of the shared structure in the store. */
+/** The name under which the statistics table is kept in the store. */
 export const STATS_NAME = "figures";
 export const STATS_BYTES = ROWS * WORDS * 8;
 

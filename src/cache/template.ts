@@ -25,7 +25,7 @@ export class Template {
     this.bytes = parts * PART_BYTES;
   }
 
-  /** Takes ownership of a newly decoded value. Returns undefined if it is not a small, plain tree. */
+  /** Builds a template that takes ownership of `value`. Returns undefined if the value is not a small, plain tree. */
   static of(value: unknown): Template | undefined {
     if (!isObject(value)) return new Template(value, undefined, 1);
     const walk = new Walk();

@@ -10,7 +10,7 @@ export const ENDED = 0x7fffffff;
 /** `PLASMID_CHANNEL_PARTIES`: the maximum number of receivers of one channel. */
 const MAX_RECEIVERS = 64;
 
-/** `SMALL` in the core's channel.c. Larger channels wake blocked senders only once they are three quarters empty. */
+/** A channel this large or larger wakes blocked senders only when three quarters empty (`SMALL` in channel.c). */
 const SMALL_CAPACITY = 64;
 
 /** Wraps the core's functions for one channel: see plasmid.h. */
@@ -41,7 +41,7 @@ export class ChannelCalls {
     this.segment.detachAndRelease(this.words.buffer as ArrayBuffer);
   }
 
-  /** Registers a receiver or a waiting sender, and returns its row. Returns 0 for a sender if no row is free. */
+  /** Registers a receiver or a waiting sender, and returns its table row. A sender gets 0 if the table is full. */
   join(sends: boolean): number {
     const row = this.#core.plasmid_channel_join(this.#at, this.token, sends ? 1 : 0);
     if (row !== Code.TABLE_FULL) return this.check(row);
@@ -55,7 +55,7 @@ export class ChannelCalls {
     this.#core.plasmid_channel_leave(this.#at, this.token, row, sends ? 1 : 0);
   }
 
-  /** Sends `count` messages that start at offset `from` of the exchange area. */
+  /** Sends `count` messages that start at offset `from` of the exchange area, the buffer shared with native code. */
   send(sender: number, from: number, count: number): number {
     return this.#core.plasmid_channel_send(this.#at, this.token, sender, from, count);
   }
@@ -87,7 +87,7 @@ export class ChannelCalls {
     return Atomics.load(this.words, ChannelHeader.ready / 4) !== 0;
   }
 
-  /** True if a sender is waiting for room, and freeing one row would wake it. */
+  /** True if a sender is waiting for room, and removing one message from the channel would wake it. */
   get hasWaitingSender(): boolean {
     const { words } = this;
     if (Atomics.load(words, ChannelHeader.waitingSenders / 4) === 0) return false;

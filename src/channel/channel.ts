@@ -34,7 +34,7 @@ export interface EachOptions {
   onError?: (error: unknown, job: Job) => unknown;
 }
 
-/** Closes receivers whose iterator was garbage collected, as after `await jobs[Symbol.asyncIterator]().next()`. */
+/** Closes a receiver whose iterator was garbage collected unfinished, as when code calls `next()` once and drops it. */
 const abandoned = new FinalizationRegistry<Inbox>(inbox => inbox.close());
 
 const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", { concurrency: 1, signal: 1, onError: 1 });
@@ -253,7 +253,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       });
       running--;
       wake?.();
-      // The delay doesn't count against `concurrency`, so other messages can proceed.
+      // A message that is waiting for its retry doesn't count against `concurrency`, so other messages can proceed.
       if (pauseMs > 0) await pause(pauseMs, stopped.signal);
       job.retry();
       open--;
@@ -266,7 +266,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
         const message = await inbox.next();
         if (message !== undefined) void run(new Job<T>({ inbox }, message));
         else if (open === 0) break;
-        // The channel is drained, but an open message may still fail and be redelivered.
+        // The channel is empty, but a message that is still being processed may fail and be redelivered.
         else await change();
         while (running >= concurrency) await change();
       }
@@ -340,7 +340,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
           const message = yielded ?? (last === undefined ? inbox.take() : undefined);
           return message === undefined || message instanceof Promise ? await wait(message) : resultOf(message);
         } catch (error) {
-          // `for await` doesn't call `return` when `next` throws.
+          // Close the receiver here, because `for await` doesn't call `return` when `next` throws.
           inbox.close();
           throw error;
         }

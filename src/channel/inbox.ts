@@ -8,16 +8,19 @@ import type { Store } from "../store/store.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
 
-/** Offsets that a receiver adds to a fetched message's state word, to mark the message as taken or leased. */
+/** A receiver adds one of these to a message's state word in shared memory, to mark the message as taken or leased. */
 const TAKEN = 1;
 const LEASED = 2;
 
 const MAX_BATCH = 60;
 
-/** If consuming a batch takes longer than this, each message's row is freed at once to unblock waiting senders. */
+/**
+ * Consumed messages are normally freed together, at the next fetch. Once a batch has taken this long, each message is
+ * freed as soon as it is consumed, if a sender is waiting for room.
+ */
 const SLOW_BATCH_MS = 0.2;
 
-/** After a wait shorter than this, the receiver spins before it sleeps again. A wake-up alone takes about 0.05 ms. */
+/** If the last wait was shorter than this, the receiver spins before its next sleep. A wake-up alone takes 0.05 ms. */
 const SHORT_WAIT_MS = 0.2;
 
 /** How long a receiver spins for the next message before it sleeps. */
@@ -29,7 +32,7 @@ const SPIN_MS = 0.03;
  */
 const MIN_FETCH_INTERVAL_MS = 0.015;
 
-/** Small messages may be bundled into one byte array object. Their offsets include this header of the array. */
+/** Small messages may be packed into one stored byte array. Their offsets count its encoded header, of this size. */
 const BUNDLE_HEAD_BYTES = 3;
 
 interface Part {
@@ -37,7 +40,6 @@ interface Part {
   readonly bytes: number;
 }
 
-/** A message that was received. */
 export interface Received {
   value: unknown;
   /** The decoding error, if any. */
@@ -46,16 +48,16 @@ export interface Received {
   readonly attempts: number;
   readonly stateAt: number;
   readonly state: number;
-  /** The object that holds a large message, which has not been read yet. */
+  /** For a large message, the store object that holds it. That object is only read when the message is taken. */
   readonly ref: ObjectRef | undefined;
   readonly isSpilled: boolean;
-  /** A small message's position in `ref`, if it is bundled with others. */
+  /** If several small messages share the object `ref`, this message's position in it. */
   readonly part: Part | undefined;
   /** The message as it was sent, for decoding it again on a retry. Only set for leased messages of fanout channels. */
   original: Original | undefined;
 }
 
-/** Returns a DecodeError, to be delivered with the message. Rethrows other errors, since a later read may succeed. */
+/** Returns a DecodeError, so it can be delivered with the message. Rethrows other errors: a later read may succeed. */
 function decodeError(error: unknown): unknown {
   if (error instanceof DecodeError) return error;
   throw error;
@@ -77,7 +79,7 @@ export class Inbox {
   #spins = false;
   /** Messages to retry in a fanout channel, where only this receiver gets them again. */
   readonly #retries: Received[] = [];
-  /** Originals that hold a pin on their object. */
+  /** Large messages kept for a possible retry. Each pins its store object until it is released. */
   readonly #pinned = new Set<Original>();
   /** Number of retries to deliver before the next fetch, so that a steady stream of new messages can't starve them. */
   #retriesDue = 0;
@@ -85,7 +87,7 @@ export class Inbox {
   #isEnded = false;
   #isStopped = false;
   #isClosed = false;
-  /** The number of leased messages that are not settled yet. */
+  /** The number of leased messages for which neither `done` nor `retry` has been called yet. */
   #open = 0;
   readonly #onClose: (inbox: Inbox) => void;
   /** Called once, when the inbox stops receiving. */
@@ -137,7 +139,7 @@ export class Inbox {
     return false;
   }
 
-  /** Settles a leased message. With `again`, it is redelivered. Returns false if this receiver no longer holds it. */
+  /** Acknowledges a leased message, or with `again` requeues it. Returns false if this receiver no longer holds it. */
   settle(message: Received, again: boolean): boolean {
     if (this.#isClosed) return false;
     this.#open--;
@@ -213,7 +215,7 @@ export class Inbox {
     if (stateAt !== 0) {
       const own = state + (this.#leases ? LEASED : TAKEN);
       if (Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
-      // Free the message now if it is large or a sender needs its row. Otherwise the next fetch frees it.
+      // Free the message now if it is large or a sender is waiting for room. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
       if (!this.#leases && isUrgent) this.#calls.settle(this.#row, row, false);
     }
@@ -264,7 +266,7 @@ export class Inbox {
     return structures.codec.copied(start, inband, buffers);
   }
 
-  // In a fanout channel, settles a large message once it is read: the decoded views now keep its bytes alive.
+  // In a fanout channel, acknowledges a large message once it is read: its decoded arrays now keep its bytes alive.
   #settleLarge(message: Received): boolean {
     if (!this.#fansOut) return true;
     if (this.#leases && message.original === undefined && message.error === undefined) {
@@ -278,7 +280,7 @@ export class Inbox {
 
   #fetch(waits: boolean): boolean {
     if (this.#isStopped) return false;
-    // Don't delay after a single message: it may be a request whose sender is waiting for the reply.
+    // Throttle fetches only for a stream. A single message may be a request whose sender is waiting for the reply.
     const isStream = this.#batch.length > 1 && this.#batch.length < MAX_BATCH;
     while (isStream && now() < this.#fetchedAt + MIN_FETCH_INTERVAL_MS);
     this.#next = 0;

@@ -3,14 +3,14 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
-/** As in plasmid.h: `PLASMID_CHANNEL_FIXED`, `PLASMID_CHANNEL_ROW_BYTES`. */
+/** A channel's fixed size and its size per message (`PLASMID_CHANNEL_FIXED` and `PLASMID_CHANNEL_ROW_BYTES` in C). */
 const FIXED_BYTES = 20224;
 const ROW_BYTES = 40;
 
 const MAX_CAPACITY = 65536;
 const DEFAULT_CAPACITY = 1024;
 
-/** `plasmid_channel_mode` and `plasmid_channel_overflow`. */
+/** Option values, in the order of the C enums `plasmid_channel_mode` and `plasmid_channel_overflow`. */
 const MODES = ["queue", "fanout"] as const;
 const OVERFLOWS = ["wait", "drop-oldest", "error"] as const;
 
@@ -52,7 +52,7 @@ export function optionsOf(words: Int32Array): Required<ChannelOptions> {
   return { capacity: words[0]!, mode: MODES[words[1]!]!, overflow: OVERFLOWS[words[2]!]! };
 }
 
-/** Returns the size of the shared structure. */
+/** Returns the bytes of shared memory for a channel that holds `capacity` messages. */
 export function channelBytes(capacity: number): number {
   return FIXED_BYTES + capacity * ROW_BYTES;
 }

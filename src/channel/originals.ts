@@ -13,7 +13,7 @@ export interface Original {
   release?(): void;
 }
 
-/** Keeps a copy of a small message, in the layout of `ObjectCodec.copied`. */
+/** Keeps a copy of a small message's encoded bytes, so that a retry can decode it again. */
 export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, buffers: number): Original {
   const { segment, codec } = store.internals;
   const copy = bytes.slice();
@@ -33,9 +33,9 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
   const { segment, codec } = store.internals;
   const { core, at, words } = segment;
   const { slot, a, b, c, d } = ref;
-  // A ref is not enough: the channel frees a message unless it is pinned. This pin is released if the process dies.
+  // The channel frees a delivered message even if refs to it exist, so pin it. The pin ends if this process dies.
   if (core.plasmid_export(at, slot, a, b, c, d, ExportFlag.OWNED, 0) < 0) {
-    // The object table has no room for the pin. Copy the value: waiting could block the receiver that must make room.
+    // No room for a pin, so copy the value. Waiting for room could deadlock: this receiver may be the one to free it.
     const snapshot = codec.snapshot(value);
     return { decode: () => codec.decodeSnapshot(snapshot) };
   }
@@ -47,7 +47,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
       // The object was freed, or the store is gone.
       if (token < 0) return;
       core.plasmid_forget(at, token);
-      // The last receiver frees the message, as the channel would have.
+      // The channel did not free the message because it was pinned, so the last receiver to unpin it must do so.
       const info = store.internals.server.objectInfo(ref);
       if (info?.pins === 0 && info.contained === 0) core.plasmid_free(at, slot, a, b, c, d);
     },

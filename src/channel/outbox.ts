@@ -10,7 +10,7 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-opt
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
-/** Larger messages are put as objects first, so that they are not copied while the store's lock is held. */
+/** A message above this size is stored as an object first, so that it isn't copied while the store's lock is held. */
 const SMALL_BYTES = 16384;
 
 /**
@@ -19,7 +19,7 @@ const SMALL_BYTES = 16384;
  */
 const TARGET_AT = DATA_BYTES - SMALL_BYTES;
 
-/** The result of `plasmid_channel_send_object` if the message has no receivers. */
+/** Result code of `plasmid_channel_send_object`: no receiver will get the message, so it was not queued. */
 const NO_RECEIVERS = 2;
 
 const SENT = Promise.resolve(undefined);
@@ -43,12 +43,12 @@ class SendBatch implements Pending {
   readonly #outbox: Outbox;
   #values: readonly unknown[];
   #next = 0;
-  /** The error from encoding the first value that was left out of `#values`. Thrown once `#values` are sent. */
+  /** Set if a value could not be encoded. Only the values before it are sent, and then this error is thrown. */
   #unencodable: { readonly error: unknown } | undefined;
   /** Number of messages that are encoded but not sent. They are in `#copy` if set, otherwise in the exchange area. */
   #count = 0;
   #copy: Uint8Array | undefined;
-  /** The next message, if it is large. */
+  /** If the next message to send is large, the store object that holds it. */
   #object: ObjectRef | undefined;
   #isDropped = false;
   isBusy = false;
@@ -89,8 +89,8 @@ class SendBatch implements Pending {
   }
 
   /**
-   * Encodes a run of small values into the exchange area, or puts one large value. Returns a promise if that needs
-   * space.
+   * Encodes consecutive small values into the exchange area, or stores one large value as an object. Returns a promise
+   * if the large value has to wait for space.
    */
   encode(): Promise<void> | undefined {
     const { data, dataWords } = this.#outbox.segment;
@@ -202,7 +202,7 @@ export class Outbox {
   readonly #waiting: Pending[] = [];
   /** The promise of an `end` that was queued after waiting messages. */
   #ending: Promise<void> | undefined;
-  /** This thread's row as a waiting sender; 0 if it is not waiting, or no row was free. */
+  /** This thread's row in the channel's table of waiting senders; 0 if it is not waiting, or the table was full. */
   #row = 0;
   readonly #target: Uint8Array;
   readonly #throwsWhenFull: boolean;
@@ -253,7 +253,7 @@ export class Outbox {
     checkSignal(options, this.segment.name);
     const batch = new SendBatch(this, values);
     if (this.#waiting.length > 0) {
-      // Store a large message now to save a copy, unless an earlier queued send still needs space in the store.
+      // Store a large message now rather than copying it for later, unless an earlier send is still waiting for space.
       if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode());
     } else {
       const code = batch.send(0);
@@ -371,7 +371,7 @@ export class Outbox {
   #poll(batch: Pending, fullError: () => Error): boolean {
     if (batch.error !== undefined) throw batch.error;
     if (this.#waiting[0] !== batch || batch.isBusy) return false;
-    // If no row is free, this thread falls back to polling.
+    // Register as a waiting sender. If the table of senders is full, this thread gets no wake-up and polls instead.
     if (this.#row === 0) this.#row = this.calls.join(true);
     const code = batch.send(this.#row);
     if (typeof code !== "number") this.#await(batch, code);

@@ -1,7 +1,7 @@
 /** How long a sender or receiver may run without yielding to the event loop. */
 export const TIME_SLICE_MS = 10;
 
-/** Messages between two clock reads within a time slice. */
+/** To check whether its time slice is over, a sender or receiver reads the clock once per this many messages. */
 export const MESSAGES_PER_CLOCK_READ = 64;
 
 /** How long a message waits for space in the store. */

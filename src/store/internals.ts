@@ -32,7 +32,7 @@ export interface StoreSettings {
   readonly privateViews: number;
 }
 
-/** The parts of one Store, and the operations that only this package uses. */
+/** The components of one Store, and the operations that only this package uses. */
 export class StoreInternals implements RefHome {
   readonly name: string;
   closed = false;
@@ -97,7 +97,7 @@ export class StoreInternals implements RefHome {
     return this.#node;
   }
 
-  /** The shared memory behind locks, channels and caches. */
+  /** Access to the mutable shared memory in which locks, channels and caches keep their state. */
   get structures(): SharedStructures {
     this.#structures ??= new SharedStructures(this.segment, this.codec, this.refs, this.waits, this.#reclaimer);
     return this.#structures;
@@ -118,7 +118,7 @@ export class StoreInternals implements RefHome {
     this.segment.check(this.segment.core.plasmid_verify(this.segment.at));
   }
 
-  /** See `checkPayloads`. */
+  /** Verifies the checksums of all objects in memory. With `repairs`, quarantines the damaged ones. */
   checkPayloads(repairs: boolean): CheckedPayloads {
     return checkPayloads(this.segment, repairs);
   }

@@ -12,7 +12,7 @@ export function nameOfBytes(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
-/** Requires 1 to 512 bytes of UTF-8 and rejects ref strings, which always denote the ref. @throws BadNameError */
+/** Validates an object name: 1 to 512 bytes of UTF-8, and not the string form of a ref. @throws BadNameError */
 export function checkObjectName(name: string): string {
   check(name, "an object", NAME_BYTES);
   if (isRefText(name))
@@ -20,7 +20,7 @@ export function checkObjectName(name: string): string {
   return name;
 }
 
-/** Requires 1 to 200 bytes of UTF-8, no `/` at either end, no `..` segment and no NUL. @throws BadNameError */
+/** Validates a store name: 1 to 200 bytes, no `/` at either end, no `..` segment, no NUL. @throws BadNameError */
 export function checkStoreName(name: string): string {
   check(name, "a store", MAX_STORE_NAME_BYTES);
   if (name.startsWith("/") || name.endsWith("/")) throw badName(name, "a store", 'starts or ends with "/"');

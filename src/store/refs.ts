@@ -12,7 +12,7 @@ import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts"
 /** A core function that takes a ref as five words: the slot and the id. */
 type RefCall = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) => number;
 
-/** Creates the refs of one store, binds foreign refs to it, and resolves targets to objects. */
+/** Creates the refs of one store, attaches refs that were parsed or created elsewhere, and looks up names. */
 export class Refs {
   readonly #segment: Segment;
   readonly #home: RefHome;
@@ -26,7 +26,7 @@ export class Refs {
     this.#bare = new BareRef(home);
   }
 
-  /** Wraps the handle `token` in a ref. The slot and id are read from `words` (default: the exchange buffer). */
+  /** Creates a ref that owns the native handle `token`. `words` holds the object's slot and id at index `at`. */
   adopt(token: number, words: Int32Array = this.#segment.words, at = 0): ObjectRef {
     const handle = this.#segment.handle(token);
     return new ObjectRef(
@@ -40,7 +40,7 @@ export class Refs {
     );
   }
 
-  /** Returns the shared `BareRef`, pointed at the object in the exchange buffer. Only `token` retains the object. */
+  /** Points the one reusable `BareRef` at the object just stored, and returns it. The caller must release `token`. */
   bare(token: number): BareRef {
     return this.#bare.set(token, this.#segment.words);
   }
@@ -53,7 +53,7 @@ export class Refs {
   writeName(name: string): number {
     if (name === this.#name) return this.#nameBytes;
     this.#name = undefined;
-    // A short ASCII name needs no validation: it is too short to be a ref string.
+    // A short ASCII name needs no validation: it is too short to be mistaken for the string form of a ref.
     const short = typeof name === "string" ? this.#segment.writeShortName(name) : 0;
     this.#nameBytes = short || this.#segment.writeName(checkObjectName(name));
     this.#name = name;
@@ -88,7 +88,7 @@ export class Refs {
   }
 
   /**
-   * Gives a foreign ref (parsed, or from a closed Store) a handle in this store, so that it retains its object.
+   * Attaches a ref that was parsed, or whose Store is closed, to this store, so that it retains its object.
    *
    * @throws InvalidArgumentError if it is not a ref; FreedError, ObjectLostError.
    */
@@ -120,7 +120,7 @@ export class Refs {
 
   /**
    * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first.
-   * Pass `words` to take over an existing promised object from another process.
+   * Pass `words` (slot and id) to take over an object that another process was going to create.
    *
    * @throws TableFullError, FreedError, ObjectLostError
    */
@@ -133,7 +133,7 @@ export class Refs {
     return this.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
   }
 
-  /** Like `bind`, but skips freed and lost objects. @throws InvalidArgumentError if the argument is not a ref. */
+  /** Like `bind`, but ignores a freed or lost object. @throws InvalidArgumentError if the argument is not a ref. */
   tryBind(ref: ObjectRef): ObjectRef {
     try {
       return this.bind(ref);
@@ -153,14 +153,14 @@ export class Refs {
     return new ObjectRef(slot, a, b, c, d, null, this.#home);
   }
 
-  /** Parses a ref string without taking a handle. @throws InvalidArgumentError if it is malformed. */
+  /** Parses a ref string without retaining its object. @throws InvalidArgumentError if it is malformed. */
   parse(text: string): ObjectRef {
     const ref = ObjectRef.parse(text);
     ref.home = this.#home;
     return ref;
   }
 
-  /** Looks up a name without taking a handle. Returns undefined if the name is unbound. */
+  /** Looks up a name without retaining its object. Returns undefined if the name is unbound. */
   lookUp(name: string): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
     const code = core.plasmid_find(at, this.writeName(name));
@@ -195,7 +195,7 @@ export class Refs {
   free(target: Target): boolean {
     const { core, at } = this.#segment;
     const code = this.tryCall(target, core.plasmid_free);
-    // A draft reserves its name but has not bound it yet, so there is nothing to free.
+    // Warn if the name is only reserved by an unsealed draft: it looks taken, but there is nothing to free yet.
     if (
       code === Code.NOT_FOUND &&
       typeof target === "string" &&

@@ -53,7 +53,7 @@ const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wai
 });
 const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
 
-/** Not a field of Store: JavaScriptCore stores only a few fields inline, and one more would slow down every read. */
+/** State for `follow` and `current`. As a field, it would exceed JavaScriptCore's inline slots and slow all reads. */
 const followed = new WeakMap<Store, Following>();
 
 let openInMode: (name: string, options: OpenOptions, mode: CodecMode) => Store;
@@ -80,7 +80,7 @@ export function openMessages(name: string, options: OpenOptions): Store {
 export class Store implements Disposable {
   /** The name passed to `open`. */
   readonly name: string;
-  // The hot paths use these parts of `internals` directly.
+  // These fields duplicate members of `#internals`, to save an indirection on hot paths.
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #resolver: Resolver;

@@ -20,8 +20,8 @@ export type ValueOf<R> =
   R extends ObjectRef<infer T> ? T : R extends string ? unknown : { -readonly [K in keyof R]: ValueOf<R[K]> };
 
 /**
- * Converts a ref string to a ref, and returns other targets unchanged. The ref normally retains its object from its
- * first use. If `home` (the store) is given, the ref retains nothing, unless the object may be on another node.
+ * Converts a ref string to a ref, and returns other targets unchanged. Without `home` (a store), the ref retains its
+ * object once it is used. With `home`, it does so only if the string names a cluster node.
  */
 export function targetOf(target: Target, home: RefHome | null = null): Target {
   if (typeof target !== "string" || !isRefText(target)) return target;
@@ -61,7 +61,7 @@ export function targetFailure(segment: Segment, code: number, target: Target, de
   return new ObjectLostError(what, { store: segment.name, object }, "Use it with that store.");
 }
 
-/** Whether a lost object was promised by a local process that exited before creating it. */
+/** Whether the object is lost because the local process that was to create it exited first. */
 function wasPromised({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): boolean {
   const home = new Uint32Array(Home.size / 4);
   return core.plasmid_home_of(at, slot, a, b, c, d, home) === 0 && home.every(word => word === 0);

@@ -32,5 +32,5 @@ export const DROPPED_STORE_POLL_MS = 2000;
 /** How often an upload reports its progress. */
 export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
 
-/** Delay before replaced versions of a name are collected, so that the application can switch to the new one. */
+/** After a name's value is replaced, the GC is delayed this long, so that the application can drop the old value. */
 export const OLD_VERSION_DELAY_MS = 10;

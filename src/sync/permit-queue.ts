@@ -35,7 +35,7 @@ const sweepLater = coalesced(() => {
   if (used.size !== 0) sweepLater();
 }, SWEEP_EVERY_MS);
 
-/** This thread's callers of one lock or semaphore. They are served in order, and share one waiting claim. */
+/** Queues this thread's callers of one lock or semaphore. They share one place in the cross-process wait queue. */
 export class PermitQueue {
   readonly store: Store;
   readonly name: string;
@@ -43,13 +43,12 @@ export class PermitQueue {
   #claims!: Claims;
   /** Identifies the lock across all Store instances that have it open. */
   id!: string;
-  /** The number of waiting callers. */
   #callers = 0;
   /** Resolves when all current callers have stopped waiting. */
   #left = Promise.resolve();
   /** The row of this thread's claim in the shared wait queue; 0 if it is not waiting. */
   #row = 0;
-  /** The number of granted claims. */
+  /** The number of acquisitions in this thread that have not been released yet. */
   #claimed = 0;
   #isUsed = false;
 
@@ -84,7 +83,7 @@ export class PermitQueue {
     return queue;
   }
 
-  /** A description for error messages. */
+  /** Names the lock or semaphore in error messages. */
   get title(): string {
     return `the ${KIND_NAMES[this.#kind]} ${JSON.stringify(this.name)}`;
   }
@@ -185,7 +184,7 @@ export class PermitQueue {
     sweepLater();
   }
 
-  /** Recreates the structure if it was freed, in which case no permits are held. */
+  /** Recreates the lock's shared state if `error` says that it was freed. No permits are held in the new state. */
   #reopen(error: unknown): void {
     if (!(error instanceof FreedError)) throw error;
     this.#open();

@@ -6,7 +6,7 @@ import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import type { PermitQueue } from "./permit-queue.ts";
 
-/** A holder that has waited this long for more of its own permits is considered deadlocked. */
+/** A caller that is blocked by permits that it holds itself is considered deadlocked after this long. */
 const DEADLOCK_MS = 1000;
 const ADVICE = "Acquire it once, and release it before you acquire it again.";
 

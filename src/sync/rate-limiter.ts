@@ -9,14 +9,14 @@ import { type SharedStructure, StructureKind } from "../store/shared/structures.
 import type { Store } from "../store/store.ts";
 import { checkCount } from "./arguments.ts";
 
-/** Size of a hash table bucket (`PLASMID_LIMIT_GROUP_BYTES`), and its expected number of keys. It has room for 31. */
+/** A hash table bucket: its size (`PLASMID_LIMIT_GROUP_BYTES`), and the average keys planned for it (31 fit). */
 const GROUP = { bytes: 4096, keys: 16 };
 const MAX_KEYS = 65_536;
 
 /** The longest window that the core supports (`PM_LIMIT_LONGEST_MS`). */
 const MAX_WINDOW_MS = 2 ** 31;
 
-/** Byte offset of the word that holds the `SharedClock` lead (`PLASMID_LIMIT_LEAD_AT`). */
+/** Byte offset of the word that says how far fake timers have moved the clock ahead (`PLASMID_LIMIT_LEAD_AT`). */
 const CLOCK_LEAD_AT = 4;
 
 /** Longer keys are hashed, because the core accepts at most 512 bytes. */

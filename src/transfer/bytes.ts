@@ -8,7 +8,7 @@ const writeSome = promisify(writeAt);
 /** Maximum bytes per system call, so that signal handlers and progress updates get to run. */
 const MAX_IO_BYTES = 8 * 1024 * 1024;
 
-/** Smaller reads and writes are buffered. */
+/** Reads and writes below this size go through a buffer. */
 const BUFFER_BYTES = 256 * 1024;
 
 /** Reads an open file or pipe from its current position. */

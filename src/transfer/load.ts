@@ -16,7 +16,6 @@ import {
   unknownStartError,
 } from "./save-format.ts";
 
-/** Reads a saved store. */
 export class SavedStore {
   readonly #from: ByteReader;
   readonly header: StoreHeader;
@@ -26,7 +25,7 @@ export class SavedStore {
     this.header = header;
   }
 
-  /** Reads the file header. `explain` may identify another file format from the first bytes. @throws SaveFileError */
+  /** Reads the file header. If the format is wrong, `explain` may name the actual one. @throws SaveFileError */
   static async open(from: ByteReader, explain?: (head: Uint8Array) => string | undefined): Promise<SavedStore> {
     const start = await from.take(START.length);
     if (Buffer.compare(start, START) !== 0)

@@ -12,7 +12,7 @@ import { decode, encode } from "../codec/index.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
-/** The first record: the store. */
+/** The first record of the file: the store's name and limits. */
 export interface StoreHeader {
   store: string;
   capacity: number;
@@ -22,7 +22,7 @@ export interface StoreHeader {
 /** An object record. Objects are numbered from 0 in file order. */
 export interface ObjectHeader {
   name?: string;
-  /** Pins that last until an unpin. */
+  /** The number of permanent pins: those that last until `unpin` is called. */
   pins?: number;
   /** Whether the object is pinned by its name. */
   pinnedByName?: true;
@@ -30,7 +30,7 @@ export interface ObjectHeader {
   isContained?: true;
   /** The numbers of the contained objects, in the order of this object's references. */
   contains?: number[];
-  /** Lengths in bytes. */
+  /** Byte lengths of the encoded value (`inband`) and of each of its buffers. */
   inband: number;
   buffers: number[];
 }
@@ -64,7 +64,7 @@ export class Checksum {
   value = 0;
 
   add(bytes: Uint8Array): void {
-    // `crc32` accepts at most 4 GiB per call.
+    // `crc32` accepts at most 4 GiB, so callers must not pass more at a time.
     this.value = crc32(bytes, this.value);
   }
 }

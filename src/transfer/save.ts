@@ -15,7 +15,6 @@ import {
   wordOf,
 } from "./save-format.ts";
 
-/** The result of a save. */
 export interface Saved {
   objects: number;
   bytes: number;
@@ -35,7 +34,7 @@ export async function saveStore(store: Store, to: ByteWriter): Promise<Saved> {
   await saver.record({ store: store.name, capacity, maxObjects });
   const reachable = (info: ObjectInfo) =>
     (info.state === "sealed" || info.state === "spilled") &&
-    // Locks, channels and other structures belong to running processes.
+    // Skip locks, channels and other shared structures: their state only makes sense for running processes.
     info.structure === undefined &&
     (info.name !== undefined || info.pinned.forGood);
   // Collect the names and pins of contained objects first, because these may be written early, with their container.

@@ -5,7 +5,7 @@ import { publishSite } from "./site-file.ts";
 const MAX_SITES = 65_536;
 const STACK_FRAME = /^\s*at (.*)$/;
 
-/** Records the source line that created each object, and publishes it for the server. */
+/** Records the source line that created each object, and makes it readable by `plasmid serve`. */
 export class CallSites {
   readonly #byRef = new Map<string, string>();
   readonly #store: string;
@@ -14,7 +14,7 @@ export class CallSites {
     this.#store = store;
   }
 
-  /** Records the source line that called the function `called` as the call site of the object `ref`. */
+  /** Records that the object `ref` was created by the source line that called the function `called`. */
   recordCaller(ref: string, called: (...args: never[]) => unknown): void {
     this.record(ref, callerOf(called));
   }

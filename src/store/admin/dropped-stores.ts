@@ -6,7 +6,7 @@ import { holderRows } from "./holders.ts";
 import { objectNamesOf } from "./object-info.ts";
 import { statsOf } from "./stats.ts";
 
-/** Maximum segments kept open, so that an application that never closes its stores doesn't exhaust memory. */
+/** Maximum number of stores kept open after their Store was garbage collected, so that leaks can't exhaust memory. */
 const MAX_KEPT = 8;
 
 /**
@@ -26,7 +26,7 @@ const dropped = new FinalizationRegistry<Segment>(segment => {
   schedulePoll();
 });
 
-/** Keeps a "last-close" store open after its Store is collected, while needed. Prefers stores with names or pins. */
+/** Keeps a "last-close" store open after its Store is garbage collected, for as long as `isNeeded` returns true. */
 export function keepIfDropped(store: object, segment: Segment): void {
   dropped.register(store, segment, segment);
 }
@@ -36,7 +36,7 @@ export function forgetStore(segment: Segment): void {
   dropped.unregister(segment);
 }
 
-/** A store without content is still needed if other processes have it open, or if it has not been used yet. */
+/** Whether to keep a store open: it has named or pinned objects, others have it open, or it was never written to. */
 function isNeeded(segment: Segment): boolean {
   const others = isInProcess() ? -1 : segment.core.plasmid_others(segment.at);
   return hasContent(segment) || others > 0 || (others === 0 && statsOf(segment).sealedTotal === 0);

@@ -17,7 +17,7 @@ export interface HoldSummary {
   oldestS: number;
 }
 
-/** The objects that one process holds. The row with pid 0 counts pinned, contained and unreferenced objects. */
+/** What one process holds. For pid 0, the three totals instead cover pinned, contained and unreferenced objects. */
 export interface HolderRowSummary {
   pid: number;
   elsewhere?: true;
@@ -26,7 +26,7 @@ export interface HolderRowSummary {
   draft: HoldSummary;
 }
 
-/** Like `holderRows`, but yields more than once per millisecond, so that other work can run in between. */
+/** Like `holderRows`, but works in steps of under a millisecond and yields after each, so that other work can run. */
 export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary[]> {
   const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
   const next = new Uint32Array([1]);
@@ -98,7 +98,7 @@ export interface Holder {
   elsewhere?: true;
   /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
-  /** Number of views, refs, pins or containers. Always 1 for another process, whose count is not shared. */
+  /** Number of views, refs, pins or containers. Always 1 for another process, whose real count is unknown here. */
   count: number;
 }
 
@@ -108,7 +108,7 @@ export function holdersOfTarget(segment: Segment, refs: Refs, target: Target): H
   const { plasmid_holders_of } = segment.core;
   const list = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) =>
     plasmid_holders_of(at, slot, a, b, c, d, words, MAX_HOLDS);
-  // Don't bind the ref to this store: that would take a handle, and add this process to the holders.
+  // Pass `false` so that the lookup doesn't retain the object, which would add this process to its holders.
   const count = refs.call(target, list, false);
   return Array.from({ length: count }, (_, i) => {
     const at = i * HoldRow.size;

@@ -10,7 +10,7 @@ export const IN_PROCESS_CAPACITY = 2 ** 28;
 /** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
 export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
-/** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError naming the in-process limit. */
+/** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError if the retry fails too. */
 export function openInProcess<T>(name: string, open: () => T): T {
   try {
     return open();
@@ -60,7 +60,7 @@ export function inProcessFiles(directory: string): string[] {
 
 let warned = false;
 
-/** Warns once that stores are not shared. With PLASMID_BACKEND=memory, only Workers get the warning. */
+/** Warns once that stores are not shared. If the user chose PLASMID_BACKEND=memory, warns only in Workers. */
 export function warnInProcess(): void {
   if (warned || (process.env.PLASMID_BACKEND === "memory" && Bun.isMainThread)) return;
   warned = true;

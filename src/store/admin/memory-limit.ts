@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 
-/** The memory limit files of cgroup v2 and v1, and the line of /proc/self/cgroup that names the group. */
+/** For cgroup v2 and v1: the line of /proc/self/cgroup that names the group, and where its memory limit is stored. */
 const LIMIT_FILES = [
   { line: /^0::(\/.*)$/m, mounts: ["sys/fs/cgroup", "sys/fs/cgroup/unified"], file: "memory.max" },
   {
@@ -26,7 +26,7 @@ export function memoryLimit(system = "/"): number {
   return Math.min(...limits);
 }
 
-// Returns the limits of a cgroup and its ancestors, in bytes. A container may not see them all; those are Infinity.
+// Returns the limits of a cgroup and its ancestors, in bytes. A limit that can't be read counts as Infinity.
 function limitsAround(mount: string, group: string, file: string): number[] {
   const limits: number[] = [];
   for (let at = normalize(group); ; at = dirname(at)) {

@@ -46,7 +46,7 @@ export interface ObjectInfo {
   handles: number;
   /** Pid of the process that created the object. */
   creator: number;
-  /** Whether this process has views on the object, has refs to it, and created it. */
+  /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
   mine: { leased: boolean; handled: boolean; made: boolean };
   /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
@@ -99,7 +99,7 @@ export class ObjectRows {
     };
   }
 
-  /** Reads a 32-bit field of `ObjectRow`. The first word of `ref` is the slot. */
+  /** Reads a 32-bit field of a row. `field` is a byte offset from `ObjectRow`. */
   word(row: number, field: number): number {
     return this.words[(row * ObjectRow.size + field) >> 2]!;
   }

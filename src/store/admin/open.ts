@@ -54,7 +54,7 @@ function openWith(
   return isAnyCapacity ? openAnyCapacity(directory, name, settings, fallback) : Segment.open(directory, name, settings);
 }
 
-// For compatibility with the first release, a capacity of 0 opens the existing store.
+// Handles `capacity: 0`, which opens the existing store. The first release allowed this, so it must keep working.
 function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
   const advice = "Use a positive size, or omit it to use the capacity of the existing store.";
   try {
@@ -66,7 +66,7 @@ function openExisting(directory: string, name: string, settings: OpenSettings): 
   }
 }
 
-// Opens the store whatever its capacity, or creates it with the default capacity. Retries if another process races.
+// Opens the store whatever its size, or creates it with the default size. Retries if another process was faster.
 function openAnyCapacity(directory: string, name: string, settings: OpenSettings, fallback?: number): Segment {
   const existing = { ...settings, flags: settings.flags | OpenFlag.EXISTING };
   for (;;) {

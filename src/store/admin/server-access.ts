@@ -27,7 +27,7 @@ export class ServerAccess {
     this.#codec = codec;
   }
 
-  /** Makes this process the store's server. Returns 0, or the pid of the process that already is. */
+  /** Makes this process the store's server. Returns 0, or the pid of the current server if there is one. */
   claim(): number {
     this.#codec.disallowUserCode();
     return this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
@@ -58,7 +58,7 @@ export class ServerAccess {
     return objectInfoOf(this.#segment, ref);
   }
 
-  /** Returns a handle-less ref with the object's slot in this store, or undefined if the object is not here. */
+  /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */
   localRef({ a, b, c, d }: ObjectRef): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
     const token = core.plasmid_retain(at, 0, a, b, c, d);
@@ -83,7 +83,7 @@ export class ServerAccess {
     return waits;
   }
 
-  /** Runs `lease` in a mode where a long string is returned as a `LongText` instead of being decoded. */
+  /** Calls `lease`. During the call, a long string is read as a `LongText` (its UTF-8 bytes) and is not decoded. */
   withLongTexts<R>(lease: () => R): R {
     this.#codec.returnsLongText = true;
     try {

@@ -10,7 +10,7 @@ import { dlopen } from "bun:ffi";
 import { closeSync, constants, fstatSync, openSync, readdirSync, readlinkSync, readSync, writeSync } from "node:fs";
 import { isInProcess } from "../../native/backend.ts";
 
-/** Change the name whenever the file layout changes. */
+/** The name by which readers find the memfd. Increment its number whenever the file layout changes. */
 const NAME = "plasmid-call-sites-1";
 const LINK = `/memfd:${NAME} (deleted)`;
 const MFD_CLOEXEC = 1;
@@ -38,10 +38,10 @@ export function publishSite(store: string, ref: string, site: string): void {
   }
 }
 
-/** Reads an object's call site from another process, in short steps. Returns undefined if missing or unreadable. */
+/** Reads an object's call site from another process, in short steps. Returns undefined if it can't be found. */
 export function* siteSteps(pid: number, store: string, ref: string): Generator<void, string | undefined> {
   for (const descriptor of descriptorsOf(pid)) {
-    // There may be several files, if two threads created theirs concurrently.
+    // Check every descriptor: a process has several call site files if two threads created one concurrently.
     const site = isSiteFile(pid, descriptor) ? readSite(`/proc/${pid}/fd/${descriptor}`, store, ref) : undefined;
     if (site !== undefined) return site;
     yield;
@@ -96,7 +96,7 @@ function readSite(path: string, store: string, ref: string): string | undefined 
   return record.readBigUInt64LE() === checksumOf(ref, text) ? text.toString() : undefined;
 }
 
-/** Returns the file offset of an object's record. Indexing by slot keeps new objects from displacing live ones. */
+/** Returns the file offset of an object's record. It depends on the object's slot, so live objects rarely collide. */
 function offsetOf(store: string, ref: string): number {
   const slot = Number(ref.slice(ref.lastIndexOf("@") + 1));
   return ((Bun.hash.crc32(store) + slot) % RECORDS) * RECORD_BYTES;

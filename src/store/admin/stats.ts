@@ -9,21 +9,21 @@ import type { Segment } from "../../native/segment.ts";
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;
-  /** The part of the heap that is reserved in the file. */
+  /** The part of the heap for which the file system has allocated space. */
   committed: number;
   /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
-  /** Reserved for tables. */
+  /** Space reserved for the store's internal tables. */
   metadata: number;
-  /** Length of the file; most of it may be a hole. */
+  /** Length of the store's file. The file is sparse, so it may occupy much less. */
   file: number;
   /** Objects sealed since the store was created. */
   sealedTotal: number;
-  /** Objects evicted. */
+  /** Objects evicted since the store was created. */
   evictedTotal: number;
-  /** Objects freed. */
+  /** Objects freed since the store was created. */
   freedTotal: number;
   /** Recoveries after a process died while holding the lock. */
   recoveredTotal: number;
@@ -43,11 +43,11 @@ export interface StoreStats {
   spilledBytes: number;
   /** Bytes of all spill files. Restored objects keep their copies there. */
   diskBytes: number;
-  /** Slots in use, including freed objects that are still held. */
+  /** Number of entries in use in the object table, including freed objects that are still held. */
   objects: number;
   /** Number of evictable objects. `store.usage()` reports their size in the row of kind `cache`. */
   evictable: number;
-  /** The number of slots. */
+  /** Capacity of the object table. */
   maxObjects: number;
   /** Maximum number of processes that can have the store open. */
   maxClients: number;
@@ -55,7 +55,7 @@ export interface StoreStats {
   clients: number;
   /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
   leases: number;
-  /** Objects that this process has handles on. */
+  /** Number of objects that this process retains through refs. */
   handles: number;
   /** This process's live leases, handles, drafts and subscriptions. */
   tokens: number;
@@ -63,7 +63,7 @@ export interface StoreStats {
   subscribers: number;
   /** Objects that are only on disk now. */
   spilled: number;
-  /** Spill files. */
+  /** Number of spill files. */
   spillFiles: number;
   /** Number of spill directories; 0 if spilling is off. */
   spillFolders: number;

@@ -9,8 +9,8 @@ export interface Swept {
 }
 
 /**
- * Removes the "last-close" stores left behind by this user's killed processes, and their spill files. Searches `spill`
- * and the spill directories of the remaining stores.
+ * Removes the "last-close" stores left behind by this user's killed processes, and their spill files. Looks for those
+ * files in `options.spill` and in the spill directories of the remaining stores.
  *
  * @throws InvalidArgumentError; SystemError if the directory cannot be listed.
  */

@@ -4,7 +4,7 @@ import type { HolderRowSummary, HoldSummary } from "./holders.ts";
 import { type ObjectInfo, objectsOf } from "./object-info.ts";
 
 /**
- * Totals for the objects with one holder and kind of hold.
+ * Totals for the objects that one process holds in one way, such as through leases or through refs.
  *
  * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
  */
@@ -27,7 +27,7 @@ export interface Usage {
 
 const PROCESS_KINDS = ["lease", "handle", "draft"] as const;
 
-/** The usage of a store by process and kind. */
+/** Returns one `Usage` row for each process and each way in which it holds objects. */
 export function usageOf(rows: readonly HolderRowSummary[]): Usage[] {
   const now = Date.now();
   const usage: Usage[] = [];
@@ -44,7 +44,7 @@ function rowOf(pid: number, kind: Usage["kind"], sum: HoldSummary, now: number):
   return { pid, kind, count: sum.count, bytes: sum.bytes, oldestMs: Math.max(0, now - sum.oldestS * 1000) };
 }
 
-/** This process's usage by kind and call site. */
+/** Returns this process's `Usage` rows, split by the source line that created the objects. */
 export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
   const now = Date.now();
   const rows = new Map<string, Usage>();

@@ -22,7 +22,7 @@ export class WriteWarnings {
     if (this.#privatized[0] !== this.#seen) this.flushAll(emit);
   }
 
-  /** Like `flush`, but always asks the core: another thread may record its write after the counter has changed. */
+  /** Like `flush`, but ignores the write counter, which another thread may increment before it records its write. */
   flushAll(emit = warn): void {
     const { core, at } = this.#segment;
     // Read the count first, so that the next call picks up any warning that arrives in between.

@@ -37,7 +37,7 @@ export class Current<T = unknown> implements Listener {
   /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
-  /** The ref handed to the application. It is separate from `#kept`, so that disposing it releases nothing here. */
+  /** The ref handed to the application. It is separate from `#kept`, so disposing it doesn't release `#value`. */
   #publicRef: ObjectRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
@@ -77,7 +77,7 @@ export class Current<T = unknown> implements Listener {
     return this.#value;
   }
 
-  /** A ref that retains the version which `value` last returned. After an `await`, it may be a newer version. */
+  /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined {
     const { slot, a, b, c, d } = this.#kept;
     if (slot === 0) return undefined;

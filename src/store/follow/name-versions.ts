@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { OldVersions } from "./old-versions.ts";
 
-/** Result of `plasmid_watch_rebound` if the name is bound to another object. */
+/** Result code of `plasmid_watch_rebound`: the name is now bound to a different object than the one passed in. */
 const REBOUND = 0;
 /** Result of `plasmid_watch_rebound` if the name is unbound. */
 const UNBOUND = 2;
@@ -14,7 +14,7 @@ export class NameVersions {
   readonly #refs: Refs;
   readonly #old: OldVersions;
   readonly #name: string;
-  /** The id of the last version. */
+  /** The id of the object that `next` last returned; all zeros if there is none. */
   #last: readonly [number, number, number, number] = [0, 0, 0, 0];
   #isBound = false;
 

@@ -18,7 +18,7 @@ const PARTS = 8;
 export class OldVersions {
   readonly #segment: Segment;
   readonly #gc: GcTrigger;
-  /** Number of versions since the last collection. */
+  /** How many times the name's value was replaced since the last garbage collection. */
   #count = 0;
   #newest: ObjectRef | undefined;
 

@@ -11,13 +11,13 @@ export interface ArrivingLayout {
   readonly inband: number;
   /** The lengths of the buffers. */
   readonly buffers: readonly number[];
-  /** The refs that the value contains, in this store. */
+  /** The refs that the value contains, already translated to refs of this store. */
   readonly references: readonly ObjectRef[];
 }
 
 const NOTHING = new Uint8Array(0);
 
-/** A draft that receives another node's object in place. It must be sealed or aborted. */
+/** An unfinished object into which another node's object is downloaded. The caller must seal or abort it. */
 export class ArrivingObject {
   readonly #segment: Segment;
   readonly #items: Items;
@@ -26,7 +26,7 @@ export class ArrivingObject {
   /** Keeps the draft's memory mapped. */
   #memory: ArrayBuffer | undefined;
 
-  /** `words` is the slot and id of the promised object in this store. */
+  /** `words` holds the slot and id of this store's placeholder for the object. */
   constructor(segment: Segment, words: Uint32Array, layout: ArrivingLayout) {
     this.#segment = segment;
     this.#layout = layout;
@@ -64,7 +64,7 @@ export class ArrivingObject {
     return found.filter(({ bytes }) => bytes > 0);
   }
 
-  /** Fills the object from memory. */
+  /** Copies `payload`, which holds the encoded value followed by the buffers, into the object. */
   fill(payload: Uint8Array): void {
     let at = 0;
     for (const { address, bytes } of this.destinations()) {
@@ -82,7 +82,7 @@ export class ArrivingObject {
     this.#release();
   }
 
-  /** Discards the draft. The object remains promised. */
+  /** Discards the received data. The object's placeholder remains, so it can be fetched again. */
   abort(): void {
     const { core, at } = this.#segment;
     core.plasmid_abort(at, this.#token);

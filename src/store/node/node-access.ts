@@ -51,7 +51,7 @@ export class NodeAccess {
     this.#origins = origins;
   }
 
-  /** The node's number; undefined before `join`. */
+  /** The number that identifies this node in its cluster; undefined before `join`. */
   get number(): string | undefined {
     return this.#origins.node;
   }
@@ -66,7 +66,7 @@ export class NodeAccess {
     this.#change(ServerChange.LEAVE);
   }
 
-  /** Returns a ref without a handle. `words` holds the slot and id, signed or unsigned. */
+  /** Returns a ref that doesn't retain its object. `words` holds the slot and id, signed or unsigned. */
   refOf(words: ArrayLike<number>, at = 0): ObjectRef {
     const [slot, a, b, c, d] = [words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!];
     return new ObjectRef(slot | 0, a | 0, b | 0, c | 0, d | 0, null, this.#home);
@@ -97,9 +97,9 @@ export class NodeAccess {
   }
 
   /**
-   * Retains the objects in `remotes` (seven words each) while `use` runs with their local refs. Objects that are not in
-   * this store become promised. A new object cannot contain refs to freed or lost objects, so `use` gets placeholders
-   * for those. Afterwards each placeholder is marked as freed or lost, like its original.
+   * Calls `use` with a local ref for each remote ref in `remotes` (seven words each), and retains the objects
+   * meanwhile. A missing object gets an entry to be fetched later. A new object can't contain refs to freed or lost
+   * ones, so `use` gets stand-ins for those, which are marked as freed or lost afterwards.
    */
   async holding<R>(remotes: Uint32Array, use: (refs: ObjectRef[]) => Promise<R>): Promise<R> {
     const { core, at } = this.#segment;
@@ -167,9 +167,9 @@ export class NodeAccess {
   }
 
   /**
-   * Stores the received payloads of promised objects that have no buffers or refs. `refs` has five words per object,
-   * and `payload` their concatenated bytes. A negative length skips an object. Returns a code for each object: 0, or
-   * the reason why it was not stored.
+   * Stores objects received from another node; they must have no buffers or refs. `refs` has five words per object, and
+   * `payload` their concatenated bytes. A negative length skips an object. Returns a code for each object: 0, or the
+   * reason why it was not stored.
    */
   fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
     const { core, at } = this.#segment;
@@ -183,7 +183,7 @@ export class NodeAccess {
     return codes;
   }
 
-  /** Creates the draft of a promised object, waiting for space. @throws StoreFullError, FreedError, ObjectLostError */
+  /** Allocates an incoming object, waiting for space if needed. @throws StoreFullError, FreedError, ObjectLostError */
   async receive(words: Uint32Array, layout: ArrivingLayout, options: WaitOptions): Promise<ArrivingObject> {
     const object = new ArrivingObject(this.#segment, words, layout);
     const attempt = () => object.create();
@@ -196,7 +196,7 @@ export class NodeAccess {
     return object;
   }
 
-  /** Receives a payload in place. Returns the number of bytes received and verified. @throws AbortedError */
+  /** Downloads straight into store memory. Returns the number of bytes received and verified. @throws AbortedError */
   async download(transfer: Transfer & { readonly offset: number }, signal: AbortSignal): Promise<number> {
     const receive = new Receive(this.#segment);
     let started = false;
@@ -263,7 +263,7 @@ export class NodeAccess {
   }
 
   /**
-   * Sets the node (`home`) from which a promised object is fetched. Without `home`, this process must create the object
+   * Sets the node (`home`) from which a missing object is fetched. Without `home`, this process must create the object
    * itself. Returns false if the object is no longer needed or is already in this store.
    */
   redirect(words: ArrayLike<number>, home?: Origin): boolean {
@@ -322,7 +322,7 @@ export class NodeAccess {
     return state[0] === Code.NOT_SEALED;
   }
 
-  /** Pins an object for other nodes. Returns the name of the pin, or an error code. */
+  /** Pins an object for other nodes. Returns three words that identify the pin, or an error code. */
   pin(words: ArrayLike<number>, ttlMs: number): readonly [number, number, number] | number {
     const { core, at, words: exchange } = this.#segment;
     const [slot, a, b, c, d] = [words[0]!, words[1]!, words[2]!, words[3]!, words[4]!];
@@ -340,19 +340,19 @@ export class NodeAccess {
     this.#reclaimer.collectAll();
   }
 
-  /** Takes a handle without attaching it to a ref. Returns its token, or a negative code. */
+  /** Retains an object without creating a ref. Returns a token for `release` or `adopt`, or a negative error code. */
   retain({ slot, a, b, c, d }: ObjectRef): number {
     const { core, at } = this.#segment;
     return core.plasmid_retain(at, slot, a, b, c, d);
   }
 
-  /** Releases a handle from `retain`. */
+  /** Releases an object, given the token that `retain` returned. */
   release(token: number): void {
     const { core, at } = this.#segment;
     core.plasmid_forget(at, token);
   }
 
-  /** Wraps a handle from `retain` in a ref. `words` holds the slot and id. */
+  /** Creates a ref that takes over a token from `retain`. `words` holds the object's slot and id. */
   adopt(token: number, words: ArrayLike<number>, at: number): ObjectRef {
     const ref = this.refOf(words, at);
     ref.handle = this.#segment.handle(token);
@@ -371,7 +371,7 @@ export class NodeAccess {
     core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
   }
 
-  // Larger objects go through a draft, so that the core copies them without holding its lock.
+  // Stores a large received object in two steps, create and seal, so the core copies it without holding its lock.
   #fulfilViaDraft(words: Uint32Array, payload: Uint8Array): number {
     const { core, at } = this.#segment;
     const item = this.#item;
@@ -398,7 +398,7 @@ export class NodeAccess {
     } while (next[0] !== 0);
   }
 
-  // Creates a promised object with a random id, to stand in for a freed or lost one.
+  // Creates an empty entry with a random id, to stand in for a freed or lost object.
   #promisePlaceholder(): RemoteRows {
     const { core, at } = this.#segment;
     const rows = new RemoteRows(1);

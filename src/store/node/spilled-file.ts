@@ -3,10 +3,10 @@ import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 
-/** An object with more refs is restored instead of read from its file, because copying refs holds the store's lock. */
+/** Objects with more refs are loaded into the store, not read from disk here: listing refs holds the store's lock. */
 const MAX_REFS = 4096;
 
-/** An object with more buffers is restored instead of read from its file, because each buffer costs a system call. */
+/** Objects with more buffers are loaded into the store, not read from disk here: each buffer costs a system call. */
 const MAX_BUFFERS = 4096;
 
 const refWords = new Int32Array((MAX_REFS * Ref.size) / 4);
@@ -22,9 +22,9 @@ export class SpilledFile {
   readonly #segment: Segment;
   readonly #place: Uint32Array;
   readonly #file: FileHandle;
-  /** The encoded value, and then the buffers. */
+  /** The byte ranges of the encoded value and then of each buffer. */
   readonly #parts: Part[];
-  /** The refs in the value, without handles. */
+  /** The refs in the value. They don't retain their objects. */
   readonly references: readonly ObjectRef[];
 
   private constructor(segment: Segment, place: Uint32Array, file: FileHandle, references: readonly ObjectRef[]) {
@@ -54,7 +54,7 @@ export class SpilledFile {
     }
   }
 
-  /** The object's file offset and path, which change on compaction. */
+  /** The object's file offset and path, which change when spill files are compacted. */
   get place(): string {
     return `${u64(this.#place, DiskPlace.offset)} ${pathOf(this.#place)}`;
   }

@@ -27,7 +27,7 @@ export class Lease<T = unknown> implements Disposable {
   #ended = false;
   /** Number of `use` calls in progress. */
   #uses = 0;
-  /** The views were exposed outside of `use`, so native code may still be using them after release. */
+  /** True if the views were exposed outside of `use`, so native code may still be using them after release. */
   #escaped = false;
 
   readonly #references: readonly ObjectRef[];

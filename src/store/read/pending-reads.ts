@@ -25,15 +25,15 @@ const NO_CODES = new Int32Array();
 
 /** One target that a get is waiting for. */
 interface PendingRead {
-  /** The wake-up group of the target's name or id; 0 until computed. */
+  /** One bit, hashed from the target's name or id, that filters out unrelated wake-ups; 0 until computed. */
   group: number;
   readonly target: Target;
   /** Position in the result array. */
   readonly index: number;
   readonly restore: Restore;
-  /** The object that `restore` reads. */
+  /** The spilled object that `restore` is loading from disk. */
   spilled: ObjectRef | undefined;
-  /** The value of `#completed` when the object last failed to fit in the store; initially -1. */
+  /** How many reads had completed when this object last failed to fit in the store; initially -1. */
   completedWhenFull: number;
   /** Number of event loop iterations in which the object did not fit. */
   fullRetries: number;
@@ -49,7 +49,7 @@ export class PendingReads {
   readonly #waits: WaitQueue;
   readonly #gc: GcTrigger;
   readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
-  /** Number of pending reads that have completed. */
+  /** Number of reads that have completed after waiting. */
   #completed = 0;
 
   constructor(segment: Segment, resolver: Resolver, readiness: Readiness, waits: WaitQueue, gc: GcTrigger) {
@@ -155,7 +155,7 @@ export class PendingReads {
   async #complete(reads: PendingRead[], values: unknown[], options: WaitOptions | undefined): Promise<void> {
     let next = 0;
     let pending: PendingRead[] = [];
-    // Read names beyond the first MAX_WATCHED early: their objects could be evicted before their turn comes.
+    // Targets after the first MAX_WATCHED wait their turn. Names are still read early, or they could be evicted first.
     const namesAhead = new Set(reads.filter(({ target }, i) => i >= MAX_WATCHED && typeof target === "string"));
     const interest: Interest = { groups: ALL_GROUPS };
     const poll = () => {
@@ -186,7 +186,7 @@ export class PendingReads {
     }
   }
 
-  // Reads a name early, unless its object is spilled. Returns false and requests a wake-up if the name is unbound.
+  // Reads a name ahead of its turn, unless it is spilled. If it is unbound, requests a wake-up and returns false.
   #readAhead(read: PendingRead, values: unknown[]): boolean {
     if (!this.#readiness.watch(read.target)) return false;
     const found = this.#resolver.resolve(read.target, ReadMode.IN_MEMORY);
@@ -216,7 +216,7 @@ export class PendingReads {
       if (code < 0 && !isFull && code !== Code.FREED && code !== Code.NOT_SEALED) {
         throw this.#segment.failure(code, formatTarget(target), true);
       }
-      // The store is full, but values from other completed reads may be holding the space. Let the caller drop them.
+      // Values that other reads just returned may be filling the store. Retry later, once the caller has dropped them.
       if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
       let found: Found | Absent | Spilled;
       try {
@@ -249,7 +249,7 @@ export class PendingReads {
     return false;
   }
 
-  // Blocks until the target is read. Collects garbage on request, as the target's writer may be waiting for space.
+  // Blocks until the target is read. Runs a GC when another process asks, as the writer may be waiting for space.
   #block(target: Target, deadline: number): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {

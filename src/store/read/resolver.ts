@@ -12,7 +12,7 @@ import { type Target, targetFailure, targetOf } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
-/** How `resolve` handles an object that is not in memory. Modes from LEASE up never share buffers with other reads. */
+/** How `resolve` reads an object. LEASE and COPY must come last: only lower modes reuse an earlier read's buffers. */
 export const ReadMode = {
   /** Restores a spilled object synchronously. */
   BLOCKING: 0,
@@ -99,7 +99,7 @@ export class Resolver {
       : this.#resolveSlow(code, target, mode);
   }
 
-  /** Like `resolve` in BLOCKING mode, but returns the bare value, which saves 3% of instructions on small objects. */
+  /** Like `resolve` in BLOCKING mode, but returns the value unwrapped, which saves 3% of the work on small objects. */
   peek(target: Target): unknown {
     if (this.#codec.busy) return this.#resolveReentrant(target, ReadMode.BLOCKING).value;
     const code = this.#copyOut(target);
@@ -116,7 +116,7 @@ export class Resolver {
     return this.#core.plasmid_peek(this.#at, target.slot, target.a, target.b, target.c, target.d);
   }
 
-  // Handles leases and everything but small objects. `peeked` is the result of `#copyOut`.
+  // Handles every read except a plain read of a small object. `peeked` is the code that `#copyOut` returned.
   #resolveSlow(peeked: number, target: Target, mode: ReadMode): Found | Absent | Spilled {
     if (typeof target === "string") {
       return peeked === Code.BAD_NAME
@@ -171,17 +171,16 @@ export class Resolver {
     return now !== undefined && !now.equals(ref);
   }
 
-  /** Clears the view cache. */
   clear(): void {
     this.#cache.clear();
   }
 
-  // Kept out of line: a function that contains a closure allocates the captured variables on every call.
+  // A separate method, because a closure inside `resolve` would allocate its captured variables on every call.
   #resolveReentrant(target: Target, mode: ReadMode): Found | Absent | Spilled {
     return this.#codec.reentrant(() => this.resolve(target, mode));
   }
 
-  // Slow path, kept out of line so that `resolve` stays small enough to inline. `ref` is null for a name.
+  // The slow path, in a separate method so that `resolve` stays small enough to inline. `ref` is null for a name.
   #resolveInPlace(peeked: number, target: Target, ref: ObjectRef | null, mode: ReadMode): Found | Absent | Spilled {
     const isLease = mode === ReadMode.LEASE;
     if (peeked >= 0) return this.#codec.peekedWithBuffers();
@@ -234,7 +233,7 @@ export class Resolver {
     return code === Code.NO_VIEW ? this.#spilled.collect(attempt, code) : code;
   }
 
-  // Decodes the object whose ref is in the exchange buffer from cached views. Returns undefined on a cache miss.
+  // Decodes the object that was just looked up, reusing the views of an earlier read. Returns undefined if none exist.
   #fromCache(ref: ObjectRef | null): unknown {
     const views = this.#cache.find(this.#segment.words);
     if (views === null) return undefined;

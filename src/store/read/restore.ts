@@ -41,7 +41,7 @@ export class Restore {
     return code;
   }
 
-  /** Releases the object. */
+  /** Ends the restore, after which the object may be spilled again. */
   end(): void {
     if (this.#request !== 0) this.#segment.core.plasmid_restore_end(this.#segment.at, this.#request);
     this.#request = 0;

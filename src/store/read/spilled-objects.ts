@@ -7,7 +7,7 @@ import { formatTarget, type Target } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
-/** Bytes of private copies after which a garbage collection is forced. */
+/** A garbage collection is forced after this many bytes of objects have been copied to this process's own memory. */
 const COPIED_BYTES_PER_GC = 64 << 20;
 
 /** Synchronously restores spilled objects, or copies them to private memory. `Restore` is the async counterpart. */
@@ -15,7 +15,7 @@ export class SpilledObjects {
   readonly #segment: Segment;
   readonly #codec: ObjectCodec;
   readonly #reclaimer: SpaceReclaimer;
-  /** Bytes of private copies since the last collection. */
+  /** Bytes of objects copied to this process's own memory since the last forced garbage collection. */
   #copied = 0;
 
   constructor(segment: Segment, codec: ObjectCodec, reclaimer: SpaceReclaimer) {
@@ -56,7 +56,7 @@ export class SpilledObjects {
       return isRefused ? 0 : code;
     };
     let code = attempt();
-    // The spill disk may be full of objects that only this process's uncollected refs still retain.
+    // The spill limit may have been reached only because garbage refs in this process still retain spilled objects.
     if (isRefused) code = this.collect(attempt, code);
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, 0);
     if (isRefused) return false;

@@ -49,7 +49,7 @@ export class RemoteRows {
     return this.words.slice(i * WORDS, i * WORDS + 5);
   }
 
-  /** 0, or an error code of `plasmid_promise`. */
+  /** The outcome of `plasmid_promise` for row `i`: 0 on success, otherwise an error code. */
   status(i: number): number {
     return this.field(i, "status") | 0;
   }

@@ -3,17 +3,17 @@ import { Claimed, ClaimRow, u64 } from "../../native/layout.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { SharedStructure, SharedStructures } from "./structures.ts";
 
-/** `plasmid_claim_flag`. */
+/** Flags for acquiring and releasing permits; mirrors the C enum `plasmid_claim_flag`. */
 const Flag = { WAIT: 1, ALL: 2, JOIN: 4 } as const;
 
-/** Layout of a claims structure. The first two are `PLASMID_CLAIM_BYTES` and `PLASMID_CLAIM_GROUP` in the core. */
+/** Layout of the table of lock holders and waiters. Must match `PLASMID_CLAIM_BYTES` and `PLASMID_CLAIM_GROUP`. */
 const ROW_BYTES = 48;
 const GROUP = 64;
 const HEADER_BYTES = 64;
 
 const MAX_LISTED = 4096;
 
-/** Returns the size of a claims structure. Keys are spread over `groups` groups of 64 rows. */
+/** Returns the bytes for a table of lock holders and waiters. Keys are hashed into `groups` groups of 64 rows. */
 export function claimBytes(groups = 1): number {
   return HEADER_BYTES + groups * GROUP * ROW_BYTES;
 }
@@ -26,7 +26,7 @@ export interface ClaimRequest {
   readonly permits: number;
   /** Total number of permits for the key. */
   readonly limit: number;
-  /** Adds the permits to this thread's existing row, so that one thread can hold many without using more rows. */
+  /** If true, adds the permits to the table row that this thread already holds, rather than taking another row. */
   readonly joins?: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface Claim {
   readonly token: number;
 }
 
-/** A held or waiting claim of any thread. */
+/** Describes one thread that holds permits or is waiting for them. */
 export interface ClaimInfo {
   /** The two halves of the key. */
   low: number;
@@ -54,15 +54,15 @@ export interface ClaimInfo {
   ms: number;
 }
 
-/** This thread's claims in one structure; see claims.h in the core. */
+/** Acquires and releases permits for this thread, in a shared table of holders and waiters; see claims.h. */
 export class Claims {
   readonly #structures: SharedStructures;
   readonly #structure: SharedStructure;
   /** After a failed attempt, the process that holds the permits or is next in line. */
   pid = 0;
-  /** Whether the last attempt failed because no row was free. */
+  /** Whether the last attempt failed because the table of holders and waiters was full. */
   isFull = false;
-  /** After a failed `acquireOrEnqueue`, the row of the waiting claim; 0 if no row was free. */
+  /** After a failed `acquireOrEnqueue`, this thread's row in the table of waiters; 0 if the table was full. */
   waiting = 0;
 
   constructor(structures: SharedStructures, structure: SharedStructure) {
@@ -117,7 +117,7 @@ export class Claims {
     return core.plasmid_claim_awaited(at, this.#structure.token, row) === 1;
   }
 
-  /** Acquires the permits or joins the queue. Pass row 0 at first, then `waiting` after each wake-up. */
+  /** Acquires the permits or joins the queue. `row` is 0 on the first call, and `this.waiting` on later ones. */
   acquireOrEnqueue(row: number, request: ClaimRequest): Claim | undefined {
     if (this.#take(row, request, Flag.WAIT)) return this.#claimed(request);
     this.waiting = this.#structures.segment.counts[Claimed.row / 4]!;

@@ -6,7 +6,7 @@ import { StructureKind } from "../structure-name.ts";
 /** The version of every kind of structure that this release reads and writes. */
 export const STRUCTURE_VERSION = 1;
 
-/** Byte offset of each kind's 32-bit version word. It holds the version minus 1, because version 1 left it zero. */
+/** Byte offset of the 32-bit format version in each kind of structure. Version N is stored as N - 1. */
 const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.lock]: 0,
   [StructureKind.semaphore]: 0,
@@ -16,7 +16,7 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.channel]: ChannelHeader.version,
 };
 
-/** Reads a structure's format version. One that is too short to have a version word, like a counter, is version 1. */
+/** Reads a structure's format version. A structure too short to store one, such as a counter, has version 1. */
 export function structureVersion(kind: StructureKind, buffer: ArrayBuffer): number {
   const offset = VERSION_OFFSETS[kind];
   return buffer.byteLength < offset + 4 ? 1 : new DataView(buffer).getUint32(offset, true) + 1;

@@ -15,7 +15,7 @@ export { StructureKind };
 
 /** How to create a structure if it does not exist. */
 export interface StructureLayout {
-  /** Size in bytes; 0 only opens an existing structure. */
+  /** Size in bytes. With 0, an existing structure is opened but none is created. */
   bytes: number;
   /** The number of objects that it can contain. Default: 0. */
   references?: number;
@@ -23,7 +23,7 @@ export interface StructureLayout {
   initial?: Uint8Array;
   /** If false, the structure is evictable while no process has it open. */
   isPersistent: boolean;
-  /** Structures with the same name but different settings are distinct. Default: none. */
+  /** Appended to the name, so that different settings select different structures. Default: none. */
   settings?: string;
   /** False if the structure has no format version word, because a related structure holds it. Default: true. */
   isVersioned?: boolean;
@@ -32,12 +32,12 @@ export interface StructureLayout {
 /** An open structure: bytes that all processes modify in place. It is closed when its buffer is released. */
 export interface SharedStructure {
   readonly token: number;
-  /** Its slot, and the four words of its id. */
+  /** The structure's slot in the object table, followed by the four words of its id. */
   readonly ref: Int32Array;
   readonly buffer: ArrayBuffer;
 }
 
-/** The shared structures of one store: see plasmid.h. */
+/** Opens and manages a store's structures: the mutable shared memory behind locks, channels and caches. */
 export class SharedStructures {
   readonly segment: Segment;
   readonly codec: ObjectCodec;
@@ -122,7 +122,7 @@ export class SharedStructures {
     return code >= 0;
   }
 
-  /** See `SpaceReclaimer.reclaimAsync`. */
+  /** Reclaims space and retries `attempt` until it succeeds; see `SpaceReclaimer.reclaimAsync`. */
   reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     return this.#reclaimer.reclaimAsync(attempt, bytes, options);
   }

@@ -6,7 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 /** Every Nth collection is a full one, because survivors of young collections are promoted to the old generation. */
 const FULL_EVERY = 16;
 
-/** A full GC counts as fast if the last one took under FAST_GC_MS. Before the first, heap size decides instead. */
+/** A full GC is assumed fast if the last took under FAST_GC_MS or, if none has run yet, the heap is below this size. */
 const SMALL_HEAP_BYTES = 2 ** 25;
 const FAST_GC_MS = 10;
 const SLOW_GC_DELAY_MS = 100;
@@ -24,12 +24,12 @@ export class GcTrigger {
   #at = -Infinity;
   #retries = 0;
   #youngHelps = true;
-  /** Whether the last `collectBriefly` was a young collection only. */
+  /** True if the last `collectBriefly` call collected only the young generation, and that released objects. */
   #lastWasYoung = false;
   /** Earliest time for the next rate-limited full collection. */
   #nextFullAt = -Infinity;
   #fullMs = Number.NaN;
-  /** Earliest time for the next collection on behalf of a waiting put. */
+  /** Earliest time at which `retryBriefly` may collect garbage again for a put that is waiting for space. */
   #nextBriefAt = -Infinity;
   /** Earliest time at which this thread may wait for the JIT compiler again. */
   #nextCompilerWaitAt = -Infinity;
@@ -62,8 +62,8 @@ export class GcTrigger {
 
   /**
    * Collects garbage and retries `attempt`. Tries a young-generation collection first, because it is much faster than a
-   * full one and keeps compiled code. Once a young collection fails to help, the following ones are full: only those
-   * free objects that the current job has read through a WeakRef.
+   * full one and keeps compiled code. Once a young collection fails to help, later calls run full ones, because only a
+   * full collection frees objects that were recently read through a WeakRef.
    */
   retry(attempt: () => number): number {
     this.#retries = (this.#retries + 1) % FULL_EVERY;
@@ -94,7 +94,7 @@ export class GcTrigger {
     return last;
   }
 
-  /** Runs a young collection and retries. */
+  /** Runs a young-generation garbage collection, then calls `attempt` again. */
   retryYoung(attempt: () => number): number {
     this.#segment.check(this.#collectBy(edenGC));
     return attempt();
@@ -134,8 +134,8 @@ export class GcTrigger {
   }
 
   /**
-   * Runs a young-generation collection, and returns whether any store object was released. A rate-limited full
-   * collection follows if nothing was, or if the previous call ran none. No-op if this thread holds no store objects.
+   * Runs a young-generation GC, then a rate-limited full one if that released nothing or the previous call skipped it.
+   * Returns whether any store object was released. No-op if this thread holds no store objects.
    */
   collectBriefly(): boolean {
     const { core, at } = this.#segment;

@@ -26,7 +26,7 @@ export class Readiness {
     return this.#check(core.plasmid_watch(at, slot, a, b, c, d), target) === 0;
   }
 
-  /** Returns the target's wake-up group as a single bit; see `plasmid_woken`. */
+  /** Hashes the target to one of 32 bits. Each wake-up carries a mask of such bits, so unrelated waits can skip it. */
   groupOf(target: Target): number {
     if (typeof target !== "string") return 1 << (target.a & 31);
     return this.#segment.core.plasmid_group_of(this.#segment.at, this.#refs.writeName(target));

@@ -33,7 +33,7 @@ export class SpaceQueue {
     return false;
   }
 
-  /** Runs `attempt` for a ticket. Only the head of the queue may use the reserved space. */
+  /** Runs a queued caller's allocation attempt. Only the first caller may use the space reserved for waiters. */
   attempt(ticket: number, attempt: () => number): number {
     const { core, at } = this.#segment;
     if (!this.isFirst(ticket)) return attempt();

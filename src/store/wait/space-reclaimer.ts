@@ -10,7 +10,7 @@ import { SpaceQueue } from "./space-queue.ts";
 import type { WaitOptions } from "./wait-options.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
-/** If the last collection is more recent than this, spilling is tried before another one. */
+/** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
 const RECENT_MS = 1000;
 
 /**
@@ -32,13 +32,13 @@ export class SpaceReclaimer {
   readonly #gc: GcTrigger;
   readonly #fullTimeoutMs: number;
   readonly #privateViews: number;
-  // Why no more views could be moved to private memory; empty if there were none.
+  // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
   #privateLimit = "";
   readonly #queue: SpaceQueue;
   // Result of the last spill pass, and its error if it failed.
   #spillCode = 0;
   #spillFailure: StoreError | undefined;
-  /** The core's detail message for that failure. */
+  /** The core's explanation of why the last spill failed; empty if it succeeded. */
   #spillReason = "";
 
   /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
@@ -79,7 +79,7 @@ export class SpaceReclaimer {
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
     // Release what dead processes hold, then spill again: the collection may have made more objects spillable.
     core.plasmid_reap(at);
-    // Check for other clients before the last attempts, because a client may free space right up until it exits.
+    // Count the other clients before retrying, not after: one could free space and exit between the two steps.
     const isAlone = core.plasmid_others(at) === 0;
     code = this.#spillOrPrivatize(attempt, attempt(), needed);
     if (SpaceReclaimer.isOutOfSpace(code))
@@ -102,7 +102,7 @@ export class SpaceReclaimer {
     const deadline = begin + this.#fullTimeoutMs;
     for (;;) {
       this.#gc.requestFromOthers();
-      // Wait even if no time is left, because a wait that times out reaps dead processes.
+      // Call the wait even if no time is left, because on timeout it releases the objects of dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
       const waited = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS));
       let code = this.#spillOrPrivatize(attempt, attempt(), needed);
@@ -142,7 +142,7 @@ export class SpaceReclaimer {
           isDue ? this.#gc.retryBriefly(queuedAttempt, code, begin) : code,
           needed,
         );
-        // Release weak pins only after other processes have had time to collect their garbage.
+        // Drop the pins of refs that were serialized to JSON only after others have had time to collect garbage.
         if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(queuedAttempt, code, needed);
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
@@ -211,7 +211,7 @@ export class SpaceReclaimer {
     return this.#privatize(attempt, this.#spill(attempt, code, needed));
   }
 
-  // Releases weak pins in batches and retries, until none is left that could help.
+  // Drops pins that exited processes left by serializing refs to JSON, in batches, until `attempt` succeeds.
   #endWeakPins(attempt: () => number, code: number, needed: number): number {
     const { core, at } = this.#segment;
     const end = (shortage: number) => core.plasmid_end_weak_pins(at, shortage) > 0;

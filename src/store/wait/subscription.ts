@@ -23,7 +23,7 @@ export interface SubscribeOptions {
   kinds?: readonly Exclude<StoreEvent["kind"], "gap" | "existing">[];
   /** Starts with an `existing` event for each sealed object, so none is missed or reported twice. Default: false. */
   existing?: boolean;
-  /** Events buffered for a slow subscriber, in addition to the store's 16,384. Default: 4,096. */
+  /** Maximum events buffered in this process, on top of the last 16,384 that the store keeps. Default: 4,096. */
   buffer?: number;
 }
 

@@ -40,8 +40,8 @@ export function checkTimeout(options: WaitOptions | null): void {
 }
 
 /**
- * Like `checkOptions`, but also warns if the options are a number. `targets.map(store.get, store)` passes an index
- * there, so no warning is emitted if `list`, the third argument of a `map` callback, is set.
+ * Like `checkOptions`, but warns if the options are a number. The exception is `targets.map(store.get, store)`, which
+ * passes an index as the options; it is recognized by its third argument, `list`.
  */
 export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
   if (typeof options === "number" && list === undefined) warnIgnoredOptions(options, "{ timeoutMs: 5000 }");
@@ -66,9 +66,7 @@ export function aborted(signal: AbortSignal, store: string): AbortedError {
   return new AbortedError("the wait was aborted by its signal", { store, cause: signal.reason });
 }
 
-/**
- * Awaits `work` until `deadline` (on the `now()` clock) or an abort, without cancelling it. `what` names it in errors.
- */
+/** Awaits `work`, but rejects at `deadline` (a `now()` time) or on abort. `what` describes the work in errors. */
 export function within<T>(
   work: Promise<T>,
   what: string,

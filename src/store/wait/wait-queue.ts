@@ -4,10 +4,10 @@ import { whenAborted } from "../../base/race.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
-/** With up to this many awaited objects, every wake-up is polled immediately. */
+/** While at most this many objects are awaited, each wake-up checks the pending waits without delay. */
 const MAX_UNTHROTTLED = 256;
 
-/** With more, polls are 1 ms apart per this many awaited objects. That limits polling to a fifth of the time. */
+/** Above MAX_UNTHROTTLED, polls pause 1 ms per this many awaited objects, which keeps polling to 20% of the time. */
 const OBJECTS_PER_MS = 500;
 
 const one = () => 1;
@@ -16,7 +16,7 @@ const nothing = () => undefined;
 /** Bit mask of all wake-up groups. Names and ids are hashed into 32 groups. */
 export const ALL_GROUPS = -1;
 
-/** Bit mask of the wake-up groups that a wait depends on; see `plasmid_woken`. */
+/** Selects the wake-ups that concern a wait: names and ids are hashed into 32 groups, one bit each in `groups`. */
 export interface Interest {
   groups: number;
 }
@@ -57,7 +57,7 @@ export class WaitQueue implements WakeHandler {
     this.#wakeLoop = loop;
   }
 
-  /** Delay between polls. Polling costs time per awaited object, and with many it would starve the application. */
+  /** Delay between polls. Each poll checks every awaited object, so constant polling could starve the application. */
   get pauseMs(): number {
     return this.#pauseMs;
   }

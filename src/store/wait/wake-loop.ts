@@ -7,13 +7,13 @@ import type { GcTrigger } from "./gc-trigger.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
 export interface WakeHandler {
-  /** Called when something awaited in these wake-up groups may be ready; see `plasmid_woken`. */
+  /** Called when an awaited object may be ready. `groups` is a bit mask of the hashed names and ids that changed. */
   poll(groups: number): void;
   /** Minimum delay between polls. */
   readonly pauseMs: number;
-  /** The store was destroyed. */
+  /** Called when the store is destroyed. */
   destroyed(): void;
-  /** This thread can no longer be woken. */
+  /** Called when this thread can no longer be woken. */
   failed(error: PlasmidError): void;
 }
 
@@ -75,7 +75,7 @@ export class WakeLoop implements WakeTarget {
     this.rest();
   }
 
-  /** Stops the core's watches for this Store if there are no waiters or listeners. */
+  /** Tells the core to stop waking this Store, unless it still has waiters or listeners. */
   rest(): void {
     if (this.#holds !== 0 || this.#listeners !== 0) return;
     this.#socket.unlisten(this);

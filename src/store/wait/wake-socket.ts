@@ -7,11 +7,11 @@ import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 /** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */
 export interface WakeTarget {
   readonly segment: Segment;
-  /** The core woke this thread, perhaps for another of its Stores. */
+  /** Called when the core wakes this thread, perhaps for another of its Stores. */
   wake(): void;
-  /** The socket was closed or failed. */
+  /** Called when the socket closes or fails. */
   gone(cause?: unknown): void;
-  /** The process is exiting. `last` is true if no application code runs after this. */
+  /** Called at process exit. `last` is true if no application code runs after this. */
   exiting(last: boolean): void;
 }
 
@@ -100,7 +100,7 @@ export class WakeSocket {
     const { core, at } = store.segment;
     const fd = store.segment.check(core.plasmid_wake_fd(at));
     let socket = wakeSockets().get(fd);
-    // If the application closed an older wake socket with the same descriptor number, replace it and start over.
+    // The cached socket may be stale: the application closed its descriptor, and the number was reused. If so, retry.
     if (socket?.replaceIfLost()) return WakeSocket.of(store);
     if (socket === undefined) socket = new WakeSocket(fd, core);
     socket.join(store);
@@ -112,7 +112,7 @@ export class WakeSocket {
     const { at } = store.segment;
     const listener: Listener = { weak: new WeakRef(store), strong: undefined };
     this.#listeners.set(at, listener);
-    // By the time the callback runs, the core may have reused the address for another store.
+    // Unregister a garbage-collected Store, unless the core has since reused its address `at` for another one.
     dropped.register(store, () => this.#listeners.get(at) === listener && this.#forget(at), listener);
   }
 

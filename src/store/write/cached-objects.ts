@@ -6,7 +6,7 @@ import type { Refs } from "../refs.ts";
 import type { PutCondition } from "./put-condition.ts";
 import type { Writer } from "./writer.ts";
 
-/** Stores a cache's values: named objects without handles, which a full store may evict. */
+/** Stores a cache's values as named objects that nothing retains, so that a full store may evict them. */
 export class CachedObjects {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -19,7 +19,7 @@ export class CachedObjects {
   }
 
   /**
-   * Stores a value under a name, replacing any previous one, without taking a handle. It expires after `ttlMs`.
+   * Stores a value under a name, replacing any previous one, without retaining it. It expires after `ttlMs`.
    *
    * @throws as `Store.put`; NameTakenError if the condition fails.
    */
@@ -30,7 +30,7 @@ export class CachedObjects {
     if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot!, a!, b!, c!, d!, Math.max(0, ttlMs));
   }
 
-  /** Looks up a name without taking a handle. */
+  /** Looks up a name without retaining its object. */
   find(name: string): ObjectRef | undefined {
     return this.#refs.lookUp(name);
   }

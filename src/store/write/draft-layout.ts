@@ -26,7 +26,7 @@ export type ViewsOf<L extends DraftLayout> = {
       : never;
 };
 
-/** A layout in the form of a byte array type and a length in bytes, so that it is allocated like a single array. */
+/** Presents several arrays as one array of `length` bytes, so that the code for a single array can allocate them. */
 export interface LaidOut {
   readonly type: ViewFactory<Views>;
   readonly length: number;
@@ -44,7 +44,7 @@ interface Placement {
 
 type Placements = [name: string, place: Placement | Placements][];
 
-/** The most recent layout. Successive drafts often repeat it, and reusing the type avoids encoding it again. */
+/** Caches the last result of `layOut`. Drafts often repeat a layout, and reusing its `type` avoids re-encoding it. */
 let last: (LaidOut & { readonly text: string }) | undefined;
 
 /** Assigns an offset to each array of a layout. @throws InvalidArgumentError if the layout is malformed. */

@@ -81,7 +81,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   readonly #home: DraftHome;
   /** @internal */
   readonly token: number;
-  /** @internal Returns the condition under which the seal rebinds the name. */
+  /** @internal If set, `seal` binds the draft's name only if the returned condition holds. */
   condition: (() => PutCondition) | undefined;
   readonly #words: Int32Array;
   readonly #type: ViewFactory<V>;
@@ -89,7 +89,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   #buffer: ArrayBuffer | null;
   #state: "open" | "sealed" | "aborted" = "open";
   #detached = false;
-  /** The view was exposed to the application, so it must be detached before the core seals the object. */
+  /** True if the application has seen the view, so it must be detached before the core seals the object. */
   #escaped = false;
   /** Undefined once sealed or aborted; an empty view is then created on demand. */
   #view: V | undefined;
@@ -112,7 +112,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     this.#buffer = buffer;
   }
 
-  /** @internal The ref string, without taking a handle. */
+  /** @internal The object's ref as a string. Unlike `ref`, it doesn't retain the object. */
   get text(): string {
     return refAt(this.#words).toString();
   }
@@ -123,13 +123,13 @@ export class Draft<V extends View | Views = View> implements Disposable {
     return this.#view ?? this.#emptyView();
   }
 
-  /** @internal Like `view`, for callers that never use it after a seal or abort. Freeing it then needs no GC. */
+  /** @internal Like `view`, for callers that won't use it after a seal or abort, so it can be freed without a GC. */
   get ownView(): V {
     return this.#view ?? this.#emptyView();
   }
 
   /**
-   * The object's ref. A get waits until the draft is sealed.
+   * The object's ref. `store.get` on it waits until the draft is sealed.
    *
    * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
@@ -164,7 +164,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     setCondition(segment, this.condition?.());
     const token = segment.core.plasmid_seal(segment.at, this.token);
     if (token < 0) this.#failSeal(token);
-    // A ref that was disposed before the seal has no handle, so it is replaced.
+    // Create a ref unless a usable one exists. A ref that was disposed before the seal no longer retains the object.
     if (this.#ref === undefined || this.#ref.handle === null) this.#ref = this.#home.refs.adopt(token) as ObjectRef<V>;
     else segment.core.plasmid_forget(segment.at, token);
     this.#end("sealed");

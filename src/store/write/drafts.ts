@@ -87,7 +87,7 @@ export class Drafts implements DraftHome {
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
     const item = this.#draftItem;
     let draft: Draft<V> | undefined;
-    // Other drafts reuse the item between attempts, so each attempt must set it up again.
+    // All allocations share `item`, the argument of the native call, so each attempt must fill it in again.
     const attempt = () => {
       item.set(type, bytes, options.name === undefined ? 0 : this.refs.writeName(options.name), flags);
       const token = this.#core.plasmid_create(this.#at, item.at);
@@ -109,7 +109,7 @@ export class Drafts implements DraftHome {
     return this.allocateWhenFits(Uint8Array, length, false, options, withTimeout);
   }
 
-  /** Allocates a draft whose view spans all buffers of the message, each 64-byte aligned: 1 byte to 4 GiB in total. */
+  /** Allocates a draft with one view over all of the message's buffers, each 64-byte aligned (1 byte to 4 GiB). */
   allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
     this.#gc.serveRequest();
     const bytes = messageBytes(message);

@@ -8,9 +8,9 @@ export interface PutCondition {
   readonly owner: ObjectRef | undefined;
   /** If true, an unbound name fails the condition. Default: false. */
   readonly isBound?: boolean;
-  /** Token of a shared structure to check as well, or 0 to check only the name. */
+  /** Identifies a shared structure whose `word` is checked too, or is 0 if only the name is checked. */
   readonly structure: number;
-  /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `most`. */
+  /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `max`. */
   readonly word: number;
   readonly max: number;
 }
@@ -23,7 +23,7 @@ export function stillBoundTo(owner: ObjectRef | undefined): PutCondition {
 /** A condition that never holds. */
 export const NEVER: PutCondition = { ...stillBoundTo(undefined), isBound: true };
 
-/** Internal option of `putAsync` with `replace`. A symbol, so that applications cannot pass it by accident. */
+/** Key of an internal `putAsync` option that makes `replace` conditional. A symbol, so it can't be set by accident. */
 export const CONDITION: unique symbol = Symbol("condition");
 
 export interface ConditionalPutOptions extends PutOptions {

@@ -59,7 +59,7 @@ export class Writer {
   put(value: unknown, options?: PutOptions): ObjectRef {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
-    // Validate the name early. #putSmallWith writes it again, because encoding may re-enter the store.
+    // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value);
     if (typeof bytes !== "number") return this.#putLarge(bytes, options);
@@ -79,7 +79,7 @@ export class Writer {
   }
 
   /**
-   * Stores a named value without taking a handle, so it is immediately evictable. Returns its slot and id.
+   * Stores a named value without retaining it, so it is immediately evictable. Returns its slot and id.
    *
    * @throws NameTakenError if the condition fails.
    */
@@ -100,7 +100,7 @@ export class Writer {
   }
 
   /**
-   * Stores the value of a promised object. Returns false if the object is no longer needed or already exists.
+   * Stores the value for a ref created in advance. Returns false if the object already exists or is no longer needed.
    *
    * @throws EncodeError, StoreFullError, and the errors of contained refs
    */
@@ -128,7 +128,7 @@ export class Writer {
       .then(draft => this.#sealPromised(ref, draft));
   }
 
-  // Fulfils a small object immediately. Otherwise returns the encoded object and a function that creates its draft.
+  // Stores a small value right away. For any other, returns the encoded object and a function that allocates it.
   #beginFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
     if (this.codec.busy) return this.codec.reentrant(() => this.#beginFulfil(ref, value));
     const encoded = this.codec.encodeSmall(value);
@@ -147,7 +147,7 @@ export class Writer {
     return { inband: this.segment.data.subarray(0, encoded), buffers: [], references: [], flags };
   }
 
-  // Seals a promised object's draft (a token or an error code). Returns false if the object is no longer needed.
+  // Seals the draft for `ref`. `draft` is a token or an error code. Returns false if the object is no longer needed.
   #sealPromised(ref: ObjectRef, draft: number): boolean {
     if (!this.#isFulfilled(ref, draft)) return false;
     const token = this.#core.plasmid_seal(this.#at, draft);
@@ -157,13 +157,13 @@ export class Writer {
     return true;
   }
 
-  // Returns whether `code` is a success; false if the promised object exists or is gone. Throws other errors.
+  // Returns true for a success code, and false if the object already exists or is gone. Throws for other codes.
   #isFulfilled({ slot, a, b, c, d }: ObjectRef, code: number): boolean {
     if (code >= 0) return true;
     if (code === Code.ALREADY_SEALED) return false;
     const error = this.#failed(code, undefined);
     if (code !== Code.LOST && code !== Code.FREED) throw error;
-    // LOST and FREED may concern a ref inside the value. The promised object then still has waiters, so throw.
+    // LOST or FREED may be about a ref inside the value, not this object. If this object is still pending, throw.
     const state = new Int32Array(1);
     this.#core.plasmid_states(this.#at, Int32Array.of(slot, a, b, c, d), 1, state);
     if (state[0] === Code.NOT_SEALED) throw error;
@@ -189,7 +189,7 @@ export class Writer {
     return this.#memory.use(() => this.#putObjects(Array.from(values, encode)));
   }
 
-  // Implements `putMany` for a single value, reporting error paths as for a list.
+  // Implements `putMany` for a single value. Paths in errors start with `$[0]`, as they would for a longer list.
   #putSingle(value: unknown, options: PutOptions): ObjectRef {
     try {
       return this.put(value, options);
@@ -229,7 +229,7 @@ export class Writer {
     return this.putEncoded(encoded, options);
   }
 
-  /** Like `putWhenFits`, for a freshly encoded value. A number is the length of a message in the exchange buffer. */
+  /** Like `putWhenFits`, for a freshly encoded value. A numeric `encoded` is its length in the exchange buffer. */
   putEncoded(encoded: number | EncodedValue, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
     const object = this.#objectOf(encoded, 0);
     const items = new Items([object]);
@@ -246,7 +246,7 @@ export class Writer {
   ): Promise<ObjectRef> {
     const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;
-    // Take the addresses again on each attempt, because the caller may change its arrays in between.
+    // Read the buffers' addresses again on each attempt, because the caller may change its arrays in between.
     const attempt = () => {
       if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#bufferChangedError();
       items = new Items([object]);
@@ -310,7 +310,7 @@ export class Writer {
     return items;
   }
 
-  // Stores a value that is large or has buffers or refs. Kept out of line, so that `put` stays small.
+  // Stores a value that is large or has buffers or refs. A separate method, so that `put` stays small.
   #putLarge(value: EncodedValue, options?: PutOptions): ObjectRef {
     return this.#putObjects([{ ...value, flags: flagsOf(options), name: nameOf(options) }], options?.name)[0]!;
   }
@@ -330,7 +330,7 @@ export class Writer {
     return item;
   }
 
-  // Reclaims space and retries a small put that has options. Kept out of line, as it is rarely needed.
+  // Reclaims space and retries a small put that has options. A separate method, as it is rarely needed.
   #putItemAgain(bytes: number, condition: PutCondition | undefined): number {
     const attempt = () => {
       setCondition(this.segment, condition);
@@ -375,7 +375,7 @@ function failedName(objects: readonly EncodedObject[], items: Items): string | u
   return name && nameOfBytes(name);
 }
 
-/** Describes a promised object to the core. */
+/** Builds the native call's argument for storing `object` under the slot and id of an existing ref. */
 function itemsOf({ slot, a, b, c, d }: ObjectRef, object: EncodedObject): Items {
   const items = new Items([object]);
   items.signed.set([slot, a, b, c, d], items.refAt(0));
