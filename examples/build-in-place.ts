@@ -5,7 +5,7 @@ import { startPart } from "./support/start-part.ts";
 
 const [width, height] = [2048, 1024];
 
-/** Runs in another process. */
+/** Runs in another process: waits for the picture, then prints it as ASCII art. */
 export async function view(name: string): Promise<void> {
   using store = Store.open(name);
   const picture = await store.get<Uint8Array>("picture"); // waits until the draft is sealed

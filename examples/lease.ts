@@ -13,7 +13,7 @@ try {
     escaped = samples;
     console.log(`active leases: ${store.stats().leases}`);
   });
-  // The lease ended with the callback. Escaped views are detached, so they can't read memory that has been reused.
+  // The lease ended with the callback. Arrays kept past that point become empty, so they can't read reused memory.
   console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
 
   // To keep data, copy it: slice() allocates private memory.

@@ -23,7 +23,7 @@ const Parameters = actor(
 );
 type ParametersProxy = ActorProxy<InstanceType<typeof Parameters.type>>;
 
-// Each task reads its points in place, and moves the line towards them by gradient descent.
+// Each task reads its points directly from shared memory, and moves the line towards them by gradient descent.
 const train = task(
   import.meta,
   "train",

@@ -24,7 +24,7 @@ try {
   const { leaves } = await store.get(pinned);
   console.log("leaves of the pinned tree:", (await store.get(leaves)).map(leaf => leaf.label).join(", "));
 
-  // free() removes an object immediately, even if it is still referenced. The leaves stay alive through `leaves`.
+  // free() removes an object immediately, even if it is still referenced. The refs in `leaves` keep the leaves alive.
   store.free(pinned);
   console.log("after free:", await store.get(pinned).catch(error => error.code));
   console.log("a leaf that is still referenced:", (await store.get(leaves[0]!)).label);

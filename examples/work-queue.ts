@@ -30,7 +30,7 @@ export async function work(name: string): Promise<void> {
   await jobs.each(async ({ id, rows }, job) => {
     if (id === 5 && job.attempts === 1 && store.shared) process.kill(process.pid, "SIGKILL");
     // Delivery is at least once: if a worker dies after sending its result but before the job is acknowledged, the
-    // result arrives twice. The `done` map deduplicates it.
+    // result arrives twice. The main process ignores the duplicate.
     const sum = rows.reduce((a, b) => a + b, 0);
     await results.send({ id, sum, attempts: job.attempts });
   });

@@ -1,4 +1,7 @@
-/** Baseline: one process writes the columns to a file in memory, and the other reads them into its own arrays. */
+/**
+ * Baseline: one process writes the columns to a file in a memory file system, and the other reads them into its own
+ * arrays.
+ */
 import { closeSync, openSync, readSync, rmSync, writeSync } from "node:fs";
 import { Child } from "./child.ts";
 import { now } from "./clock.ts";

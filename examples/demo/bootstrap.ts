@@ -3,8 +3,8 @@ import { quantile } from "./quantile.ts";
 /**
  * Bootstrap confidence interval of the mean delay: resample the flights with replacement many times and take the mean
  * of each resample. The middle 95% of those means are the interval. Delays on the same day are correlated, so blocks of
- * about one day are drawn instead of single flights (the moving block bootstrap). The resamples are the demo's large
- * object: 1 GiB holds 178 resamples of 3,000,000 flights.
+ * about one day are drawn instead of single flights (the moving block bootstrap). The demo stores all resamples in one
+ * large array: 1 GiB holds 178 resamples of 3,000,000 flights.
  */
 
 /** The number of consecutive flights in a block, which covers about 0.9 days. */

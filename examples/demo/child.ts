@@ -20,7 +20,7 @@ export class Child implements Partner {
     this.#process = Bun.spawn([process.execPath, `${import.meta.dir}/${script}`, directory, ...args], {
       stdio: ["ignore", "inherit", "pipe"],
       serialization: "advanced",
-      // A separate process group, so that Ctrl-C reaches only the parent, which then stops its children in order.
+      // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops its children in order.
       detached: true,
       ipc: message => this.#messages.add(message),
     });

@@ -16,7 +16,7 @@ export interface Columns {
   date: Float64Array;
   /** Minutes late, negative when early. */
   delay: Int16Array;
-  /** Miles. */
+  /** The length of the flight, in miles. */
   distance: Uint16Array;
   origin: Uint16Array;
   destination: Uint16Array;

@@ -1,7 +1,7 @@
 /**
- * `bun demo`: one process puts three million flights into a store, and five others read them without copying: one that
- * was waiting for them, and four workers that run one query each. `--directory` selects a memory file system other than
- * /dev/shm.
+ * `bun demo`: one process puts three million flights into a store, and five other processes read them without copying.
+ * One reader is already waiting when the flights are put; the other four are workers that run one query each.
+ * `--directory` selects a memory file system other than /dev/shm.
  */
 import { parseArgs } from "node:util";
 import { childFailed } from "./child.ts";
@@ -28,5 +28,5 @@ try {
   console.error(`The demo failed: ${message}${code ? ` [${code}]` : ""}`);
   process.exitCode = 1;
 }
-// exit() runs the registered cleanups.
+// Exiting runs the `onExit` callbacks, which stop the child processes and remove the store.
 process.exit();

@@ -1,4 +1,7 @@
-/** A process that the demo talks to. With the in-process backend, it is an async function in the main process. */
+/**
+ * A process that exchanges messages with the demo's main process. On platforms where stores cannot be shared between
+ * processes, an async function in the main process stands in for it.
+ */
 export interface Partner {
   readonly pid: number;
   /** Waits for the partner's next message. */
@@ -8,7 +11,7 @@ export interface Partner {
   release(): Promise<void>;
 }
 
-/** The partner's side of the connection. */
+/** The channel through which a `Partner` exchanges messages with the main process. */
 export interface Port {
   send(message: unknown): void;
   receive<T>(): Promise<T>;

@@ -7,7 +7,7 @@ export class Progress {
   #step = "";
   #started = 0;
 
-  /** Starts a step. */
+  /** Completes the previous step, and shows `name` as the current one. */
   step(name: string): void {
     this.done();
     this.#step = name;
@@ -49,7 +49,7 @@ export class Progress {
   }
 }
 
-/** A bar of `width` cells, filled to an eighth of a cell. */
+/** Draws a progress bar `width` characters wide, in steps of 1/8 of a character. `share` is from 0 to 1. */
 export function drawBar(share: number, width: number): string {
   const eighths = Math.round(Math.min(1, Math.max(0, share)) * width * 8);
   const part = " ▏▎▍▌▋▊▉"[eighths % 8]!;

@@ -1,6 +1,6 @@
 import type { Columns, Flights, Totals } from "./flights.ts";
 
-/** Each answer is plain data, and includes totals over the rows it scanned so that it can be verified. */
+/** The result type of each query. Every result includes totals of the scanned rows, which serve as a checksum. */
 export interface Answers {
   hours: { totals: Totals; flights: number[]; minutes: number[] };
   routes: { totals: Totals; worst: Route[] };
@@ -35,7 +35,7 @@ export const questions: { [Q in Question]: (flights: Flights) => Answers[Q] } = 
 export const questionNames = Object.keys(questions) as Question[];
 
 const msPerHour = 3_600_000;
-/** The FAA counts a flight as late from 15 minutes. */
+/** The FAA counts a flight as late if it is delayed by 15 minutes or more. */
 const lateMinutes = 15;
 const minFlights = 500;
 const bandMiles = 500;

@@ -1,4 +1,4 @@
-/** The task that answers a question in a worker, reading the flights in place. */
+/** Defines the task that runs one query in a worker process, reading the flights directly from shared memory. */
 import { Pool, task } from "plasmid-store/tasks";
 import { now } from "./clock.ts";
 import type { Flights } from "./flights.ts";
@@ -13,7 +13,7 @@ export interface Reader {
   answerMs: number;
 }
 
-/** Keeps the views alive until the main process has measured the worker's memory. */
+/** Keeps the flights' arrays from being garbage collected until the main process has measured the worker's memory. */
 const held = new Set<Flights>();
 
 /**

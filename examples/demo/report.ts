@@ -76,7 +76,7 @@ function labelled(label: string, lines: string[]): string[][] {
   return lines.map((line, i) => [i === 0 ? label : "", line]);
 }
 
-/** Groups with fewer flights than this (0.5% of the total) are too small to be representative. */
+/** Hours and distance bands with fewer flights than this (0.5% of all) are left out as unrepresentative. */
 const minFlights = 15_000;
 
 function hourLines({ flights, minutes }: Answers["hours"]): string[] {

@@ -13,7 +13,7 @@ export interface Results {
   largeBytes: number;
   interval: Interval;
   times: Times;
-  /** Undefined with the in-process backend. */
+  /** Undefined if stores cannot be shared between processes, so that the whole demo ran in one. */
   processes: Processes | undefined;
   checks: Check[];
 }
@@ -24,7 +24,7 @@ export type Check = readonly [what: string, holds: boolean];
 export interface Processes {
   members: Member[];
   transfers: [name: string, transfer: Transfer][];
-  /** Undefined without a Redis or Valkey server. */
+  /** The results of the two-node transfer. Undefined if neither Redis nor Valkey is installed. */
   nodes: NodesReport | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface Times {
   largeRead: number;
 }
 
-/** A process that held the flights when the memory was measured. */
+/** The memory usage of one process, measured while it was using the flights. */
 export interface Member {
   name: string;
   pid: number;

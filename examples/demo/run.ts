@@ -148,7 +148,10 @@ function checksOf({ transfers, nodes }: Processes, delayMinutes: number): Check[
   return nodes ? [...checks, ["the second node received the same bytes", nodes.isSame]] : checks;
 }
 
-/** Loads the flights and puts them for the waiting process. The local arrays can be collected afterwards. */
+/**
+ * Loads the flights and puts them into the store, which wakes the waiting process. Returns the timings and the expected
+ * answers, but not the local arrays, so that those can be garbage collected.
+ */
 async function publishFlights(store: Store, waiter: Partner, progress: Progress) {
   progress.step("reading the flights");
   const readStarted = now();
@@ -198,7 +201,7 @@ async function measureWakeUps(store: Store, waiter: Partner): Promise<number[]> 
   return (await waiter.next<TicksReport>()).wakeMs;
 }
 
-/** Resamples the flights directly into shared memory. */
+/** Builds a large array of randomly resampled delays directly in shared memory, and seals it. */
 async function buildLarge(store: Store, { delay }: Columns, bytes: number, progress: Progress) {
   progress.step("building a large object in place");
   const started = now();

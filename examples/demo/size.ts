@@ -14,7 +14,7 @@ export interface Size {
   warning?: string;
 }
 
-/** Sizes for the in-process backend, whose stores are limited to 1 GiB. */
+/** Sizes for a store that is private to one process. Such a store is limited to 1 GiB. */
 export const withinOneProcess: Size = {
   capacity: overhead + maxLargeBytes / 2,
   largeBytes: maxLargeBytes / 2,

@@ -13,7 +13,7 @@ export function formatTable(rows: string[][], align: string): string[] {
   );
 }
 
-/** A heading and the lines below it. */
+/** Formats a bold heading with indented lines below it. */
 export function section(title: string, lines: string[]): string {
   return [paint(1, title), ...lines.map(line => (line ? `  ${line}` : "")), ""].join("\n");
 }

@@ -2,9 +2,9 @@
 export interface Transfer {
   /** How long the sender was busy. */
   sendMs: number;
-  /** From the start of the send until the receiver had the columns. */
+  /** The time from the start of the send until the receiver had the columns. */
   arriveMs: number;
-  /** The cost of each additional receiver. */
+  /** The time that each additional receiver would need to obtain the columns. */
   extraReceiverMs: number;
   /** Private memory allocated by the receiver. */
   privateBytes: number;

@@ -1,4 +1,4 @@
-/** The fifth reader, which waits for objects that do not exist yet. Spawned by run.ts. */
+/** A reader process that waits for objects before they exist, to measure wake-up latency. Spawned by run.ts. */
 import { Store } from "plasmid-store";
 import { type Interval, interval } from "./bootstrap.ts";
 import { now } from "./clock.ts";
@@ -9,7 +9,7 @@ import type { Port } from "./partner.ts";
 export interface OpenReport {
   openMs: number;
 }
-/** When this process's `get` resolved (on the shared clock), and what it read from the flights. */
+/** `wokeAt` is when this process received the flights. `delayMinutes` is the sum of their delays, as a checksum. */
 export interface FlightsReport {
   wokeAt: number;
   delayMinutes: number;
@@ -23,7 +23,7 @@ export interface DrawsReport {
   interval: Interval;
 }
 
-/** Keeps the views alive until this process's memory has been measured. */
+/** Keeps the received arrays from being garbage collected until this process's memory has been measured. */
 const held: unknown[] = [];
 
 /** Waits for the flights, then for `ticks` small objects, and then for the large one. */

@@ -4,7 +4,7 @@
     python3 plasmid_decode.py FILE   # prints the value
 
 Arrays become `Array` (a list), plain objects `Object` (a dict), and all other objects `JsValue`.
-Shared references and cycles are preserved. Code (types 80 to 83) is rejected. To read and write
+Shared references and cycles are preserved. Serialized code (types 80 to 83) is rejected. To access
 stores with native Python types, use `python/plasmid_store`.
 """
 
@@ -236,7 +236,7 @@ class Decoder:
         )
 
     def parts(self):
-        """Reads an array inside an extension, which gets no back-reference index."""
+        """Reads an array inside an extension. Such an array gets no back-reference index."""
         return [self.value() for _ in range(self.count(0x90, 0xDC))]
 
     def entries(self):

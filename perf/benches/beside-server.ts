@@ -1,6 +1,6 @@
 /**
- * Direct use of a store, with and without a `plasmid serve` attached. The server must not slow down small calls. It
- * must speed up puts into a nearly full store, because it spills objects ahead of time.
+ * Measures calls on a local store, with and without a `plasmid serve` process attached to it. The server must not slow
+ * down small calls. It should speed up puts into a nearly full store, because it moves objects to disk ahead of time.
  */
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,8 +19,8 @@ await reportSmall();
 await reportNearlyFull();
 
 /**
- * Measures small calls with and without a server. The server alternates between the two stores, because two stores
- * differ in speed by more than the server's effect.
+ * Measures small calls on two stores, only one of which has a server. The server alternates between them, because even
+ * identical stores differ in speed by more than the effect being measured.
  */
 async function reportSmall(): Promise<void> {
   const stores = [newStore({ capacity: "64MiB" }), newStore({ capacity: "64MiB" })] as const;

@@ -1,6 +1,7 @@
 /**
- * What cluster membership costs applications that only use their local store. Puts are compared with a standalone
- * server, and gets of a fetched object with gets of a locally created one.
+ * Measures whether joining a cluster slows down local calls. It compares puts on a cluster node with puts on a
+ * standalone server's store. It also compares gets of an object already fetched from another node with gets of a local
+ * object.
  */
 import { BenchCluster, BenchNode, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
@@ -39,8 +40,8 @@ async function reportGets(): Promise<void> {
 }
 
 /**
- * Measures puts inside and outside a cluster. The two stores swap roles halfway through, because two stores differ in
- * speed by more than the cluster's effect.
+ * Measures puts on two stores, only one of which is in the cluster. They swap roles halfway through, because even
+ * identical stores differ in speed by more than the effect being measured.
  */
 async function reportPuts(): Promise<void> {
   await using other = await BenchNode.start("alone", "64MiB");

@@ -29,7 +29,10 @@ for (let round = 0; round < WARM_UPS + times(12, 5); round++) {
   rates.pulls.push((readers.length * BYTES) / pullNs);
   rates.raw.push((readers.length * BYTES) / rawNs);
 }
-/** Waits until the store has room for the next round. A sealed draft's memory is freed once its view is collected. */
+/**
+ * Waits until the store has room for the next round. The previous object's memory is only released once the array used
+ * to write it has been garbage collected.
+ */
 async function untilFree(store: Store): Promise<void> {
   for (const end = performance.now() + 10_000; store.stats().used > BYTES / 2; await Bun.sleep(5)) {
     if (performance.now() > end) throw new Error("the previous round's object was not freed");

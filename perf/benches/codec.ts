@@ -1,7 +1,7 @@
 /**
  * Compares our codec with each competing serializer (peer) on one data set. Each comparison runs in several fresh
- * processes, because timings vary more between processes than between rounds. Quick runs and peers without goals use
- * one process.
+ * processes, because timings vary more between processes than between rounds. Only one process is used in a quick run,
+ * or if there is no speed goal against the peer.
  */
 import { join } from "node:path";
 import { findPython } from "../../scripts/tools/python.ts";
@@ -18,7 +18,10 @@ const PROCESSES = times(3, 1);
 const QUICK = { PLASMID_PERF_QUICK: "1" };
 const PLAIN = "plasmid";
 const REUSED_BUFFER = "plasmid, into a kept buffer";
-/** Goals in µs, for a machine on which pickle 5 takes 151 µs to encode and 93 µs to decode. */
+/**
+ * Target times in µs with out-of-band buffers. They assume a machine on which Python's pickle 5 takes 151 µs to encode
+ * and 93 µs to decode.
+ */
 const OUT_OF_BAND_US = { encode: 12, decode: 15 };
 const OUT_OF_BAND = "plasmid, out of band";
 

@@ -26,14 +26,14 @@ const TEAMS: readonly Team[] = quick
  */
 const WINDOW_MS = quick ? 60 : 150;
 const MAX_WINDOW_MS = 400;
-/** Trial windows used to estimate background load. */
+/** How many trial measurements are run first, to estimate the machine's background load. */
 const TRIALS = 5;
 const WARM_UP = quick ? 50_000 : 100_000;
 /** No new round starts after this time, once `MIN_ROUNDS` have run. */
 const BUDGET_MS = quick ? 15_000 : 80_000;
 const MIN_ROUNDS = 3;
 const ROUNDS = quick ? 5 : 11;
-/** Cache line transfers per measurement, and measurements per round. */
+/** How many times a cache line is passed between two cores in one measurement of their latency. */
 const PASSES = 2_000;
 const MEASUREMENTS_PER_ROUND = 10;
 
@@ -41,7 +41,7 @@ const chosen = process.argv.slice(2);
 const isChosen = (name: string) => chosen.length === 0 || chosen.includes(name);
 const workloads = (Object.keys(WORKLOADS) as WorkloadName[]).filter(isChosen);
 
-/** Core-to-core cache line latencies in ns. Sampled every round, because a virtual machine can migrate. */
+/** Core-to-core cache line latencies in ns. Sampled every round, because a VM can move to other physical cores. */
 const passes: number[] = [];
 
 function measurePasses(): void {
@@ -58,7 +58,7 @@ function filledStore(work: WorkloadName): string {
   return store.name;
 }
 
-/** Calibrates the window length to make up for CPU time lost to other processes. */
+/** Returns how long each measurement should run: `WINDOW_MS`, extended to make up for time lost to other processes. */
 async function windowMs(pool: ContenderPool): Promise<number> {
   let ns = 0;
   for (let i = 0; i < TRIALS; i++) ns += (await pool.work("arithmetic", TWO, WINDOW_MS))[0]!.ns;

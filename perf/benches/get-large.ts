@@ -1,8 +1,8 @@
 /**
- * A get of an array (1 MiB to 4 GiB) that the process holds no view of. The garbage collector counts the bytes of every
- * ArrayBuffer, even in shared memory, so larger arrays trigger more collections and leave colder caches. The baseline
- * wraps the same bytes in an ArrayBuffer through FFI, and so pays the same cost. The difference is the store's
- * overhead.
+ * Measures a get of an array (1 MiB to 4 GiB) that the process is not already using. The garbage collector counts the
+ * bytes of every ArrayBuffer, even in shared memory, so larger arrays trigger more collections and leave colder caches.
+ * The baseline wraps the same bytes in an ArrayBuffer through FFI, and so pays the same cost. The difference is the
+ * store's overhead.
  */
 import { join } from "node:path";
 import { destroyStore, newStore, quick, times } from "../run/bench.ts";

@@ -1,4 +1,7 @@
-/** The cost of names: a get by name, a put with a new name and a replacing put, each against its unnamed form. */
+/**
+ * Measures the cost of naming objects. A peek by name, a put under a new name and a put that replaces a named object
+ * are each compared with the same call without a name.
+ */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";

@@ -9,7 +9,10 @@ import { report } from "../run/row.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly } from "../stats/sample.ts";
 
-/** Not reduced in a quick run: with fewer objects, the table's growth step would distort the result. */
+/**
+ * The number of objects, even in a quick run. The object table grows in large steps, which would distort the per-object
+ * result for a smaller count.
+ */
 const COUNT = 1_000_000;
 const BYTES = 100;
 /** Two bytes shorter than `BYTES`, because encoding adds a two-byte header. */

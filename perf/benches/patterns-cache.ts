@@ -1,6 +1,6 @@
 /**
- * Hits in a shared cache, compared with in-process caches and Redis; then a miss that 8 processes hit at once. The
- * cached page is about 200 bytes as JSON.
+ * Hits in a shared cache, compared with in-process caches and Redis; also 8 processes that request the same missing key
+ * simultaneously. The cached page is about 200 bytes as JSON.
  */
 import { do_not_optimize } from "mitata";
 import { Cache } from "../../src/cache/index.ts";

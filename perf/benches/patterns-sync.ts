@@ -1,6 +1,6 @@
 /**
  * Measures a lock that is uncontended, contended by four processes, or held by a killed process; also counters and rate
- * limiters. They are compared with Redis through Bun's client, where a lock takes two commands.
+ * limiters. The baseline is Redis, through Bun's client; there, locking and unlocking take one command each.
  */
 import { do_not_optimize } from "mitata";
 import { Counter, Lock, RateLimiter } from "../../src/sync/index.ts";
@@ -114,7 +114,7 @@ async function killed(): Promise<void> {
     await owner.receive();
     await owner.request<boolean>({ hold: true } satisfies LockWork);
     const next = Lock.acquire(store, "job");
-    // Randomize when the owner dies relative to the periodic check for dead processes.
+    // Kill the owner after a random delay, so that its death is not in step with the periodic check for dead processes.
     await Bun.sleep(20 + 20 * Math.random());
     const died = nowNs();
     process.kill(owner.pid, "SIGKILL");

@@ -1,4 +1,7 @@
-/** A peek of a 1 MiB array that the process already holds a view of. Each peek returns a new view. */
+/**
+ * Measures `peek` of a 1 MiB array while an earlier result is still alive. Each call returns a new typed array over the
+ * same buffer.
+ */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";

@@ -1,4 +1,4 @@
-/** A peek of a sealed object of 10 bytes, decoded. */
+/** Measures `store.peek` of a 10-byte object, including the time to decode it. */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { nothing } from "../run/limits.ts";

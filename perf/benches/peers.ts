@@ -21,7 +21,8 @@ import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 const MAX_BYTES = 2 ** 26;
 
 /**
- * Payload sizes and round counts. The warm-up rounds let the JIT compile our code, since the competitors are native.
+ * Payload sizes and round counts. The warm-up rounds let the JIT compile our code; most competitors are native code and
+ * need none.
  */
 const SIZES = [
   { bytes: 1024, warmUps: 300, rounds: times(1_000) },

@@ -1,6 +1,7 @@
 /**
- * Compares an application's first three starts with and without the capture preload. The application is a copy of this
- * package's source. After `bun add --no-save zod lodash-es effect`, those packages are measured too.
+ * Compares an application's first three starts with and without preloading the plugin that records which variables
+ * closures capture. The application is a copy of this package's source. After `bun add --no-save zod lodash-es effect`,
+ * those packages are measured too.
  */
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +27,7 @@ for (const [name, [source, entry]] of Object.entries(PROGRAMS)) {
   mkdirSync(project, { recursive: true, mode: 0o700 });
   try {
     cpSync(join(root, source), join(project, "program"), { recursive: true });
-    // Without this link, Bun auto-installs imports into its own cache, where the preload mistakes them for application
+    // Without this link, Bun auto-installs imports into its own cache, where the plugin mistakes them for application
     // files.
     symlinkSync(join(root, "node_modules"), join(project, "node_modules"));
     writeFileSync(join(project, "package.json"), '{ "type": "module" }');
@@ -37,7 +38,10 @@ for (const [name, [source, entry]] of Object.entries(PROGRAMS)) {
   }
 }
 
-/** Filling the cache on the first start is slow, so later rounds start from a copy of the filled cache. */
+/**
+ * Times the application's first, second and third start. The first start fills the plugin's cache and is slow, so it is
+ * repeated less often, and the other two begin with a copy of the filled cache.
+ */
 function measure(name: string, project: string): void {
   const cache = join(project, "cache");
   const filled = join(project, "filled");

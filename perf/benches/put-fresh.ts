@@ -1,4 +1,7 @@
-/** A put of 800 MB (200 MB in a quick run) into a new store. The baseline is touching that many fresh pages. */
+/**
+ * A put of 800 MB (200 MB in a quick run) into a new store. The baseline is the time to page in the same amount of new
+ * memory.
+ */
 import { ptr } from "bun:ffi";
 import { join } from "node:path";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";

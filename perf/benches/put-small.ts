@@ -18,7 +18,7 @@ function puts(): number {
   return performance.now() - start;
 }
 
-// Baseline: the minimum cost of a ref that is released by garbage collection.
+// The baseline: creates one ArrayBuffer through FFI per iteration. Every ref needs one, to be released by the GC.
 function buffers(): number {
   const start = performance.now();
   for (let i = 0; i < CHUNK; i++) do_not_optimize(viewOf(at, 0, 1));

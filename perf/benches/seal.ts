@@ -1,7 +1,8 @@
 /**
  * Allocates and seals an 800 MB object that is built in place. Writing 800 MB flushes the CPU caches, so cache misses
- * dominate the time. Both baselines therefore write 800 MB between their two timed calls too. One baseline creates and
- * detaches an ArrayBuffer over existing memory, which is Bun's part of the cost. The other seals an 8-byte draft.
+ * dominate the time. For a fair comparison, the two baselines also write 800 MB between their timed calls. One baseline
+ * creates and detaches an ArrayBuffer over existing memory, which is Bun's part of the cost. The other seals an 8-byte
+ * draft.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import type { Store } from "../../src/index.ts";

@@ -9,7 +9,7 @@ import { sampleOf } from "../stats/sample.ts";
 const GOAL_MS = 150;
 const GOAL_MB = 80;
 const TIMEOUT_MS = 10_000;
-/** Long enough for the housekeeping thread to start. */
+/** The delay before memory is measured, so that the server's background thread has started. */
 const SETTLE_MS = 500;
 
 const program = join(import.meta.dir, "../../build/plasmid");

@@ -1,6 +1,6 @@
 /**
- * `plasmid serve` over loopback TCP. The baseline for small requests is a constant route on the same server; for large
- * ones, a C program that transfers the same number of bytes.
+ * `plasmid serve` over loopback TCP. The baseline for small requests is a route on the same server that returns a
+ * constant; for large ones, a C program that transfers the same number of bytes.
  */
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
@@ -164,7 +164,7 @@ async function reportLargeBlocked(): Promise<void> {
   reportGaps("during a GET of 256 MiB", gapMs);
 }
 
-/** Baseline: timer gaps in an idle server, over about the duration of a listing. */
+/** The baseline: how late a 1 ms timer fires in an idle server, watched for about as long as listing objects takes. */
 async function reportIdle(): Promise<void> {
   const { gapMs } = await watched(() => Bun.sleep(200), times(50, 10));
   reportGaps("in an idle server", gapMs);

@@ -1,6 +1,7 @@
 /**
- * Throughput of put, get and memcpy by size. Gets are measured both with and without an existing view in the process.
- * The largest size shows the benefit of zero-copy sharing. The baseline is the faster copy method at each size.
+ * Throughput of put, get and memcpy by size. Gets are measured both for an array that the process is already using and
+ * for one that it is not. The largest size shows the benefit of zero-copy sharing. The baseline is the faster copy
+ * method at each size.
  */
 
 import { ptr } from "bun:ffi";
@@ -12,16 +13,19 @@ import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-/** Smaller in a quick run, because faulting the pages in takes longer than the measurement. */
+/**
+ * The largest object size. It is smaller in a quick run, because faulting the pages in takes longer than the
+ * measurement.
+ */
 const MAX_BYTES = quick ? 2 ** 26 : 2 ** 30;
 const ROUNDS = quick ? 30 : 60;
 
-/** The factor between sizes. */
+/** Each measured size is this many times the previous one. */
 const STEP = quick ? 16 : 4;
 
 for (let bytes = 64; bytes <= MAX_BYTES; bytes *= STEP) await measure(bytes);
 
-/** Measures one size on warm pages, in a store with room for the put, the gets and the memcpy target. */
+/** Measures one object size. The store has room for four objects: one to put, two to get, and the memcpy target. */
 async function measure(bytes: number): Promise<void> {
   const store = newStore({ capacity: Math.max(64 * 2 ** 20, Math.ceil(4.3 * bytes)) });
   const source = new Uint8Array(bytes).fill(7);

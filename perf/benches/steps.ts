@@ -1,4 +1,7 @@
-/** Breaks down the time of one put and one get. The steps are timed in the same rounds, minus the loop overhead. */
+/**
+ * Breaks the time of a put and of a get down into steps, such as encoding and the call into C. Each step is timed
+ * separately, and the overhead of the timing loop is subtracted.
+ */
 
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { randomUUID } from "node:crypto";

@@ -9,7 +9,7 @@ import { surviveDeath } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
 
 const LIMIT_MS = 150;
-/** Long enough for the replacement worker to start. */
+/** The pause between rounds, which gives the pool time to replace the killed worker. */
 const PAUSE_MS = 500;
 
 for (const workers of [2, 1]) {

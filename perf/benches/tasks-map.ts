@@ -1,7 +1,7 @@
 /**
- * `map` over 3,000,000 flights in 200 chunks with two workers, given either values (which it must put first) or refs.
- * One baseline runs the same function in this process. The other runs it in two threads that already hold half of the
- * chunks each, which shows the best that two cores can achieve.
+ * Measures `pool.map` over 3,000,000 flights in 200 chunks with two workers. The chunks are passed either as values,
+ * which `map` must first put into the store, or as refs. One baseline runs the same function in this process. The other
+ * runs it in two threads that already hold half of the chunks each, which shows the best that two cores can achieve.
  */
 import { times } from "../run/bench.ts";
 import { flightColumns } from "../run/flights.ts";

@@ -1,4 +1,4 @@
-/** Memory use of 100,000 queued tasks while the driver holds refs to their results. */
+/** Memory use of 100,000 queued tasks while the submitting process (the driver) holds refs to their results. */
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { directory } from "../run/bench.ts";
@@ -15,7 +15,7 @@ const ALL_BYTES = 1000;
 await using pool = await openPool({ capacity: "256MiB", maxObjects: 4 * TASKS, queue: 2 * TASKS });
 const { store } = pool;
 const file = join(directory, "queue-ends");
-// The first calls import modules and compile code.
+// Warm up, so that imported modules and compiled code are not counted as the tasks' memory.
 await store.get(Array.from({ length: TASKS / 10 }, () => nothing.submit()));
 const held = [waitFor.submit(file), waitFor.submit(file)];
 await Bun.sleep(100);

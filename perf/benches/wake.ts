@@ -1,8 +1,8 @@
 /**
- * Latency from a seal until a get in another process has the value. An async get is compared with Bun's IPC, a blocking
- * get with a FIFO read, and a name follower with the async get. Each value is its own send time. Measured messages are
- * 1 to 3 ms apart, so the receiver sleeps in between. Cold latency is measured first, then warm latency after a burst
- * of warm-up messages.
+ * Measures the latency from sealing an object until a waiting process has its value. `get` is compared with Bun's IPC,
+ * `getSync` with a FIFO read, and `follow` with `get`. Each message contains the time at which it was sent. Measured
+ * messages are 1 to 3 ms apart, so the receiver sleeps in between. Latency is measured both before (cold) and after
+ * (warm) a burst of warm-up messages.
  */
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { sampleOf } from "../stats/sample.ts";
 import { wakeName } from "./children/wake-name.ts";
 
 const COLD = times(200);
-/** Messages sent in a burst to JIT-compile both sides. */
+/** How many unmeasured messages are sent in a burst, so that the JIT compiles the sender and the receiver. */
 const WARM_UP = times(4_000, 2_000);
 const WARM_UP_EVERY_NS = 150_000;
 const WARM = times(1_000);

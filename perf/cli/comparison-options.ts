@@ -24,7 +24,7 @@ export const PAIR_HELP = `  --pairs N        pairs of fresh processes per probe 
   --seed N         seed for the order of the sides, to reproduce a run
   --json           print the result as JSON`;
 
-/** Parses the `PAIR_OPTIONS` of a command, and sets up the comparison's progress line. */
+/** Parses the command-line options for comparing two checkouts, and sets up a progress bar. */
 export function pairOptions(
   call: Call,
   defaults: { pairs: number; maxPairs: number },

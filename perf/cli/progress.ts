@@ -6,7 +6,7 @@ const WIDTH = 24;
 export class Progress {
   readonly #start = performance.now();
   readonly #line = new ProgressLine();
-  /** Whether there is a terminal. */
+  /** Whether the bar is shown, which requires stderr to be a terminal. */
   readonly isShown = process.stderr.isTTY === true;
 
   /** Shows that `done` of `of` steps are complete, and that `what` is running. */
@@ -15,7 +15,7 @@ export class Progress {
     this.#line.update(`${progressBar(done, of, WIDTH, "░")} ${done}/${of} ${this.#left(done, of)}${what}`);
   }
 
-  /** Removes the line. */
+  /** Erases the progress bar from the terminal. */
   clear(): void {
     this.#line.clear();
   }

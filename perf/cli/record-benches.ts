@@ -4,7 +4,7 @@ import { runBench } from "./run-bench.ts";
 import type { Session } from "./session.ts";
 
 export interface BenchRuns {
-  /** The rows of each run. */
+  /** The result rows, grouped by pass over all benchmarks. */
   runs: RecordedRow[][];
   /** Failed benchmarks and their errors. Their rows are excluded from `runs`. */
   failed: ReadonlyMap<string, string>;

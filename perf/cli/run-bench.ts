@@ -33,7 +33,7 @@ export async function runBench(bench: string, options: BenchOptions): Promise<st
       PLASMID_PERF_QUICK: quick ? "1" : "0",
     },
     stdio: ["ignore", "pipe", "inherit"],
-    // Own process group, so that one signal kills the benchmark and all of its children.
+    // Use a separate process group, so that one signal kills the benchmark and all of its children.
     detached: true,
   });
   let why: string | undefined;
@@ -44,7 +44,7 @@ export async function runBench(bench: string, options: BenchOptions): Promise<st
   const onAbort = () => stop("interrupted");
   const onExit = () => stop();
   signal.addEventListener("abort", onAbort, { once: true });
-  // Prepended, because the benchmark must be killed before its directories are removed.
+  // Run before the other exit listeners, so that the benchmark is killed before they remove its directories.
   process.prependOnceListener("exit", onExit);
   const timer = setTimeout(() => stop(`timed out after ${timeoutMs / 1000} s`), timeoutMs);
   for await (const line of linesOf(child.stdout)) {

@@ -51,7 +51,7 @@ export const compareCommand: Command = {
   },
 };
 
-/** The probes selected by `--only`. */
+/** Returns the names of the probes (micro-benchmarks) that match `--only`, or of all probes without that option. */
 export function probesOf({ options }: Call): string[] {
   const noMatch = (pattern: string) => `unknown probe ${pattern}; see bun perf compare --list`;
   return selectNames(Object.keys(PROBES), patternsOf(options.only), noMatch);

@@ -44,11 +44,11 @@ export const countCommand: Command = {
 
 export interface Counted {
   counts: Count[];
-  /** Only set when comparing with a base. */
+  /** The changes relative to the base revision. Unset if no base revision was given. */
   changes?: CountChange[];
 }
 
-/** The countable probes selected by `--only`. */
+/** Returns the probes (micro-benchmarks) that match `--only`, among those whose instructions can be counted. */
 function countableProbes({ options }: Call): string[] {
   const all = Object.keys(COUNTED);
   return selectNames(

@@ -75,7 +75,10 @@ async function recordBenches(session: Session, benches: readonly string[], call:
   return failed.size === 0;
 }
 
-/** Compares probes with the anchor revision and appends the results to the history. Returns whether all probes ran. */
+/**
+ * Compares probes with the anchor (a fixed reference revision) and appends the results to the history. Returns whether
+ * all probes ran.
+ */
 async function recordProbes(session: Session, probes: readonly string[], call: Call): Promise<boolean> {
   const anchor = await resolveRevision((call.options.anchor as string | undefined) ?? readAnchor().revision);
   const { judgements, failed, ...environment } = await compareIn(session, anchor, probes, call);

@@ -99,7 +99,7 @@ function probesFor(call: Call): readonly string[] {
   return call.options.only === undefined ? CHEAP : probesOf(call);
 }
 
-/** Whether the self-test is passing so far. `runs` is the planned number of same-code comparisons. */
+/** Whether the self-test is passing so far. `runs` is the planned number of comparisons of the checkout with itself. */
 function isGoodSoFar({ alarms, foundInC, foundInTypeScript }: SelfTestResult, runs: number): boolean {
   return alarms <= maxFalseAlarms(runs) && foundInC !== false && foundInTypeScript !== false;
 }

@@ -35,7 +35,7 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --json      print JSON lines: the environment, then each row and each failed benchmark
   --list      list the benchmarks`;
 
-/** This benchmark's rows are printed as separate tables. */
+/** The name of the one benchmark whose results are printed in their own tables instead of the main one. */
 const CONTENTION = "contention";
 
 /** Runs the suite or a part of it. */
@@ -95,21 +95,21 @@ function inOrder(recording: Recording): Recording {
   };
 }
 
-/** Quick and full runs are saved separately, so that a quick run never replaces a full one. */
+/** Returns the file that a run is saved in. Quick runs have their own, so that they never replace a full run. */
 function fileOf(quick: boolean): string {
   return quick ? QUICK_RUN : RECORDING;
 }
 
 /**
- * Saves a run. A complete run replaces the saved one. A partial run's finished benchmarks are merged into the saved
- * one.
+ * Saves a run's results. If the whole suite completed, they replace the saved results. Otherwise only the benchmarks
+ * that finished are updated.
  */
 function saveRecording(recording: Recording, before: Recording | undefined, isWholeSuite: boolean): void {
   const isComplete = isWholeSuite && recording.partial === undefined;
   save(fileOf(recording.quick), isComplete ? recording : inOrder(mergeRuns(before, recording)));
 }
 
-/** Writes the saved run's results into the documentation, and returns the paths written. */
+/** Writes the last full run's results into the documentation, and returns the paths written. */
 function publishSavedRun(): string[] {
   const recording = readSaved<Recording>(RECORDING);
   const blocker = recording === undefined ? "nothing was measured yet with all repetitions" : publishBlocker(recording);

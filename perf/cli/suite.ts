@@ -32,7 +32,7 @@ const ORDER = [
   "preload",
 ];
 
-/** Benchmark variants, named as `benchmark:variant`. */
+/** Benchmarks that run once per variant, such as once per data set. Each run is named `benchmark:variant`. */
 const VARIANTS: Readonly<Record<string, readonly string[]>> = { codec: Object.keys(DATA) };
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:a`. */

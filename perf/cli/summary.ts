@@ -12,7 +12,7 @@ const MAX_CHANGED_LINES = 8;
 /** The width of a row's description in the list of missed goals. */
 const DESCRIPTION_WIDTH = 36;
 
-/** The headline rows: the benchmark, a prefix of the row's name, and a short label. */
+/** The results shown at the top of the summary. Each entry is a benchmark, a prefix of a row's name, and a label. */
 const HEADLINES: readonly (readonly [bench: string, what: string, name: string])[] = [
   ["peek", "peek of 10 bytes: an object", "peek of 10 bytes"],
   ["put-small", "put(0)", "put(0), ref dropped"],
@@ -45,7 +45,7 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
     ...changed(recording, before),
     "",
   ];
-  // Never truncate the path.
+  // The last line is not truncated, so that the dashboard's path stays usable.
   return [...lines.map(line => truncate(line)), `all rows: ${pathFromHere(dashboard)}, or bun perf --all`].join("\n");
 }
 
@@ -76,8 +76,8 @@ function aligned(cells: readonly (readonly string[])[]): string[] {
 }
 
 /**
- * Lists the missed goals, one line per benchmark: how many it missed, and the first one. All codec data sets count as
- * one benchmark.
+ * Lists the missed goals, one line per benchmark, showing how many goals it missed and the first of them. All codec
+ * data sets count as one benchmark.
  */
 function missed(rows: readonly RecordedRow[]): string[] {
   const judged = rows.filter(row => row.reached !== undefined);

@@ -5,7 +5,7 @@ import { columns } from "./columns.ts";
 const HEADS = ["probe", "base", "this", "change", "95% interval", "q", "margin", "detectable", "pairs", "verdict"];
 const ORDER: readonly Verdict[] = ["regressed", "unsure", "improved", "same"];
 
-/** Formats judgements as a table, the most important first, with a summary line. */
+/** Formats the results of a comparison as a table, regressions first, followed by a summary line. */
 export function verdictTable(judgements: readonly Judgement[]): string {
   const sorted = judgements.toSorted(
     (a, b) => ORDER.indexOf(a.verdict) - ORDER.indexOf(b.verdict) || Math.abs(b.change) - Math.abs(a.change),

@@ -2,7 +2,7 @@ import type { ObjectRef, Store } from "../../src/index.ts";
 
 const PAGE = 1 << 20;
 
-/** Creates a large object without filling it. One byte per MiB is set to identify the round. */
+/** Creates a large object without filling it. One byte per MiB is set to `round`, so that readers can verify it. */
 export function largeObject(store: Store, bytes: number, round: number): ObjectRef<Uint8Array> {
   const draft = store.allocateUnsafe(Uint8Array, bytes);
   for (let at = round; at < bytes; at += PAGE) draft.view[at] = round;

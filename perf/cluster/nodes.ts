@@ -78,7 +78,7 @@ export class BenchNode implements AsyncDisposable {
   }
 }
 
-/** Nodes on this machine, and their cluster directory. */
+/** A cluster on this machine: its nodes, and the Redis server through which they find each other. */
 export class BenchCluster implements AsyncDisposable {
   readonly directory: RedisServer;
   readonly nodes: readonly BenchNode[];
@@ -114,7 +114,7 @@ export class BenchCluster implements AsyncDisposable {
         if (performance.now() > end) throw new Error(`the nodes have not discovered each other: ${found}`);
       }
     }
-    // A small object left in the middle of the heap would block an allocation of most of the store.
+    // Free the test object, or it could fragment the heap so that the benchmark's large objects no longer fit.
     home!.free(ref);
   }
 

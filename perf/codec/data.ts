@@ -11,7 +11,10 @@ export interface DataSet {
   make(): unknown;
 }
 
-/** The data sets. They depend only on this file and pinned dev dependencies, so they are identical on every machine. */
+/**
+ * The data sets. They depend only on this file and dev dependencies with fixed versions, so they are identical on every
+ * machine.
+ */
 export const DATA: Readonly<Record<string, DataSet>> = {
   a: { about: "an object of 10 fields", make: flatObject },
   b: { about: "10,000 records with a Date", make: () => list(10_000, record) },

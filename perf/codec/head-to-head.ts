@@ -15,11 +15,11 @@ import { isSame } from "./same.ts";
  * run reports every round, because it uses a single process.
  */
 export interface Outcome {
-  /** Whether the peer round-trips the value: "wrong" if it silently changes it, "cannot" if it throws. */
+  /** Whether the competing serializer round-trips the value: "wrong" if the value changes, "cannot" if it throws. */
   peer: "right" | "wrong" | "cannot" | "not installed";
   encode?: [ours: number[], peer: number[]];
   decode?: [ours: number[], peer: number[]];
-  /** The encoded sizes; 0 if the output is neither a string nor bytes. */
+  /** The size of our encoded output and of the competitor's; 0 if the output is neither a string nor bytes. */
   bytes: [number, number];
 }
 
@@ -56,7 +56,7 @@ async function loadPeer(peer: string): Promise<Implementation | undefined> {
 async function timeBoth(ours: Implementation, peer: Implementation, value: unknown): Promise<Outcome> {
   const [mine, theirs] = [ours.encode(value), peer.encode(value)];
   const bytes: [number, number] = [sizeOf(mine), sizeOf(theirs)];
-  // If the peer has no separate decode step, time the round trip on both sides.
+  // Some competitors, such as structuredClone, only do a whole round trip. Time our encode plus decode against that.
   if (peer.decode === undefined) {
     const encode = await timeAlternating(
       () => ours.decode!(ours.encode(value) as never),

@@ -9,7 +9,7 @@ export interface Implementation {
   decode?(encoded: never): unknown;
 }
 
-/** The output buffer for the encoder that reuses one, sized for the largest data set. */
+/** A reusable output buffer for measuring `encodeInto`. */
 const target = new Uint8Array(1 << 24);
 
 /** Configurations of our own codec. */

@@ -1,4 +1,4 @@
-/** The result for a revision. One that can't be measured may be good or bad. */
+/** The result of testing one revision during a bisection. "bad" means that it has the regression. */
 export type Answer = "good" | "bad" | "can't be measured";
 
 /** A revision that was measured. */
@@ -20,8 +20,8 @@ export interface Bisection {
 }
 
 /**
- * Bisects for the first bad revision. `revisions` is oldest first; the first is known to be good and the last bad. A
- * revision that can't be measured is replaced by its nearest neighbour.
+ * Bisects for the first bad revision. `revisions` is oldest first; the first is known to be good and the last bad. If a
+ * revision can't be measured, its nearest neighbour is tested instead.
  */
 export async function bisect(
   revisions: readonly string[],

@@ -12,17 +12,19 @@ export interface ComparisonOptions {
   budget: Budget;
   /** How many pairs of processes each probe runs before the results are first analysed. */
   pairs: number;
-  /** Maximum pairs for a probe whose verdict stays unsure. */
+  /** The maximum number of process pairs to run for a probe whose result stays inconclusive. */
   maxPairs: number;
   directory: string;
   /** A probe's run-to-run noise, as a fraction. Defaults to what self-tests have measured on this machine. */
   noiseOf?: (probe: string) => number;
   seed?: number;
-  /** On abort, the pairs completed so far are judged. */
+  /** Stops the comparison early. The results are then based on the measurements completed so far. */
   signal?: AbortSignal;
-  /** Called when a probe fails, for example because one side lacks a feature. The comparison continues without it. */
+  /**
+   * Called when a probe fails, for example because one checkout lacks a feature. The comparison continues without it.
+   */
   onFailure?(probe: string, error: unknown): void;
-  /** Called before each pair, with the number of pairs completed and planned so far. */
+  /** Reports progress before each pair of processes runs: `done` of `of` planned pairs have completed. */
   onPair?(probe: string, done: number, of: number): void;
 }
 
@@ -61,7 +63,7 @@ async function addPairs(
       try {
         evidence.get(probe)!.push(await runPair(probe, sides, pin, budget, directory, random, signal));
       } catch (error) {
-        // An abort kills the workers, which is not the probe's failure.
+        // An abort kills the worker processes. Don't report the resulting error as a failure of the probe.
         if (signal?.aborted) return;
         failed.add(probe);
         evidence.get(probe)!.length = 0;

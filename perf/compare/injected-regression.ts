@@ -55,8 +55,8 @@ export function tenthInTypeScript(): [base: Side, slower: Side] {
 }
 
 /**
- * Delay loop iterations for calibration: enough to stand out from noise on any machine. The iteration count for a 10%
- * slowdown is extrapolated from their cost.
+ * The length of the delay loop while its cost is being measured: long enough to stand out from noise on any machine.
+ * The length needed for a 10% slowdown is extrapolated from that cost.
  */
 const CALIBRATION_ITERATIONS = 400;
 const PAIRS = 3;

@@ -1,32 +1,36 @@
 import type { Pair } from "./pair.ts";
 import { type Judgement, judge, minPairs } from "./verdict.ts";
 
-/** The false positive rate of all interim analyses together. */
+/** The overall false positive rate. It is split among the repeated analyses of the results collected so far. */
 const ALPHA = 0.05;
 
-/** The maximum number of interim analyses: one after the first pairs, and two more for probes that stay unsure. */
+/** How often the results so far may be analysed: once initially, and twice more while they stay inconclusive. */
 const ANALYSES = 3;
 
-/** The minimum pairs needed to detect a change in one of `probes` probes, with `analyses` interim analyses. */
+/**
+ * Returns how many pairs of processes must run before a change can be statistically significant, given the number of
+ * probes tested and the number of times the results are analysed.
+ */
 export function pairsToDetectOne(probes: number, analyses: number): number {
   return minPairs(ALPHA / analyses, probes);
 }
 
 export interface InterimOptions {
   probes: readonly string[];
-  /** Pairs per probe before the first interim analysis. */
+  /** How many pairs of processes each probe runs before the results are first analysed. */
   pairs: number;
-  /** Maximum pairs for a probe whose verdict stays unsure. */
+  /** The maximum number of process pairs to run for a probe whose result stays inconclusive. */
   maxPairs: number;
   /** A probe's run-to-run noise, as a fraction. */
   noiseOf: (probe: string) => number;
-  /** On abort, the pairs completed so far are judged. */
+  /** Stops the comparison early. The results are then based on the measurements completed so far. */
   signal?: AbortSignal | undefined;
 }
 
 /**
- * Judges the probes with a group sequential test: runs pairs of all probes, judges them, and runs more pairs for those
- * that are unsure. Each analysis uses a third of `ALPHA` as its significance level.
+ * Decides whether each probe's speed has changed, using a group sequential test. It measures all probes in pairs of
+ * processes, analyses the results, and runs more pairs for the inconclusive probes. If several analyses are planned,
+ * each uses a third of `ALPHA` as its significance level.
  *
  * A suspected change must be confirmed by `pairs` fresh pairs, judged on their own. A decided probe is not judged
  * again, but its p-value still counts when later ones are adjusted for multiple testing.
@@ -50,7 +54,7 @@ export async function runInterimAnalyses(
   return found.map(one => decided.get(one.probe) ?? (isChange(one) ? { ...one, verdict: "unsure" } : one));
 }
 
-/** Runs `probes` until each has `until` pairs, and returns the pairs of all probes. */
+/** Measures `probes` until each has results from `until` process pairs. Returns all results so far, by probe. */
 type Run = (probes: readonly string[], until: number) => Promise<ReadonlyMap<string, readonly Pair[]>>;
 
 function isChange({ verdict }: Judgement): boolean {
@@ -58,8 +62,8 @@ function isChange({ verdict }: Judgement): boolean {
 }
 
 /**
- * Confirms suspected changes by running fresh pairs, and returns the judgements that these reproduce. The returned
- * estimates use all pairs, but `p` and `q` remain those of the interim analysis.
+ * Measures each suspected change again in fresh pairs of processes, and returns the changes that are reproduced. Their
+ * estimates use both the old and the new measurements, but their p-values (`p` and `q`) stay as they were.
  */
 async function confirm(
   changed: readonly Judgement[],
@@ -82,8 +86,8 @@ async function confirm(
 }
 
 /**
- * The pair counts at which interim analyses take place. The second is halfway, but no earlier than the point where a
- * change in a single probe becomes detectable.
+ * Returns the numbers of process pairs after which the results are analysed: `pairs`, a midpoint and `maxPairs`. The
+ * midpoint is raised if it has too few pairs for a change in a single probe to be significant.
  */
 export function analysisPoints(pairs: number, maxPairs: number, probes: number): number[] {
   if (maxPairs <= pairs) return [pairs];

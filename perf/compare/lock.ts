@@ -1,6 +1,6 @@
 /**
  * An exclusive or shared file lock. A flock(1) child process holds the lock until its stdin closes, so the lock is
- * released even if this process crashes. If flock is not installed, nothing is locked, as in the setup script.
+ * released even if this process crashes. If flock is not installed, nothing is locked.
  */
 export class Lock implements AsyncDisposable {
   readonly #child: Bun.Subprocess<"pipe", "pipe", "ignore"> | undefined;
@@ -18,7 +18,7 @@ export class Lock implements AsyncDisposable {
   ): Promise<Lock | undefined> {
     if (Bun.which("flock") === null) return new Lock();
     const command = ["flock", `--${mode}`, "--timeout", String(waitS), file, "sh", "-c", "echo held; exec cat"];
-    // In its own process group, so that Ctrl-C reaches only this process.
+    // Use a separate process group, so that Ctrl-C reaches only this process.
     const child = Bun.spawn(command, { stdio: ["pipe", "pipe", "ignore"], detached: true });
     const end = () => child.kill("SIGKILL");
     signal?.addEventListener("abort", end, { once: true });

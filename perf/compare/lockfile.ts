@@ -7,7 +7,7 @@ const markerOf = (directory: string) => `${directory}.finished`;
 
 /**
  * Creates a directory unless it is already complete. One process creates it while the others wait; if that process
- * dies, the next one starts over. The directory is not removed while the returned lock is held.
+ * dies, the next one starts over. While the caller holds the returned lock, `removeUnused` leaves the directory alone.
  *
  * Returns undefined after waiting `waitS` seconds for the lock, or if the signal aborts.
  */

@@ -3,8 +3,8 @@ import { machineName, withoutKernel } from "./machine.ts";
 import { type Difference, noiseLevel } from "./noise-level.ts";
 
 /**
- * This machine's measurement noise: for each probe, the changes measured when comparing a checkout with itself using
- * the default budget, oldest first.
+ * This machine's measurement noise: for each probe, the changes measured when comparing a checkout with itself at the
+ * default settings, oldest first.
  */
 export interface Noise {
   schema: number;

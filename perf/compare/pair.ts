@@ -16,25 +16,25 @@ export interface Side {
 export type Phase = "warm up" | "measure";
 
 export interface Budget {
-  /** Warm-up time per process. It runs a third of this alone, and the rest alternating with the other process. */
+  /** Warm-up time per process. Each runs alone for a third of it, then takes turns with the other process. */
   warmUpMs: number;
   sliceMs: number;
   /** How many timed batches each of the two processes runs. */
   slices: number;
 }
 
-/** The result of one pair of processes. */
+/** One measurement: the timings of two processes that took turns, one running the base checkout and one the other. */
 export interface Pair {
-  /** The median ns per repetition on the base side. `ns` is the same for the other side. */
+  /** The median ns per repetition: `baseNs` for the base checkout, and `ns` for the other checkout. */
   baseNs: number;
   ns: number;
-  /** The median of log(other side's time / base's time) over adjacent slices. Positive means slower than the base. */
+  /** The median of log(other time / base time) over back-to-back timed batches. Positive means slower than the base. */
   ratio: number;
 }
 
 const WORKER = join(import.meta.dir, "worker.ts");
 
-/** The fraction of the warm-up that each side runs alone. */
+/** The fraction of the warm-up that each process runs alone, before the two start taking turns. */
 const SOLO_WARM_UP = 1 / 3;
 
 /**
@@ -44,14 +44,14 @@ const SOLO_WARM_UP = 1 / 3;
  */
 const NO_CONCURRENT_JIT = { BUN_JSC_useConcurrentJIT: "0" };
 
-/** A process of a pair and its measurements. */
+/** One of the two processes being compared, and its timings so far. */
 interface Running {
   child: Child;
   ns: number[];
 }
 
 /**
- * Measures a probe in two fresh processes, one per side, which take turns on one core. Which goes first is random in
+ * Measures a probe in two fresh processes, one per checkout, which take turns on one core. Their order is random in
  * every round. They also take turns during the warm-up, because a process that has been idle is up to a third slower
  * for about 100 ms. They start in random order, so that any remaining bias favours neither side.
  */

@@ -101,7 +101,7 @@ async function createTree(tree: string, sha: string, signal?: AbortSignal): Prom
   await build(tree, directory, signal);
 }
 
-/** Whether a revision has the same C sources as this checkout, which is common and saves a 30-second build. */
+/** Whether a revision has the same C sources as this checkout, in which case its library need not be built. */
 async function hasSameCore(sha: string): Promise<boolean> {
   const sources = ["csrc", "CMakeLists.txt", "CMakePresets.json"];
   const added = await git("ls-files", "--others", "--exclude-standard", ...sources);

@@ -8,13 +8,13 @@ import type { Judgement } from "./verdict.ts";
 
 export type SelfTestOptions = Omit<ComparisonOptions, "sides" | "seed" | "noiseOf"> & {
   seed: number;
-  /** The number of self-comparisons. */
+  /** How many times to compare the checkout with itself. */
   runs: number;
-  /** Identifies the code, the machine and the options. Only a test with the same key is resumed. */
+  /** Identifies the code, the machine and the options. Saved progress is resumed only if its key matches. */
   key: string;
   /** The maximum number of parts to run in this call. A part is one comparison, of identical or slowed code. */
   take: number;
-  /** Called after each part. */
+  /** Called with the result of each comparison. */
   onPart?(part: SelfTestPart): void;
 };
 
@@ -28,13 +28,13 @@ export interface SelfTestPart {
 }
 
 export interface SelfTestResult {
-  /** The number of self-comparisons, and how many of them reported a change. */
+  /** `runs` counts the comparisons of the checkout with itself; `alarms` counts those that wrongly found a change. */
   runs: number;
   alarms: number;
   /** Whether the injected regression was found. Undefined if that part has not run yet. */
   foundInC?: boolean;
   foundInTypeScript?: boolean;
-  /** Parts that have not run yet. */
+  /** How many of the self-test's comparisons have not run yet. */
   left: number;
 }
 
@@ -51,7 +51,10 @@ export function maxFalseAlarms(runs: number): number {
   return Math.floor(runs / 20);
 }
 
-/** Whether the pair count and budget match the defaults. Only then is the noise representative. */
+/**
+ * Whether the measurements use the default durations and at least the default number of process pairs. Only then is the
+ * measured noise representative of normal comparisons.
+ */
 export function hasDefaultBudget({ pairs, budget }: Pick<ComparisonOptions, "pairs" | "budget">): boolean {
   return pairs >= DEFAULT_PAIRS && Bun.deepEquals(budget, DEFAULT_BUDGET);
 }
@@ -64,8 +67,8 @@ const REGRESSIONS: Readonly<Record<Exclude<PartKind, "same code">, (options: Pai
 
 /**
  * Checks that comparisons are reliable: they must report no change for identical code, and detect a 10% regression
- * injected in either language. Progress is saved after each part, and the next call resumes from it unless the test was
- * complete. Each part uses its own seed.
+ * injected in either language. Progress is saved after each comparison, so that the next call can resume an unfinished
+ * test. Each comparison uses its own seed.
  */
 export async function selfTest({ runs, key, take, onPart, ...options }: SelfTestOptions): Promise<SelfTestResult> {
   const all: PartKind[] = [
@@ -120,6 +123,6 @@ function sameCode(options: PairOptions): Promise<Judgement[]> {
 async function injected(inject: (options: PairOptions) => Promise<Sides>, options: PairOptions): Promise<Judgement[]> {
   const { pairs, maxPairs } = options;
   const sides = await inject(options);
-  // Allow as many pairs as a normal comparison runs for an unsure probe.
+  // If the result is inconclusive, allow three times as many process pairs, as `bun perf compare` does.
   return await compare({ ...options, maxPairs: Math.max(maxPairs, 3 * pairs), probes: ["peek"], sides });
 }

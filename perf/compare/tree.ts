@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Tree } from "../probes/probe.ts";
 
-/** Loads a checkout's code. PLASMID_LIBRARY selects its library, and its stores go in the run's directory. */
+/** Loads a checkout's code. Environment variables select its native library and the directory for its stores. */
 export async function loadTree(tree: string): Promise<Tree> {
   const [{ Store }, { encode, decode }] = await Promise.all([
     import(join(tree, "src/index.ts")),

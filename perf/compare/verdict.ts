@@ -15,7 +15,7 @@ export interface Judgement {
   /** The 95% confidence interval of the change. */
   low: number;
   high: number;
-  /** The result of the signed-rank test. `q` is `p`, adjusted for the number of probes. */
+  /** `p` is the p-value of the signed-rank test. `q` is that value adjusted for testing several probes at once. */
   p: number;
   q: number;
   /** The equivalence margin: a smaller change counts as none. */
@@ -39,22 +39,25 @@ export interface Judgement {
 /** Changes smaller than this fraction always count as no change. */
 export const MIN_MARGIN = 0.03;
 
-/** With fewer pairs, the confidence interval is unreliable. */
+/** The minimum number of measurements (process pairs) for a reliable confidence interval. */
 const MIN_PAIRS = 6;
 
-/** The minimum pairs with which a change in one of `probes` probes can be significant. */
+/** Returns how many process pairs a change needs to be significant at `alpha` when `probes` probes are tested. */
 export function minPairs(alpha: number, probes: number): number {
   return Math.max(MIN_PAIRS, minPairsForSignedRank(alpha / probes));
 }
 
 export interface JudgeOptions {
-  /** The significance level: a change is significant if its adjusted p-value (`q`) is within it. */
+  /** The significance level: a change is significant if its adjusted p-value (`q`) is at most this. */
   alpha: number;
   /** A probe's run-to-run noise, as a fraction. */
   noiseOf(probe: string): number;
 }
 
-/** Judges all probes. The equivalence margin of each is 3% or the probe's own noise, whichever is larger. */
+/**
+ * Decides for each probe whether its speed has changed. Changes below 3%, or below the probe's own noise if that is
+ * larger, count as none.
+ */
 export function judge(evidence: ReadonlyMap<string, readonly Pair[]>, { alpha, noiseOf }: JudgeOptions): Judgement[] {
   const entries = [...evidence].filter(([, pairs]) => pairs.length > 0);
   const ps = entries.map(([, pairs]) => signedRank(pairs.map(pair => pair.ratio)));

@@ -1,7 +1,8 @@
 /**
- * `bun perf/compare/worker.ts TREE PROBE WARM-UP-MS SLICE-MS`: one side of a pair. It loads a checkout's code and
- * calibrates how many repetitions fill a slice. It then runs one slice per request, and responds with the ns per
- * repetition. Warm-up slices recalibrate the count, because JIT compilation speeds the code up.
+ * `bun perf/compare/worker.ts TREE PROBE WARM-UP-MS SLICE-MS`: one of the two processes in a comparison. It loads a
+ * checkout's code and calibrates how many repetitions fill a slice (a timed batch of SLICE-MS). It then runs one slice
+ * per request, and responds with the ns per repetition. Warm-up slices recalibrate the count, because JIT compilation
+ * speeds the code up.
  */
 import { now } from "mitata/src/lib.mjs";
 import { PROBES } from "../probes/list.ts";
@@ -14,7 +15,7 @@ const [tree, name, warmUpMs, sliceMs] = process.argv.slice(2) as [string, string
 
 const countFor = (ns: number) => Math.max(1, Math.round((Number(sliceMs) * 1e6) / Math.max(ns, 0.1)));
 
-/** Repeats the probe for the time of the warm-up, and returns how many repetitions fill a slice. */
+/** Repeats the probe for the time of the warm-up, and returns how many repetitions take `sliceMs`. */
 async function warmUp(batch: Batch): Promise<number> {
   const until = now() + Number(warmUpMs) * 1e6;
   let count = 1;

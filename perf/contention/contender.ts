@@ -8,10 +8,10 @@ import type { Preemptions } from "./preemptions.ts";
 import { StepLog } from "./step-log.ts";
 import { arithmetic, WORKLOADS, type WorkloadName } from "./workloads.ts";
 
-/** What a thread runs in one window: a store workload, or the arithmetic baseline. */
+/** What a thread runs during a measurement: a store workload, or a CPU-only arithmetic loop as the baseline. */
 export type Task = WorkloadName | "arithmetic";
 
-/** A request to run one window on these threads concurrently. */
+/** A request to run `task` on all `threads` concurrently for `ms` milliseconds (one measurement window). */
 export interface WindowRequest {
   task: Task;
   threads: readonly number[];
@@ -20,7 +20,7 @@ export interface WindowRequest {
   together: boolean;
 }
 
-/** The result of one thread in a window. */
+/** One thread's results for one measurement window. */
 export interface WindowResult {
   calls: number;
   /** The total duration of those calls. */
@@ -33,7 +33,7 @@ export interface WindowResult {
 
 /** How long a thread waits at the barrier for the others. */
 const BARRIER_MS = 20_000;
-/** A step longer than this suggests that the thread was preempted or slept. */
+/** If a batch of calls takes longer than this, it suggests that the thread was preempted or slept. */
 const LONG_NS = 100_000;
 
 /** One thread of the benchmark, with one store per workload. */
@@ -59,7 +59,10 @@ export class Contender {
     for (const { run } of this.#tasks.values()) run(calls);
   }
 
-  /** Runs one window, starting when all threads are ready. Returns undefined if the benchmark was stopped. */
+  /**
+   * Runs a task for `ms` milliseconds, starting when all threads are ready. Returns undefined if the benchmark was
+   * stopped.
+   */
   runWindow({ task, threads, ms, together }: WindowRequest): WindowResult | undefined {
     const { run, every } = this.#tasks.get(task)!;
     this.#preemptions.clear(this.#thread);
@@ -90,12 +93,12 @@ export class Contender {
       this.#log.add(end + offset, wait);
       if (end - at > LONG_NS) {
         const later = scheduled().delayNs;
-        // Record a preemption only if the thread spent most of the step waiting for a core. Time asleep was spent
-        // waiting for the store's lock, which is part of the workload.
+        // Record a preemption only if the thread spent most of this batch waiting for a core. Sleeping on the store's
+        // lock is not a preemption: it is part of the workload being measured.
         if (later - delayNs > (end - at) / 2)
           this.#preemptions.add(this.#thread, { from: at + offset, to: end + offset });
         delayNs = later;
-        // Reading schedstat takes about 50 µs. Restart the clock so that this time is not added to the next step.
+        // Reading schedstat takes about 50 µs. Restart the clock so that this time is not added to the next batch.
         at = now();
       } else {
         at = end;

@@ -14,12 +14,12 @@ export interface Team {
 
 /** The settings of a child process. */
 export interface ContenderSettings {
-  /** Paths of the shared memory files. */
+  /** Paths of the two memory-mapped files that all threads share: the start barrier and the log of preemptions. */
   barrier: string;
   preemptions: string;
   /** The store name of each workload. */
   stores: [WorkloadName, string][];
-  /** The index of the first thread. */
+  /** The index of this process's first thread among all threads of the benchmark. */
   thread: number;
   /** The number of Workers; with 0, the main thread does the work. */
   workers: number;
@@ -34,20 +34,20 @@ export interface ContenderPoolOptions {
   processes: number;
   workers: number;
   warmUp: number;
-  /** How long a child may take for its start or a window: 1 minute by default. */
+  /** How long a child may take to start, or to respond to a request: 1 minute by default. */
   timeoutMs?: number;
   env?: Record<string, string>;
 }
 
 const TIMEOUT_MS = 60_000;
 
-/** The benchmark's child processes, which are reused for all windows. */
+/** The benchmark's child processes, which are reused for all measurements. */
 export class ContenderPool implements AsyncDisposable {
   readonly #barrier: Barrier;
   readonly #processes: Child[] = [];
   #host: Child | undefined;
   /**
-   * The index of the first process to use in the next window. It rotates so that all processes are used equally,
+   * The index of the first process to use in the next measurement. It rotates so that all processes are used equally,
    * because some end up with faster JIT code than others.
    */
   #first = 0;
@@ -88,12 +88,16 @@ export class ContenderPool implements AsyncDisposable {
     return this.#host === undefined ? [...this.#processes] : [...this.#processes, this.#host];
   }
 
-  /** The process ids, in rotation order. */
+  /** The child processes' ids, in the order in which they were started. */
   get pids(): number[] {
     return this.#processes.map(child => child.pid);
   }
 
-  /** Runs one window on a team. @throws if a process has exited or does not respond */
+  /**
+   * Runs `task` for `ms` milliseconds on `count` processes or Workers concurrently.
+   * @throws if a process has exited or
+   * does not respond
+   */
   async work(task: Task, { kind, count }: Team, ms: number): Promise<WindowResult[]> {
     const all = this.#processes;
     const first = kind === "Workers" ? all.length : this.#first;

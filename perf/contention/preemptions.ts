@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 
-/** The maximum number of preemptions (0.1 ms or longer) recorded per thread and window. */
+/** The maximum number of preemptions (0.1 ms or longer) recorded per thread during one measurement. */
 const MAX_PER_THREAD = 2_000;
 /** Doubles per thread: the count, then the start and end of each preemption. */
 const STRIDE = 1 + 2 * MAX_PER_THREAD;
@@ -11,7 +11,10 @@ export interface Preemption {
   to: number;
 }
 
-/** All threads' preemptions in the current window, in shared memory because each thread reads the others'. */
+/**
+ * Records when each thread was preempted during the current measurement. The records are in shared memory, because
+ * every thread reads those of the others.
+ */
 export class Preemptions {
   readonly #numbers: Float64Array;
 

@@ -7,8 +7,9 @@ export interface Rates {
 }
 
 /**
- * A team's speed-up over one process, per round. It is normalized by the speed-up of plain arithmetic, because a second
- * core rarely doubles throughput. So 2 means that the workload scales as well as arithmetic on two cores.
+ * Returns the speed-up of several threads over one process, per round. A second core rarely doubles throughput, so the
+ * result is scaled by the speed-up of a CPU-only arithmetic loop. A result of 2 means that the workload scales as well
+ * as that loop does on two cores.
  */
 export function besideOne(work: Rates, arithmetic: Rates, coresUsed: number): number[] {
   const gain = sampleOfKnown(relativeToMedian(arithmetic.team, arithmetic.one)).median;
@@ -24,12 +25,12 @@ export function relativeToMedian(rounds: readonly number[], others: readonly num
   return rounds.map(value => value / median);
 }
 
-/** How many cores a team can use at once. */
+/** How many cores `count` threads can use simultaneously. */
 export function coresUsed(count: number, cores: number): number {
   return Math.min(count, cores);
 }
 
-/** Summarizes the rounds that have a value. If none has, the sample is NaN. */
+/** Summarizes per-round results, skipping those that are NaN or infinite. If none remain, the summary is NaN. */
 export function sampleOfKnown(rounds: readonly number[]): Sample {
   const values = rounds.filter(Number.isFinite);
   return values.length === 0 ? exactly(Number.NaN) : sampleOf(values);

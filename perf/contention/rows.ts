@@ -18,7 +18,7 @@ const SLOWEST_VS_FASTEST = 0.7;
 /** If background load takes this fraction of the cores, results with more processes than cores are inconclusive. */
 const BUSY = 0.1;
 
-/** Builds the result rows from the measured windows. */
+/** Builds the `contention` benchmark's result rows from its raw measurements. */
 export class ContentionRows {
   readonly #windows: Windows;
   readonly #teams: readonly Team[];
@@ -30,7 +30,7 @@ export class ContentionRows {
     this.#cores = cores;
   }
 
-  /** The rows of the arithmetic baseline, which normalizes the others. */
+  /** Returns the rows of the CPU-only arithmetic loop, the baseline against which the store workloads are scaled. */
   arithmetic(): Row[] {
     const load = this.#backgroundLoad();
     const note = `other processes took ${Math.round(100 * load)}% of the cores: rows with more processes than cores are inconclusive`;
@@ -41,7 +41,7 @@ export class ContentionRows {
     }));
   }
 
-  /** The rows of a workload: one per team, and one for the slowest process. */
+  /** Returns a workload's rows: one per number of processes or Workers, and one for the slowest of 8 processes. */
   of(work: WorkloadName): Row[] {
     const { about, isControl }: Workload = WORKLOADS[work];
     const rows = this.#teams.map((team): Row => {
@@ -104,7 +104,7 @@ export class ContentionRows {
     };
   }
 
-  /** Returns a team's speed-up over one process on the arithmetic baseline, per round. */
+  /** Returns how much faster the team's threads run the CPU-only arithmetic loop than one process does, per round. */
   #gains(team: Team): number[] {
     const { team: mine, one } = this.#rates("arithmetic", team);
     return relativeToMedian(mine, one);
@@ -126,7 +126,7 @@ export class ContentionRows {
     return totals.map(total => total / Math.min(1, available));
   }
 
-  /** The fraction of the cores taken by other processes. */
+  /** The fraction of CPU time taken by processes that are not part of the benchmark. */
   #backgroundLoad(): number {
     return Math.max(0, 1 - median(this.#windows.of("arithmetic", TWO).cores) / coresUsed(TWO.count, this.#cores));
   }

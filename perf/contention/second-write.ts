@@ -5,7 +5,7 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 16 * 2 ** 20;
 const CAPACITY = "24MiB";
-/** How many more writes follow the second one. Their median is the speed of writing to already mapped pages. */
+/** How many writes are timed after the second one, to find the speed of writing to pages that are already mapped. */
 const WARM = 5;
 const GOAL = 0.5;
 
@@ -16,8 +16,8 @@ export interface Writes {
 }
 
 /**
- * Times repeated puts of an array into the same pages. The first put writes through the file, so it is the second put
- * that pays for mapping the pages.
+ * Times repeated puts of an array into the same pages. The first put writes to the store's file with a system call, not
+ * through the memory mapping, so the second put pays for the page faults.
  */
 export function measureWrites(
   newStore: (options: { capacity: string }) => Store,

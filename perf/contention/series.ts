@@ -3,7 +3,10 @@ import type { Task, WindowResult } from "./contender.ts";
 import type { Team } from "./pool.ts";
 import { evenness } from "./ratios.ts";
 
-/** A team's results for one task, one value per round. NaN marks a round lost to background load. */
+/**
+ * The results of one workload at one thread count, with one value per round. A value is NaN if background load left too
+ * little undisturbed time to measure.
+ */
 export interface Series {
   /** The calls per second of all threads together. */
   totals: number[];
@@ -16,14 +19,14 @@ export interface Series {
   waits: Histogram;
 }
 
-/** A window with less undisturbed time than this is too short to give a meaningful rate. */
+/** A measurement is discarded if less than this much of it was free of preemptions. */
 const MIN_NS = 5e5;
 
-/** Collects the windows of all tasks and teams. */
+/** Collects the measurements, grouped by workload and by number of processes or Workers. */
 export class Windows {
   readonly #series = new Map<string, Series>();
 
-  /** The series of a task and a team. It is empty before the first window. */
+  /** Returns the results of a task at a given thread count, creating an empty series on first use. */
   of(task: Task, { kind, count }: Team): Series {
     const key = `${task} ${count} ${kind}`;
     let series = this.#series.get(key);

@@ -1,7 +1,7 @@
 import { Histogram } from "../stats/histogram.ts";
 import type { Preemption } from "./preemptions.ts";
 
-/** The steps of a window that were not disturbed by preemption. */
+/** Totals over the steps (batches of calls) during which no thread was preempted. */
 export interface Counted {
   steps: number;
   ns: number;
@@ -9,14 +9,17 @@ export interface Counted {
   waits: Histogram;
 }
 
-/** A thread's steps in one window. A step is a batch of calls, of which the first is timed individually. */
+/**
+ * Records a thread's steps during one measurement. A step is a batch of calls, of which the first is timed
+ * individually.
+ */
 export class StepLog {
   readonly #ends = new Float64Array(2 ** 17);
   readonly #waits = new Float64Array(2 ** 17);
   #startNs = 0;
   #count = 0;
 
-  /** Begins a window. */
+  /** Clears the log for a new measurement that starts at time `ns`. */
   start(ns: number): void {
     this.#startNs = ns;
     this.#count = 0;

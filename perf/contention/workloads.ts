@@ -7,9 +7,12 @@ import { randomFrom } from "../stats/random.ts";
 export interface Workload {
   about: string;
   options: OpenOptions;
-  /** Calls per step, that is, between clock reads. The first call of each step is timed individually. */
+  /** How many calls are timed together as one batch. The first call of each batch is also timed on its own. */
   every: number;
-  /** A control shares nothing, so it shows how well the runtime and the machine can scale. It has no goals. */
+  /**
+   * Marks a control workload, whose processes share no data. It shows how well the runtime and the machine can scale,
+   * and has no performance goals.
+   */
   isControl?: true;
   /** Fills the new store. The caller then closes it, so that no process holds refs to the objects. */
   fill(store: Store): void;

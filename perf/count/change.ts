@@ -8,7 +8,10 @@ import type { Count } from "./counting.ts";
 export const CORE_BOUND = 0.005;
 export const TOTAL_BOUND = 0.01;
 
-/** A probe's instruction counts on both sides, with the changes as fractions. */
+/**
+ * A probe's instruction counts in two checkouts. `total` and `core` are the relative changes for the whole process and
+ * for the C core.
+ */
 export interface CountChange {
   probe: string;
   base: Count;

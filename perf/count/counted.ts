@@ -1,6 +1,6 @@
 /**
  * The probes whose instructions can be counted, with their repetition counts. Each count is large enough to amortize a
- * garbage collection, but no larger, since Callgrind runs 50 times slower. `get-refs` is excluded because the notifier
+ * garbage collection, but no larger, since Callgrind runs 50 times slower. `get-refs` is excluded because a background
  * thread releases its refs at random moments, which made the C core's count vary by 4% for identical code.
  */
 export const COUNTED: Readonly<Record<string, number>> = {

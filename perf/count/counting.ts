@@ -4,7 +4,7 @@ import type { Side } from "../compare/pair.ts";
 import { COUNTED } from "./counted.ts";
 import { type Profile, parseProfile } from "./profile.ts";
 
-/** The instructions of one repetition, in the whole process and in the functions of the core. */
+/** Instructions executed per repetition of a probe: in the whole process, in the C core, and per C function. */
 export interface Count {
   probe: string;
   total: number;

@@ -3,7 +3,7 @@ import type { SavedComparison } from "../history/comparison-file.ts";
 import type { Recording } from "../history/recording.ts";
 import type { Trend } from "../history/trend.ts";
 
-/** The data of the page. Missing results are absent, and the page names the command that measures them. */
+/** The data embedded in the dashboard. If a result is missing, the page shows the command that would measure it. */
 export interface DashboardData {
   /** When the page was generated, in ISO 8601. */
   madeAt: string;

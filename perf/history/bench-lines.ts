@@ -5,8 +5,8 @@ import type { Environment, RecordedRow } from "./recording.ts";
 import { round } from "./round.ts";
 
 /**
- * Benchmarks that use several processes or a disk. They can't run against the anchor revision as probes do, so the
- * history records them relative to their own baselines.
+ * Benchmarks that use several processes or a disk. Unlike probes (single-process micro-benchmarks), they can't be run
+ * side by side with the reference revision, so the history records them relative to their own baselines.
  */
 export const UNANCHORED: readonly string[] = ["contention", "two-processes", "wake", "spill", "recovery"];
 

@@ -7,7 +7,7 @@ import type { RecordedRow, Recording } from "./recording.ts";
 export interface RowChange {
   bench: string;
   what: string;
-  /** The improvement factor; below 1 is worse. */
+  /** How many times better the result is than in the earlier run. A value below 1 means that it got worse. */
   times: number;
 }
 
@@ -19,7 +19,7 @@ const MIN_MEASUREMENTS = 3;
 /**
  * Finds the rows that are clearly better or worse than in an earlier run, largest change first. Each result is taken
  * relative to its baseline, because background load slows both. A row with several baselines must have changed against
- * all of them; otherwise it is a baseline that changed.
+ * all of them; otherwise the cause is probably a change in one baseline.
  */
 export function changesOf(before: Recording, after: Recording): RowChange[] {
   const earlier = new Map(before.rows.map(row => [keyOf(row), row]));

@@ -7,9 +7,9 @@ export interface SavedComparison extends Environment {
   /** The core to which the workers were pinned, or null. */
   core: number | null;
   judgements: Judgement[];
-  /** Probes that did not run on both sides, and why. */
+  /** The error message of each probe that failed in either checkout. */
   failed: Record<string, string>;
-  /** Whether it was interrupted before all pairs had run. */
+  /** Whether it was interrupted before all measurements had run. */
   brokenOff?: boolean;
 }
 

@@ -7,15 +7,15 @@ import type { Environment } from "./recording.ts";
 export const SCHEMA = 1;
 
 /**
- * A line of perf/history.jsonl: a probe compared with the anchor revision, or a benchmark row compared with its
- * baseline. docs/performance.md describes the fields.
+ * A line of perf/history.jsonl: a probe compared with a fixed reference revision (the anchor), or a benchmark row
+ * compared with its baseline. docs/performance.md describes the fields.
  */
 export interface HistoryLine extends Omit<Environment, "load"> {
   schema: number;
   /** SHA-256 of the library and of the sources in src/, the first 16 digits. */
   artifact: string;
   probe: string;
-  /** The median of all pairs in nanoseconds, with its 95% interval. */
+  /** The median time per operation in nanoseconds. `nsLow` and `nsHigh` are its 95% confidence interval. */
   ns: number;
   nsLow: number;
   nsHigh: number;

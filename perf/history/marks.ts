@@ -21,7 +21,7 @@ export function readMarks(file = MARKS): Mark[] {
   }
 }
 
-/** Adds a mark, replacing any existing mark for the same shift. */
+/** Adds a mark, replacing any existing mark for the same probe and revision. */
 export function addMark(mark: Mark, file = MARKS): void {
   const others = readMarks(file).filter(({ probe, revision }) => probe !== mark.probe || revision !== mark.revision);
   writeFileSync(file, `${JSON.stringify([...others, mark], null, 2)}\n`);

@@ -1,4 +1,4 @@
-/** The single run behind the results in README.md and docs/performance.md. A test checks that both pages match it. */
+/** The file with the benchmark run that README.md and docs/performance.md quote. A test checks that both match it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
@@ -34,7 +34,8 @@ export function publish({ rows, ...environment }: Recording, tree = root): strin
       JSON.stringify({ bench, what, unit, measured, limit, ratio, goal, reached }, withSixDigits),
     );
   const json = `${JSON.stringify(environment).slice(0, -1)},"rows":[\n${lines.join(",\n")}\n]}\n`;
-  // Format from the serialized form, which is what the test reads. Write nothing until every page is formatted.
+  // Format the pages from the rounded values in the JSON, because a test compares them with that file. Write nothing
+  // until every page is formatted.
   const saved = JSON.parse(json) as Recording;
   const pages = Object.entries(PAGES).map(
     ([page, format]) => [page, withFigures(readFileSync(join(tree, page), "utf8"), format(saved))] as const,

@@ -4,7 +4,7 @@ import { HISTORY, type HistoryLine, SCHEMA } from "./line.ts";
 import type { Environment } from "./recording.ts";
 import { round } from "./round.ts";
 
-/** Builds history lines from a comparison with the anchor. */
+/** Builds history lines from a comparison with the fixed reference revision, `anchor`. */
 export function linesOf(
   { at, revision, dirty, machine, bun, compiler }: Environment,
   anchor: string,

@@ -28,7 +28,7 @@ export interface Recording extends Environment {
   failed: string[];
   /** Benchmarks whose rows were carried over from an earlier run. */
   earlier?: string[];
-  /** The environments in which those benchmarks ran. */
+  /** For each benchmark listed in `earlier`, the environment in which it ran. */
   settings?: Record<string, Environment>;
   /** Benchmarks that did not complete. Their rows are from an earlier run, if there is one. */
   partial?: string[];
@@ -41,13 +41,13 @@ export function environmentOf(recording: Recording, bench: string): Environment 
   return recording.settings?.[bench] ?? recording;
 }
 
-/** The last full run, which the README's results come from. A quick run never replaces it. */
+/** The file that stores the last full run, from which the README's results are generated. */
 export const RECORDING = "run.json";
 
-/** The last quick run. */
+/** The file that stores the last quick run. */
 export const QUICK_RUN = "quick.json";
 
-/** The newer of a full and a quick run, which the dashboard shows. */
+/** Returns whichever of the two runs is newer. The dashboard shows that one. */
 export function newer(full: Recording | undefined, quick: Recording | undefined): Recording | undefined {
   return full === undefined || (quick !== undefined && quick.at > full.at) ? quick : full;
 }

@@ -5,19 +5,19 @@ import type { HistoryLine } from "./line.ts";
 import type { Mark } from "./marks.ts";
 
 /**
- * The minimum number of history lines for detecting a lasting change in speed. With 12, a clean step with at least 4
- * lines on each side is found 95% of the time. With 8 or 9, the permutation test can't reach its 1% significance level:
- * the smallest p-values are 2/70 and 2/126.
+ * The minimum number of history lines for detecting a lasting change in speed. With 12 lines, a clear change that has
+ * at least 4 lines before and after it is found 95% of the time. With 8 or 9, the permutation test can't reach its 1%
+ * significance level: the smallest p-values are 2/70 and 2/126.
  */
 export const MIN_TREND_LINES = 12;
 
 /** A lasting change in a probe's speed, found in its history. */
 export interface Shift {
-  /** The index of the new level's first line, within the probe's lines. */
+  /** The index of the first history line with the new speed, among this probe's lines. */
   at: number;
   revision: string;
   p: number;
-  /** The relative change in time; negative if the new level is faster. */
+  /** The relative change in time; negative if the probe got faster. */
   change: number;
   /** The explanation from the matching `Mark`, if there is one. */
   why?: string;
@@ -28,10 +28,10 @@ export function anchorText(anchor: string): string {
   return /^[0-9a-f]{40}$/.test(anchor) ? anchor.slice(0, 10) : anchor;
 }
 
-/** The history of a probe on one machine, with one anchor. */
+/** The history of a probe on one machine, measured against one reference revision or baseline (the anchor). */
 export interface Trend {
   probe: string;
-  /** The machine's name without the kernel version, which each line records. */
+  /** The machine's name, without the kernel version. The entries in `lines` have the full name. */
   machine: string;
   anchor: string;
   lines: HistoryLine[];
@@ -40,8 +40,8 @@ export interface Trend {
 }
 
 /**
- * Finds the trends of all probes, separately per machine and anchor, because their measurements are not comparable. A
- * kernel upgrade does not count as a new machine, because it affects the anchor too.
+ * Groups the history by probe, machine and anchor (the reference revision), and finds lasting changes in each group. A
+ * kernel upgrade does not count as a new machine, because it affects the anchor's times too.
  */
 export function trendsOf(history: readonly HistoryLine[], marks: readonly Mark[]): Trend[] {
   const groups = Map.groupBy(history, ({ probe, machine, anchor }) =>

@@ -3,9 +3,7 @@ import { join } from "node:path";
 
 const START_MS = 5_000;
 
-/**
- * A temporary Redis server on a Unix socket without persistence, which its documentation recommends for local speed.
- */
+/** A temporary Redis server, configured for speed as its documentation recommends: a Unix socket, no persistence. */
 export class RedisServer implements AsyncDisposable {
   readonly url: string;
   readonly #child: Bun.Subprocess;

@@ -7,14 +7,14 @@ export interface Tree {
   readonly Store: typeof Store;
   readonly encode: typeof encode;
   readonly decode: typeof decode;
-  /** The directory for its stores, which the harness removes. */
+  /** The directory in which probes create their stores. `bun perf` removes it afterwards. */
   readonly directory: string;
 }
 
 /** A short operation that can be repeated in any checkout, so that two checkouts can be compared. */
 export interface Probe {
   readonly about: string;
-  /** The bytes of one repetition, for throughput. */
+  /** How many bytes one repetition processes, for computing throughput. */
   readonly bytes?: number;
   start(tree: Tree): Started | Promise<Started>;
 }

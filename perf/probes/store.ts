@@ -32,7 +32,7 @@ function withStore(
   };
 }
 
-/** A put of `bytes` bytes. Each object is freed immediately, so the pages stay warm. */
+/** A put of `bytes` bytes. Each object is freed immediately, so the next put reuses the same pages. */
 function putOf(bytes: number): Probe {
   const about = `put of ${formatBytes(bytes, "short")}, freed at once`;
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };

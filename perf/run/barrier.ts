@@ -14,7 +14,7 @@ const ENDED = -1;
 
 /** A barrier in a mapped file, at which the threads of several processes start together. */
 export class Barrier {
-  /** Keeps the mapping alive. */
+  /** The mapped file. Holding this reference keeps the garbage collector from unmapping it. */
   readonly #memory: Uint8Array;
 
   /** Maps an existing barrier file. */

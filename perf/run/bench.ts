@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { type OpenOptions, Store } from "../../src/index.ts";
 
-/** The directory for this run's stores, which the harness creates and removes. */
+/** The directory for this run's stores. `bun perf` creates it and removes it afterwards. */
 export const directory = process.env.PLASMID_PERF_FOLDER ?? fail();
 
-/** This run's directory on disk. The benchmark creates it, and the harness removes it. */
+/** This run's directory on disk. The benchmark creates it, and `bun perf` removes it afterwards. */
 export const diskDirectory = process.env.PLASMID_PERF_DISK_FOLDER ?? fail();
 
 /** `--quick`: few repetitions, for an overview instead of reliable results. */

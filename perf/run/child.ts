@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { writeTo } from "../../scripts/support/child-input.ts";
 
 export interface ChildOptions {
-  /** Opens Bun's IPC channel to the child too. */
+  /** Whether to open Bun's IPC channel to the child, in addition to the stdin and stdout pipes. */
   ipc?: boolean;
   /** A command prefix, such as `taskset -c 1`. */
   commandPrefix?: readonly string[];
@@ -18,7 +18,7 @@ const TIMEOUT_MS = 120_000;
 
 /**
  * A benchmark's child process: a file in `benches/children` by name, or any script by path. Requests and responses are
- * JSON lines. It shares the benchmark's process group, so the harness kills it if the benchmark does not.
+ * JSON lines. It shares the benchmark's process group, so `bun perf` kills it if the benchmark does not.
  */
 export class Child implements AsyncDisposable {
   readonly #process: Bun.Subprocess<"pipe", "pipe", "inherit">;
@@ -74,7 +74,7 @@ export class Child implements AsyncDisposable {
     return this.#process.pid;
   }
 
-  /** Closes the child's stdin, which makes it exit, and kills it after the timeout. */
+  /** Closes the child's stdin to make it exit. Kills it if it is still running after the timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#process.stdin.end();
     const timer = setTimeout(() => this.#process.kill("SIGKILL"), this.#timeoutMs);

@@ -5,7 +5,7 @@ import { bytesOf, type Columns, makeColumns, readFlights } from "../../examples/
 import { savedPath } from "./saved.ts";
 
 const ROWS = 3_000_000;
-/** A cache of the decoded columns, which saves 5 seconds per load. */
+/** The name of the file that caches the decoded columns. It saves 5 seconds of parquet decoding per load. */
 const UNPACKED = "flights-3m.columns";
 
 /** Reads the columns of flights-3m.parquet. `origin` and `destination` are airport indexes. */
@@ -32,7 +32,10 @@ async function unpack(file: string): Promise<void> {
   renameSync(draft, file);
 }
 
-/** Returns `count` real doubles: the dates, delays and distances of 3,000,000 flights, repeated as often as needed. */
+/**
+ * Returns `count` doubles of real-world data: the dates, delays and distances of 3,000,000 flights, repeated as often
+ * as needed.
+ */
 export async function flightDoubles(count: number): Promise<Float64Array<ArrayBuffer>> {
   const columns = await flightColumns();
   const values = new Float64Array(count);

@@ -1,4 +1,4 @@
-/** A library that Plasmid is compared with is missing. Its rows report that, and the others are still measured. */
+/** Thrown if a competing library is missing. Benchmarks report it as not installed, and still measure the others. */
 export class NotInstalled extends Error {
   constructor(name: string) {
     super(`${name} is not installed`);

@@ -6,7 +6,7 @@ import { type Batch, slice } from "./slice.ts";
 const BATCH_NS = 5e6;
 const ROUNDS = 200;
 /**
- * Warm-up ends when the code has stopped getting faster for STEADY_NS, or at the latest after MAX_WARM_UP_NS. A slice
+ * Warm-up ends when the code has stopped getting faster for STEADY_NS, or at the latest after MAX_WARM_UP_NS. A batch
  * counts as faster if it takes less than FASTER times the best time so far.
  */
 const STEADY_NS = 120e6;
@@ -16,8 +16,8 @@ const MAX_WARM_UP_NS = quick ? 350e6 : 600e6;
 const MIN_ROUNDS = 8;
 
 /**
- * Times short operations in rounds. Each round runs one slice of each operation in random order, so that background
- * load and leftover state affect them all equally. Returns the ns per repetition for each round.
+ * Times short operations in rounds. Each round runs one timed batch of each operation in random order, so that
+ * background load and leftover state affect them all equally. Returns the ns per repetition for each round.
  */
 export async function inRounds<Name extends string>(
   batches: Record<Name, Batch>,
@@ -35,7 +35,7 @@ export async function inRounds<Name extends string>(
 }
 
 /**
- * Warms up, and returns the repetitions per batch. The warm-up lasts until slices stop getting faster, because the JIT
+ * Warms up, and returns the repetitions per batch. The warm-up lasts until batches stop getting faster, because the JIT
  * compiles in tiers: one encoder took 900 µs at first, 270 µs after 0.1 s, and 190 µs after 0.2 s.
  */
 async function calibrate(batch: Batch): Promise<number> {

@@ -1,14 +1,14 @@
 import type { HistogramJson } from "../stats/histogram.ts";
 import type { Sample } from "../stats/sample.ts";
 
-/** Explains the `ratio` of every row. */
+/** The caption that explains `Row.ratio` in the output. */
 export const RATIO = "times as good as the limit or peer: above 1 is better";
 
-/** One line of the table. */
+/** One result of a benchmark, shown as a row of the results table. */
 export interface Row {
   /** The name of the measured operation. */
   what: string;
-  /** The unit of `measured` and of the limit, such as "GB/s". */
+  /** The unit of `measured` and of the baseline in `limit`, such as "GB/s". */
   unit: string;
   measured: Sample;
   /** Which direction is better. Defaults to more for rates ("/s") and less otherwise. Required if there is no unit. */
@@ -18,8 +18,8 @@ export interface Row {
   /** The baseline, measured in the same run: a hardware limit such as memcpy, or a competing library. */
   limit?: { what: string; measured: Sample };
   /**
-   * The speed-up over the baseline: measured / limit for rates, limit / measured for times and sizes. Computed from the
-   * same rounds where possible.
+   * The speed-up over the baseline: measured / limit for rates, limit / measured for times and sizes. Where possible,
+   * it is computed round by round, so that noise affecting both cancels.
    */
   ratio?: Sample;
   /** A description of the goal. A row without one is informational. */
@@ -27,11 +27,13 @@ export interface Row {
   reached?: boolean;
   /** Printed below the row. */
   note?: string;
-  /** Plots the row in the chart of throughput by size. */
+  /** If set, the dashboard's chart of throughput by size plots this result on the series `line`, at size `bytes`. */
   point?: { line: string; bytes: number };
   /** The latency distribution of individual operations, in ns. */
   latencies?: HistogramJson;
-  /** Places the row in the `contention` tables by process count. */
+  /**
+   * Set only by the `contention` benchmark: the workload and thread count that this row measured, and how it scaled.
+   */
   crowd?: ScalingResult;
 }
 
@@ -41,20 +43,20 @@ export interface ScalingResult {
   kind: "processes" | "Workers";
   count: number;
   /**
-   * Total throughput relative to one process, normalized so that 2 means scaling as well as plain arithmetic on two
-   * cores. With more threads than cores, the core count is the reference.
+   * Total throughput relative to one process. The baseline is a CPU-only arithmetic loop run with the same number of
+   * threads: a workload that scales as well as that loop scores the number of cores in use, such as 2 on two cores.
    */
   besideOne?: Sample;
   /**
-   * How fairly the threads progressed: the slowest one's rate divided by the fastest one's. It is normalized so that 1
-   * is as even as plain arithmetic.
+   * How fairly the threads progressed: the slowest thread's rate divided by the fastest's. That ratio is then divided
+   * by the same ratio for a CPU-only baseline loop, so 1 means that the store adds no unfairness.
    */
   evenness?: Sample;
   /** Call latency in ns: the median, the 99.9th percentile and the maximum. */
   waits: { p50: number; p999: number; max: number };
 }
 
-/** Reports a row to the harness, as a JSON line on stdout. */
+/** Reports a result to the parent `bun perf` process, as a JSON line on stdout. */
 export function report(row: Row): void {
   process.stdout.write(`${JSON.stringify(row)}\n`);
 }

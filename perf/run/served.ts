@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { directory } from "./bench.ts";
 import { Child } from "./child.ts";
 
-/** The write token of this run's servers. */
+/** The bearer token that grants write access to the servers started by benchmarks. */
 export const TOKEN = "write-token-of-this-run";
 
 /** The longest intervals between ticks of a 1 ms timer on the server's event loop. */

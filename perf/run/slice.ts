@@ -10,18 +10,19 @@ interface QueuedSlice {
   reject(error: unknown): void;
 }
 
-/** The queued slices, and the callback that wakes the runner when one is added. */
+/** Batches waiting to be timed. Calling `wake` resumes `nextSlice` if it is waiting for one. */
 const queue: QueuedSlice[] = [];
 let wake: (() => void) | undefined;
 let current: QueuedSlice | undefined;
 let startNs: number | undefined;
 let running = false;
-/** mitata starts with an untimed warm-up call, which must not consume a slice. */
+/** Whether mitata (the timing library) has made its initial untimed call. That call must not consume a queued batch. */
 let isWarm = false;
 
 /**
- * Times `count` repetitions as one mitata sample (a slice), and returns the ns per repetition. Slices run one at a
- * time. Different batches can be mixed in any order, because mitata fetches each slice's batch before it starts timing.
+ * Times `count` repetitions as one sample (a slice) with the mitata library, and returns the ns per repetition. Slices
+ * run one at a time. Different batches can be mixed in any order, because mitata fetches each slice's batch before it
+ * starts timing.
  */
 export function slice(batch: Batch, count: number): Promise<number> {
   if (!running) start();
@@ -38,11 +39,11 @@ function start(): void {
     function* () {
       yield { 0: nextSlice, bench: runSlice } as never;
     },
-    // The caller controls garbage collection and batching.
+    // Turn off mitata's own garbage collection, batching and warm-up; the callers of `slice` handle those.
     { gc: false, now: clock, batch_threshold: 0, warmup_samples: 0, min_cpu_time: Number.POSITIVE_INFINITY },
   );
   sampled.catch(error => {
-    // The next slice starts a new run.
+    // Reset the state, so that the next call to `slice` starts a new mitata run.
     [running, isWarm, startNs] = [false, false, undefined];
     current?.reject(error);
   });

@@ -18,7 +18,7 @@ export interface BootstrapOptions {
 
 /**
  * Computes a confidence interval of the median by a percentile bootstrap (Efron 1979). With few values the interval is
- * too narrow: with 6 pairs, about 90% of the 95% intervals contain the true median.
+ * too narrow: with 6 values, only about 90% of the 95% intervals contain the true median.
  *
  * @throws RangeError if there are no values, or one is not finite.
  */

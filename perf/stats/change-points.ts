@@ -2,7 +2,7 @@ import { assertFinite } from "./finite.ts";
 import { type Random, randomFrom, shuffle } from "./random.ts";
 
 export interface ChangePoint {
-  /** The index of the first value of the new level. */
+  /** The index of the first value after the change. */
   at: number;
   /** The permutation test's p-value: the chance of an equally good split if the segment were shuffled. */
   p: number;
@@ -13,7 +13,7 @@ export interface ChangePointOptions {
   alpha?: number;
   /** Shuffles per test. The default of 999 makes the smallest p-value 0.001. */
   shuffles?: number;
-  /** The minimum number of values per level. */
+  /** The minimum number of values on each side of a change point. */
   minLength?: number;
   random?: Random;
 }
@@ -21,7 +21,7 @@ export interface ChangePointOptions {
 /**
  * Finds where a series changes its level or spread, by E-divisive (Matteson and James 2014). It picks the split with
  * the greatest energy distance, accepts it if a permutation test is significant, and recurses into both sides. Unlike
- * the original, it does not try splits that end before the end of the series.
+ * in the paper, the right side of a split always extends to the end of the segment.
  *
  * @throws RangeError if a value is not finite.
  */
@@ -90,7 +90,7 @@ function permutationP(values: number[], distance: number, minLength: number, shu
   let asGood = 0;
   for (let i = 0; i < shuffles; i++) {
     const split = bestSplit(shuffle(values, random), minLength)!;
-    // Tolerates rounding errors.
+    // The factor just below 1 lets an equal distance count despite rounding errors.
     if (split.distance >= distance * (1 - 1e-12)) asGood++;
   }
   return (asGood + 1) / (shuffles + 1);

@@ -14,11 +14,14 @@ const DRAWS = 1_000;
  */
 const MAX_SAMPLE_SIZE = 64;
 
-/** The required probability that one analysis detects a change. Including the confirmation run, it is about 0.8. */
+/**
+ * The required statistical power: the probability that one analysis detects a real change. A change must also be
+ * confirmed by a second run, so the overall probability is about 0.8.
+ */
 const POWER = 0.9;
 
 export interface DetectableOptions {
-  /** The significance level. For one change among many probes, pass the adjusted level for the smallest p-value. */
+  /** The significance level. If several probes are tested together, divide it by their number. */
   alpha: number;
   /** The equivalence margin that the median has to exceed, as a log ratio. */
   margin?: number;

@@ -1,6 +1,6 @@
 import type { Sample } from "./sample.ts";
 
-/** Formats the median and the spread. */
+/** Formats a sample as `median unit (low..high)`. */
 export function textOf(sample: Sample, unit = ""): string {
   // A missing median is NaN, or null after a round trip through JSON.
   if (!Number.isFinite(sample.median)) return "-";

@@ -10,8 +10,8 @@ export interface HistogramJson {
 }
 
 /**
- * Holds millions of latencies in 47 KiB, like HdrHistogram (Gil Tene). A bucket's width is 1/128 of its values. The
- * resolution is 1 unit, and the range is 9 hours in nanoseconds. The maximum is exact.
+ * A fixed-size (47 KiB) latency histogram, like HdrHistogram (Gil Tene). Buckets grow with the value, for a relative
+ * precision of 1/128. The resolution is 1 unit, and the range is 9 hours in nanoseconds. The maximum is exact.
  */
 export class Histogram {
   readonly #counts = new Float64Array(POWERS * PARTS);

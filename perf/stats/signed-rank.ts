@@ -5,8 +5,8 @@ import { normalCdf } from "./normal.ts";
 const MAX_EXACT = 300;
 
 /**
- * Wilcoxon's signed-rank test; returns the two-sided p-value. Ties share their middle rank, and zeros are dropped. Uses
- * the exact distribution for up to 300 values, and a normal approximation above that.
+ * Wilcoxon's signed-rank test; returns the two-sided p-value. Tied values get their average rank, and zeros are
+ * dropped. Uses the exact distribution for up to 300 values, and a normal approximation above that.
  *
  * @throws RangeError if a difference is not finite.
  */
@@ -43,7 +43,7 @@ export function criticalRankSum(pairs: number, alpha: number): number {
   return probability.length - 1;
 }
 
-/** Twice the rank of each value, so that middle ranks are integers. */
+/** Twice the rank of each value, so that the averaged ranks of tied values are still integers. */
 function doubledRanks(sizes: readonly number[]): number[] {
   const order = sizes.map((_, i) => i).sort((a, b) => sizes[a]! - sizes[b]!);
   const ranks = new Array<number>(sizes.length);
@@ -80,6 +80,6 @@ function distributionOf(ranks: readonly number[], total: number): Float64Array {
 function normalTail(ranks: readonly number[], statistic: number): number {
   const mean = ranks.reduce((sum, rank) => sum + rank, 0) / 2;
   const variance = ranks.reduce((sum, rank) => sum + rank * rank, 0) / 4;
-  // The continuity correction: half a step of the doubled rank sum.
+  // The `+ 1` is the continuity correction. It is usually 0.5, but the ranks here are doubled.
   return normalCdf((statistic + 1 - mean) / Math.sqrt(variance));
 }

@@ -24,7 +24,7 @@ export const add = task(import.meta, "add", (a: number, b: number) => a + b);
 /** Reads one number of an array. */
 export const lastOf = task(import.meta, "lastOf", (values: Float64Array) => values.at(-1));
 
-/** Returns its argument, which costs one copy. */
+/** Returns its argument unchanged. Storing the result copies the array once. */
 export const same = task(import.meta, "same", (values: Float64Array) => values);
 
 export const findLateAirports = task(import.meta, "findLateAirports", (flights: Flights) => lateAirports(flights));

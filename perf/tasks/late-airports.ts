@@ -2,13 +2,13 @@
 export interface Flights {
   /** Minutes late. */
   readonly delay: Int16Array;
-  /** Miles. */
+  /** The length of the flight, in miles. */
   readonly distance: Uint16Array;
-  /** The airport's index. */
+  /** The index of the departure airport. */
   readonly origin: Uint16Array;
 }
 
-/** Returns for each airport the median delay of its flights, among those of at least the median distance. */
+/** Returns the median delay per departure airport, counting only flights of at least the median distance. */
 export function lateAirports({ delay, distance, origin }: Flights): Map<number, number> {
   const medianDistance = distance.toSorted()[distance.length >> 1]!;
   const delays = new Map<number, number[]>();

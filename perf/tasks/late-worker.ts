@@ -1,4 +1,4 @@
-/** A thread that receives its chunks once, then processes them again on every later message. */
+/** A Worker that stores the chunks of flights from its first message, and processes them on every later message. */
 import { type Flights, lateAirports } from "./late-airports.ts";
 
 declare const self: Worker;

@@ -4,8 +4,8 @@
  * https://github.com/ray-project/ray/commit/0e1bad6b2d9109f2165f8d7bda310ab8e77cbf3d.
  */
 export const RAY = {
-  /** `single_client_tasks_sync` and `single_client_tasks_async`. */
+  /** Task calls: `one` is Ray's `single_client_tasks_sync` result, and `many` is `single_client_tasks_async`. */
   task: { one: 974, many: 7379 },
-  /** `1_1_actor_calls_sync` and `1_1_actor_calls_async`. */
+  /** Actor calls: `one` is Ray's `1_1_actor_calls_sync` result, and `many` is `1_1_actor_calls_async`. */
   actor: { one: 2005, many: 8766 },
 } as const;

@@ -1,4 +1,4 @@
-/** Requests each key that the benchmark sends from the cache, with 100 concurrent callers. */
+/** A child process. For each key that the benchmark sends, it makes 100 concurrent `getOrSet` calls on the cache. */
 import { Cache } from "../../../src/cache/index.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";

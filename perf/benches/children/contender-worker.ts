@@ -1,4 +1,7 @@
-/** A Worker of the `contention` benchmark. The first message carries its settings; each later one requests a window. */
+/**
+ * A Worker of the `contention` benchmark. The first message carries its settings; each later one asks it to run a
+ * workload for a fixed time.
+ */
 import type { Contender, WindowRequest } from "../../contention/contender.ts";
 import type { ContenderSettings } from "../../contention/pool.ts";
 import { contenderOf } from "./contender-of.ts";

@@ -1,6 +1,6 @@
 /**
- * A child process of the `contention` benchmark. It responds once after warming up, then with its results for each
- * window. The work runs on its main thread, or in `settings.workers` Workers.
+ * A child process of the `contention` benchmark. It responds once after warming up, then answers each request by
+ * running a workload for a fixed time (a window). The work runs on its main thread, or in `settings.workers` Workers.
  */
 
 import type { WindowRequest, WindowResult } from "../../contention/contender.ts";
@@ -10,7 +10,7 @@ import { contenderOf } from "./contender-of.ts";
 
 const settings: ContenderSettings = JSON.parse(process.argv[2]!);
 
-/** Starts a Worker and returns a function that runs one window in it. A Worker error exits this process. */
+/** Starts a Worker and returns a function that runs one timed workload in it. A Worker error exits this process. */
 async function startWorker(thread: number): Promise<(request: WindowRequest) => Promise<WindowResult | undefined>> {
   const worker = new Worker(new URL("./contender-worker.ts", import.meta.url));
   const next = () =>

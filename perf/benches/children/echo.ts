@@ -1,4 +1,7 @@
-/** A WebSocket echo server; its first response is its port. Given another server's port, it relays messages to it. */
+/**
+ * A WebSocket echo server, which reports its port to the benchmark on startup. If it is given another echo server's
+ * port as an argument, it relays messages to that server instead.
+ */
 import { respond } from "../../run/child.ts";
 
 const [next] = process.argv.slice(2);

@@ -1,7 +1,7 @@
 /**
- * Repeatedly gets an array that this process holds no view of, and responds with each get's time in µs. Arguments:
- * mode, store, name, count. Mode `get` calls `store.get`. Mode `bare` is the baseline, which only wraps the same bytes
- * in an ArrayBuffer through FFI.
+ * Repeatedly gets an array from the store, releasing it in between, and reports each get's time in µs. Arguments: mode,
+ * store, name, count. Mode `get` calls `store.get`. Mode `bare` is the baseline, which only wraps the same bytes in an
+ * ArrayBuffer through FFI.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { writeSync } from "node:fs";

@@ -8,7 +8,7 @@ import { openStore } from "../../run/bench.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
-/** A request for messages. */
+/** Announces how many messages the benchmark will send, and the size of each. */
 export interface Expected {
   count: number;
   bytes: number;

@@ -4,7 +4,7 @@ import { requests, respond } from "../../run/child.ts";
 
 type Load = (key: string) => string | Promise<string>;
 
-/** Every page is a distinct string, as in a real application. */
+/** Builds a 4 KiB page. Each key gets a different string, as it would in a real application. */
 const render = (key: string) => key.padEnd(4096, "x");
 
 const loaders: Record<"map" | "cache" | "redis", (address: string) => Load> = {

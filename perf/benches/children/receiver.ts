@@ -1,7 +1,7 @@
 /**
  * Receives payloads. Arguments: the transport, its address (a store, URL or path) and the count. Responds to each
- * payload with the time from the start of the transfer until every page was read. Plasmid waits in the store and Redis
- * on a subscription; the other transports are notified over IPC.
+ * payload with the time from the start of the transfer until every page was read. To learn of a new payload, it waits
+ * on the store (Plasmid), on a subscription (Redis) or for an IPC message (all other transports).
  */
 import type { Store } from "../../../src/index.ts";
 import { openLmdb } from "../../peers/lmdb.ts";

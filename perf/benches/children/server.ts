@@ -1,6 +1,6 @@
 /**
- * A `plasmid serve` for a benchmark's store, with an extra route that returns a constant. The first response is its
- * port. Each later response is the longest event loop stall since the previous request.
+ * A `plasmid serve` for a benchmark's store, with an extra route that returns a constant. It reports its port to the
+ * benchmark on startup. It then answers each request on stdin with the longest event loop stall since the previous one.
  */
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Route } from "../../../src/server/http/router.ts";
@@ -30,7 +30,7 @@ const constant: Route<ServerContext> = {
 const server = await PlasmidServer.start(settings, new Log("text"), [...ROUTES, constant]);
 respond(Number(new URL(server.addresses[1]!).port));
 
-// Sample with a timer: a busy loop would compete for a core with the server's other threads.
+// Detect stalls with a timer, because a busy loop would compete for a core with the server's other threads.
 const clocks = (): Stall => ({ workMs: threadNs() / 1e6, gapMs: performance.now() });
 const longest: Stall = { workMs: 0, gapMs: 0 };
 let last = clocks();

@@ -1,6 +1,6 @@
 /**
- * Sums 800 MB in a fresh process, from `store <store> <name>` or `file <path>`, and responds with the time. In `store`
- * mode it also times the sum of a local array.
+ * A child process that sums a large array and reports the time taken. Arguments: `store <store> <name>` or `file
+ * <path>`. In `store` mode it also times the sum of a local array.
  */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { openStore } from "../../run/bench.ts";

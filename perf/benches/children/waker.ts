@@ -1,7 +1,7 @@
 /**
  * Waits for messages from the benchmark, and responds with each one's latency in µs. Arguments: mode, store, count. The
  * modes are `get`, `getSync` and `follow` on the store, `ipc` for Bun's IPC, and `fifo`, which takes a path instead of
- * a store. A follower sees only the newest value, so skipped messages are reported as null.
+ * a store. `follow` sees only the newest value, so skipped messages are reported as null.
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import { openStore } from "../../run/bench.ts";

@@ -1,6 +1,6 @@
 /**
- * Repeats an operation during each requested time window, and responds with the count. Arguments: the operation (`get`
- * or `put` of small objects, or the CPU-only `compute`) and the store.
+ * A child process that repeats an operation for as long as the benchmark requests, and reports how often it ran.
+ * Arguments: the operation (`get` or `put` of small objects, or the CPU-only `compute`) and the store.
  */
 import { do_not_optimize } from "mitata";
 import type { ObjectRef } from "../../../src/index.ts";

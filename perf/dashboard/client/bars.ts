@@ -1,18 +1,18 @@
 import { el } from "./elements.ts";
 
-/** A bar on a scale from 0 to 1, and the marks over it. */
+/** One row of a horizontal bar chart. All positions are fractions of the chart's width, from 0 to 1. */
 export interface Bar {
   name: string;
   note?: string;
   value: string;
-  /** The ends of the bar, and its theme colour's name. */
+  /** The bar extends from `from` to `to`. `color` is the name of a theme colour. */
   from: number;
   to: number;
   color: string;
   /** The position of a marker line across the bar. By default it has the baseline's colour. */
   mark?: number;
   markColor?: string;
-  /** The confidence interval of the end of the bar. */
+  /** A range drawn as an error bar, such as the confidence interval of `to`. */
   span?: [number, number];
   /** The range around zero in which a change counts as none. */
   margin?: [number, number];

@@ -6,7 +6,7 @@ export function whereOf({ machine, bun }: Environment): string {
   return `${machine}, Bun ${bun}`;
 }
 
-/** Renders a caption for each benchmark whose results come from a different run than the heading's. */
+/** Renders a caption for each benchmark whose results were carried over from a run other than `current`. */
 export function earlierRunNotes(recording: Recording, benches: readonly string[], current: Environment): HTMLElement[] {
   return [...new Set(benches)].flatMap(bench => {
     const environment = environmentOf(recording, bench);

@@ -2,8 +2,8 @@
  *
  * Sizes are log-uniform from 64 B to 64 MiB in a store of 8 GiB. Each step frees a uniformly random live object with
  * probability p, or else allocates. Nothing is evicted. Occupancy is the requested bytes of live objects over the
- * capacity, at the first request that does not fit. The peer is address-ordered first fit with immediate coalescing,
- * with the same rounding, alignment and trace.
+ * capacity, at the first request that does not fit. The baseline is address-ordered first fit with immediate
+ * coalescing, with the same rounding, alignment and sequence of requests.
  *
  *   heap [seeds [capacity in MiB [maximum object size in MiB]]]
  */
@@ -102,7 +102,7 @@ static void tagged_destroy(void *opaque) {
 typedef struct first_fit {
 	uint32_t count;
 	uint32_t granules;
-	uint32_t *sizes; /* of the used extents, by start */
+	uint32_t *sizes; /* the size of each allocated extent, indexed by its start */
 	struct {
 		uint32_t start, size;
 	} free[NODES];
@@ -196,7 +196,7 @@ static const allocator first = {"first fit", first_create, first_allocate, first
 
 typedef struct workload {
 	uint64_t capacity, max_bytes; /* bytes */
-	double p;                     /* probability of a free */
+	double p;                     /* probability that a step frees an object instead of allocating */
 } workload;
 
 typedef struct live {

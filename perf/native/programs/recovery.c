@@ -1,11 +1,11 @@
-/* Measures how long a process's death stalls the others. If it held the lock, the next owner rebuilds the derived
- * tables. If it held leases, the next process to notice reaps it. Half of the objects have handles, one in eight has a
- * name, and one in eight contains a ref.
+/* Measures how long a process's death stalls the others. If it held the store's lock, the next process to take the lock
+ * rebuilds the store's indexes. If it held leases, the process that notices the death releases them (a reap). The
+ * benchmark keeps refs to half of the objects; one in eight has a name, and one in eight contains a ref.
  *
  *   recovery DIRECTORY OBJECTS LEASES [ROUNDS]
  *
  * Prints one line per round, in ms: the recovery, the rebuild alone, the reap, and one scan of all entries, which is a
- * lower bound for both.
+ * lower bound for both the rebuild and the reap.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -111,7 +111,7 @@ static double ms_since(uint64_t begin) {
 	return (double)(pm_monotonic_ns() - begin) / 1e6;
 }
 
-/* Reads each used entry once. */
+/* Returns the time to read every used entry of the object table once. */
 static double scan_ms(const pm_client *client) {
 	const volatile uint64_t *words = (const volatile uint64_t *)client->entries;
 	uint64_t count = (uint64_t)(client->super->entries_used + 1) * sizeof(pm_entry) / sizeof *words;
@@ -161,7 +161,7 @@ int main(int argc, char **argv) {
 	directory = argv[1];
 	name = label;
 	uint32_t objects = (uint32_t)strtoul(argv[2], NULL, 10), leases = (uint32_t)strtoul(argv[3], NULL, 10);
-	/* Shared memory, because the victims are forked before it is filled. */
+	/* `refs` is in shared memory, because the child processes that read it are forked before it is filled. */
 	plasmid_ref *refs =
 			mmap(NULL, ((size_t)objects + 1) * sizeof *refs, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (refs == MAP_FAILED)

@@ -45,7 +45,7 @@ function probeChips(trends: readonly Trend[], shown: Trend): HTMLElement {
   return el("div", { class: "chips" }, ...names.map(name => chip([name], name, name === shown.probe)));
 }
 
-/** Links to the other machines and anchors with which a probe was measured. */
+/** Renders a link for each combination of machine and reference revision (anchor) that has results for this probe. */
 function groupChips(trends: readonly Trend[], shown: Trend): HTMLElement[] {
   const groups = trends.filter(({ probe }) => probe === shown.probe);
   if (groups.length < 2) return [];
@@ -90,7 +90,7 @@ function optionsOf(trend: Trend, tip: HTMLElement): Omit<uPlot.Options, "width" 
       x: { time: false, range: [-0.5, lines.length - 0.5] },
       y: { range: [lowest - padding, highest + padding] },
     },
-    // The tooltip shows the values instead.
+    // Hide the legend, because the tooltip already shows the values.
     legend: { show: false },
     axes: [
       axis("measurement", {
@@ -108,7 +108,7 @@ function optionsOf(trend: Trend, tip: HTMLElement): Omit<uPlot.Options, "width" 
   };
 }
 
-/** Draws a horizontal line at ratio 1, which means as fast as the anchor. */
+/** Draws a horizontal line at ratio 1, which means as fast as the reference revision (the anchor). */
 function drawAnchor(chart: uPlot): void {
   const { ctx, bbox } = chart;
   ctx.save();
@@ -130,7 +130,7 @@ function drawIntervals(chart: uPlot, { lines }: Trend): void {
   ctx.restore();
 }
 
-/** Draws a line at each level shift. */
+/** Draws a dashed vertical line at each lasting change in speed. */
 function drawShifts(chart: uPlot, { shifts }: Trend): void {
   const { ctx, bbox } = chart;
   ctx.save();
