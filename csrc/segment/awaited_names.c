@@ -50,7 +50,8 @@ void pm_awaited_lookup_begin(plasmid_store *store) {
 	store->lookup_generation = generation(store);
 }
 
-/* Returns true if every waiting thread of this process has retried its lookups in generation `now`. */
+/* Returns true if every waiting thread of this process has retried its lookups since the notification numbered
+ * `now`. */
 static bool all_have_seen(const pm_client *client, uint32_t now) {
 	bool all = true;
 	if (pm_load_relaxed(&client->stores.count) == 1)
@@ -72,13 +73,14 @@ bool pm_awaited_lookup_end(plasmid_store *store) {
 	if ((uint32_t)(awaited_groups >> 32) == store->lookup_generation && all_have_seen(client, store->lookup_generation) &&
 	    pm_cas(&record->awaited_groups, &awaited_groups, awaited_groups & ~(uint64_t)UINT32_MAX))
 		return true;
-	/* The client was notified again, so it is about to wake up and read the object. */
+	/* The client was notified again, or another of its threads has yet to retry, so extend the protection. */
 	pm_store_relaxed(&record->awaited_ms, now_ms());
 	return false;
 }
 
-/* Recomputes `awaited_groups_any` from the clients whose protection has not expired. A concurrent seal cannot be
- * missed, because it updates the client's record before `awaited_groups_any`. */
+/* Recomputes `awaited_groups_any`, the union of all clients' awaited name groups, leaving out clients that were woken
+ * more than PM_AWAITED_MS ago. A concurrent seal cannot be missed, because it updates the client's record before
+ * `awaited_groups_any`. */
 static void recompute_groups(const pm_client *client, uint32_t now) {
 	uint32_t groups = 0;
 	pm_store(&client->super->awaited_groups_any, 0);

@@ -8,7 +8,7 @@
  *   record.awaited_groups      generation << 32 | groups; each addition increments the generation, so that a client
  *                              clears only groups that it has seen
  *   super.awaited_groups_any   a superset of all records' groups, which eviction checks first; 0 if there are no
- *   waiters
+ *                              waiters
  *
  * Limits: protection lasts for PM_AWAITED_MS. If nothing else is evictable, protected objects may occupy at most
  * half of the heap (object/eviction/evict.c). A dead client's groups are cleared with its record. */
@@ -27,14 +27,15 @@ static inline uint32_t pm_name_group(uint32_t hash) {
 /* Records, for the client at index `record`, that a name with this hash has changed. Called without the lock. */
 void pm_awaited_notify(const pm_client *client, uint32_t record, uint32_t hash);
 
-/* Called when the store's thread starts waiting, starts its lookups, finishes them, and stops waiting. The last two
- * return true if the client's groups were cleared, which may make more objects evictable. */
+/* A thread that waits for a name calls these four in order: when it starts waiting, before and after each round of
+ * lookups, and when it stops waiting. The two _end functions return true if they lifted the protection of awaited
+ * objects, so that more objects may be evictable. */
 void pm_awaited_wait_begin(plasmid_store *store);
 void pm_awaited_lookup_begin(plasmid_store *store);
 bool pm_awaited_lookup_end(plasmid_store *store);
 bool pm_awaited_wait_end(plasmid_store *store);
 
-/* Returns true if a woken client may still look this object up by name. Requires the lock. */
+/* Returns true if a client was woken for this object's name and may not have read the object yet. Requires the lock. */
 bool pm_name_awaited_slow(pm_client *client, uint32_t slot);
 static inline bool pm_name_awaited(pm_client *client, uint32_t slot) {
 	return __builtin_expect(pm_load_relaxed(&client->super->awaited_groups_any) != 0, 0) &&

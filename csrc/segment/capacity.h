@@ -21,20 +21,22 @@ static inline uint64_t pm_capacity_word(uint64_t bytes) {
 	return (uint64_t)~granules << 32 | granules;
 }
 
-/* Returns the size in bytes, or 0 if the word is damaged or impossible in a store with this plan. */
+/* Decodes a capacity word to a size in bytes. Returns 0 if the word is corrupt or the size is outside the plan's
+ * limits. */
 uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word);
 
 /* Sets this process's cached capacity. */
 void pm_capacity_set(pm_client *client, uint64_t bytes);
 
-/* Refreshes the cached capacity, repairing a corrupt word from the heap's own maximum. Requires the lock. Returns
- * DESTROYED if the store outgrew this process's mapping while it was being opened; it must then be reopened. */
+/* Refreshes this process's cached capacity from the superblock. If the superblock's value is corrupt, restores it from
+ * the allocator's `maximum`. Requires the lock. Returns DESTROYED if the store outgrew this process's mapping while it
+ * was being opened; the caller must then reopen it. */
 int32_t pm_capacity_update(pm_client *client);
 
 /* Returns the current length of the file. */
 uint64_t pm_file_length(const pm_client *client);
 
-/* Returns the length of the mapping of the whole file. */
+/* Returns the length of this process's mapping of the file, which may extend past the file's end. */
 uint64_t pm_file_mapped(const pm_client *client);
 
 #endif

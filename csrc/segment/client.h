@@ -33,39 +33,40 @@ enum pm_token_kind {
 	PM_TOKEN_SUBSCRIPTION
 };
 
-#define PM_TOKEN_WRITABLE 0x80u /* the draft's pages are writable in the mapping of its view */
+#define PM_TOKEN_WRITABLE 0x80u /* token flag: the draft's view is currently mapped writable */
 
-/* A token represents the lease, handle or draft that backs a native-owned JavaScript buffer. It is ended exactly once,
- * which sets `slot` to 0. It is reused only after the buffer's deallocator has run. */
+/* A token represents the lease, handle or draft behind a JavaScript buffer that points to native memory. Ending the
+ * token drops that lease, handle or draft and sets `slot` to 0; this happens exactly once. The token is reused only
+ * after the buffer's deallocator has run. */
 typedef struct pm_token {
-	uint32_t next; /* in the free list, or in the stack of released tokens */
+	uint32_t next; /* next token in the free list, or in the stack of released tokens */
 	uint32_t slot; /* the object's slot, or a subscription's number; 0 once the token has ended */
 	union {
 		uint32_t *group;                  /* PM_TOKEN_GROUP: the slots of `count` handles */
-		struct pm_private_copy *copy;     /* PM_TOKEN_COPY: the memory of its view */
+		struct pm_private_copy *copy;     /* PM_TOKEN_COPY: the private copy that the view points to */
 		struct plasmid_store *subscriber; /* PM_TOKEN_SUBSCRIPTION */
 		uint64_t extent;                  /* PM_TOKEN_PREALLOCATION: the extent of its entry when it was reserved */
-		uint64_t promised;                /* PM_TOKEN_DRAFT: entry word of a promised object's draft; 0 if not promised */
+		uint64_t promised;                /* PM_TOKEN_DRAFT: the entry's word if the draft fulfils a promise, else 0 */
 	};
-	uint32_t count;  /* for a preallocation, the entry's version; for a lease or draft, its view's mapping index */
+	uint32_t count;  /* group: number of handles; preallocation: entry version; lease or draft: mapping index */
 	uint32_t store;  /* index of the plasmid_store that created it */
 	uint32_t viewed; /* for a draft, the slot that its view points into, until the view's deallocator has run */
 	uint8_t kind;
-	uint8_t flags;    /* PM_TOKEN_DRAFT: flags of its item, and PM_TOKEN_WRITABLE */
+	uint8_t flags;    /* PM_TOKEN_DRAFT: the draft's plasmid_item flags, plus PM_TOKEN_WRITABLE */
 	uint8_t buffered; /* for a draft or subscription, set if its buffer's deallocator will recycle this token */
 	uint8_t shared;   /* enum pm_token_sharing */
 } pm_token;
 
 enum pm_token_sharing {
 	PM_TOKEN_SINGLE = 0,
-	PM_TOKEN_SHARED = 1,  /* a second buffer represents the token too, and neither has been released */
-	PM_TOKEN_DETACHED = 2 /* the view was detached, so only the token's second buffer retains the bytes */
+	PM_TOKEN_SHARED = 1,  /* two JavaScript buffers share the token, and neither has been released */
+	PM_TOKEN_DETACHED = 2 /* one of the two buffers was detached, so only the other retains the bytes */
 };
 
 enum pm_refusal {
 	PM_REFUSED_FORKED = 1,
-	PM_REFUSED_TRUNCATED, /* see recovery/truncation.h */
-	PM_REFUSED_REAPED     /* this client lost its byte lock, so other clients reaped it as if it had died */
+	PM_REFUSED_TRUNCATED, /* the store's file was truncated; see recovery/truncation.h */
+	PM_REFUSED_REAPED     /* this client lost the file lock that shows it is alive, so others cleaned it up as dead */
 };
 
 #define PM_WRITE_FAULTS 16u
@@ -85,8 +86,8 @@ _Static_assert(PM_WAIT_BUCKETS <= 64, "a bit each");
 
 /* An object that this process wrote to through a view; see segment/write_fault.h. */
 typedef struct pm_write_fault {
-	uint32_t number; /* 1-based; written last, to publish the record */
-	uint32_t more;   /* if not 0, this is only a count of objects that were not recorded */
+	uint32_t number; /* sequence number, from 1; written last, to publish the record */
+	uint32_t more;   /* if not 0, the number of further objects that got no record; other fields are then unset */
 	uint32_t id[4];
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES];
@@ -94,7 +95,7 @@ typedef struct pm_write_fault {
 
 #define PM_HELD_BLOCKS 4096u
 
-#define PM_WANTED_SLOT UINT32_MAX /* pm_client.shortage.wanted: the last allocation failed for lack of a slot */
+#define PM_WANTED_SLOT UINT32_MAX /* value of shortage.wanted when the last allocation failed for lack of a slot */
 
 struct pm_client;
 
@@ -108,7 +109,7 @@ typedef struct pm_client_size {
 
 /* The last allocation that failed. It determines which objects are spilled or moved to make room. */
 typedef struct pm_client_shortage {
-	uint32_t wanted;     /* granules that exceeded the heap or the quota; or PM_WANTED_SLOT */
+	uint32_t wanted;     /* requested size in granules, or PM_WANTED_SLOT if the object table was full */
 	uint32_t usable;     /* heap granules usable for that allocation; below the capacity if the file system is full */
 	uint64_t file_bytes; /* size of the last spill file requested */
 } pm_client_shortage;
@@ -118,9 +119,9 @@ typedef struct pm_client_file {
 	uint64_t device, inode;
 	char *path;
 	int fd;          /* used to grow and map the file */
-	int lock_fd;     /* holds the lock on this client's byte; never used to probe locks */
-	int probe_fd;    /* probes the locks of other clients */
-	int wake_sender; /* sends to wake sockets */
+	int lock_fd;     /* holds the one-byte file lock that shows this client is alive; never used for probing */
+	int probe_fd;    /* tests other clients' file locks, to see whether they are alive */
+	int wake_sender; /* socket for sending wake-ups to event loops */
 	pm_file_id wake_sender_id;
 	void *lock_page; /* a mapping of lock_fd, which keeps the lock alive if the application closes the descriptor */
 } pm_client_file;
@@ -128,23 +129,24 @@ typedef struct pm_client_file {
 /* This process's lease and handle counts, indexed by slot; see object/holders/holder_bits.h. Under the store's lock. */
 typedef struct pm_client_held {
 	uint32_t *leases, *handles;
-	uint32_t *fixed_leases;         /* leases that use the core's own mapping, and therefore cannot be moved */
+	/* leases in the core's writable mapping; these keep an object from moving to private memory */
+	uint32_t *fixed_leases;
 	uint64_t array_bytes;           /* size of each array */
-	uint8_t blocks[PM_HELD_BLOCKS]; /* [slot >> block_shift] is set if this process may hold objects in that range */
+	uint8_t blocks[PM_HELD_BLOCKS]; /* one flag per block of 2^block_shift slots: this process may hold objects there */
 	uint32_t block_shift;
 } pm_client_held;
 
-/* Views that no longer show the shared pages; see segment/view_mapping.h. */
+/* Tracks this process's views that point to private pages instead of shared memory; see segment/view_mapping.h. */
 typedef struct pm_client_views {
-	uint32_t *cow_states;   /* by slot */
+	uint32_t *cow_states;   /* each slot's copy-on-write state (enum pm_cow_state) */
 	uint32_t cow_count;     /* number of times that an object became copy-on-write */
-	uint32_t covers;        /* number of PRIVATE mappings over the heap; under the store's lock, like private_bytes */
-	uint64_t private_bytes; /* total size of the PRIVATE mappings */
+	uint32_t covers;        /* number of private copies mapped over the heap; guarded by the store's lock */
+	uint64_t private_bytes; /* total size of all private copies; guarded by the store's lock */
 } pm_client_views;
 
-/* Writes through views; see segment/write_fault.h. */
+/* Records of illegal writes to read-only views, to be reported as warnings; see segment/write_fault.h. */
 typedef struct pm_client_write_faults {
-	uint32_t trap; /* a write fault kills the process */
+	uint32_t trap; /* if set, a write to a read-only view kills the process */
 	uint32_t noted, reported, unrecorded;
 	pm_write_fault records[PM_WRITE_FAULTS];
 } pm_client_write_faults;
@@ -152,26 +154,26 @@ typedef struct pm_client_write_faults {
 /* State for surviving a truncation of the file; see recovery/truncation.h. */
 typedef struct pm_client_truncation {
 	const uint8_t *last_table_byte;
-	uint64_t at;          /* zeros are mapped in place of the file from this offset */
-	uint32_t hole_seen;   /* `heap` may contain zero pages, so lock-free reads must not use it */
+	uint64_t at;          /* file offset from which zero pages have replaced the truncated file */
+	uint32_t hole_seen;   /* a fault handler may have mapped zeros into `heap`, so lock-free reads must not use it */
 	uint32_t hole_faults; /* number of threads that may be mapping zero pages into `heap` */
 	uint32_t faults;      /* number of faults treated as transient and retried; bounds the retries */
 } pm_client_truncation;
 
-/* The token table; see object/holders/token.h. Under the store's lock, except `released`. */
+/* The token table; see object/holders/token.h. The store's lock guards all fields except `released`. */
 typedef struct pm_client_tokens {
 	pm_token *chunks[PM_TOKEN_CHUNKS];
-	uint32_t high;     /* the lowest number that was never used */
+	uint32_t high;     /* the lowest token number that has never been allocated */
 	uint32_t free;     /* head of the free list */
-	uint32_t live;     /* tokens that are not ended yet */
-	uint32_t draining; /* tokens popped from `released` but not yet ended */
+	uint32_t live;     /* number of tokens that still hold a lease, handle or draft */
+	uint32_t draining; /* head of the list of tokens taken from `released` that still need processing */
 	uint32_t released; /* stack of tokens whose deallocator has run; any thread pushes without a lock */
 } pm_client_tokens;
 
-/* This process's open stores on the segment. Under the registry's mutex. */
+/* This process's open stores on the segment. Guarded by pm_registry_mutex. */
 typedef struct pm_client_stores {
 	struct plasmid_store *first;
-	uint64_t only_socket; /* if exactly one of these stores has a wake socket, its name; otherwise 0 */
+	uint64_t only_socket; /* name of the wake-up socket if exactly one of these stores has one; otherwise 0 */
 	uint32_t count;
 	uint32_t last_index;
 } pm_client_stores;
@@ -182,33 +184,34 @@ typedef struct pm_client_prefault {
 	uint32_t mapping; /* enum pm_ahead */
 } pm_client_prefault;
 
-/* The notifier thread. plasmid_open sets the callbacks. */
+/* State of the notifier thread, which wakes this process's event loops. plasmid_open sets the callbacks. */
 typedef struct pm_client_notifier {
 	pm_thread thread;
 	bool running;
 	bool (*detach_unused)(struct pm_client *client); /* detaches the client if it has no stores or tokens */
-	void (*end_late)(struct pm_client *client);      /* finishes deferred closes and closes dropped stores */
-	uint32_t compaction_requested;                   /* the thread should check the spill files */
+	/* finishes deferred closes, and closes stores the application abandoned */
+	void (*end_late)(struct pm_client *client);
+	uint32_t compaction_requested; /* the thread should check whether spill files need compacting */
 	uint32_t stop;
-	uint64_t wake_key; /* copied from this client's record, which a truncation may destroy */
+	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
 } pm_client_notifier;
 
-/* The client's entry in this process's registry; see process/closed_stores.h. Under the registry's mutex. */
+/* The client's entry in this process's registry; see process/closed_stores.h. Guarded by pm_registry_mutex. */
 typedef struct pm_client_registration {
 	struct pm_client *next;
 	uint32_t refs;   /* number of plasmid_stores, open or closed, that refer to the client */
-	uint32_t hidden; /* skipped by registry lookups */
+	uint32_t hidden; /* if set, registry lookups skip this client */
 } pm_client_registration;
 
 typedef struct pm_client {
 	/* the mappings */
 	uint8_t *base;            /* the whole file, for reading and writing */
-	const uint8_t *heap;      /* payload, read-only: the memory of views */
-	const uint8_t *heap_peek; /* payload for lock-free reads; never hidden by private pages */
+	const uint8_t *heap;      /* read-only mapping of the heap, which views point into */
+	const uint8_t *heap_peek; /* second read-only mapping, for lock-free reads; always shows the shared pages */
 	uint8_t *heap_writable;
-	uint8_t *mapped_windows; /* parts of heap_writable that this process has mapped: see segment/map_for_write.h */
+	uint8_t *mapped_windows; /* marks the prefaulted 64 KiB windows of heap_writable; see segment/map_for_write.h */
 	pm_superblock *super;
-	pm_plan plan; /* copied at open */
+	pm_plan plan; /* the store's fixed layout, copied from the file at open */
 	pm_client_size size;
 
 	/* the tables, at their offsets from `base` */
@@ -228,22 +231,23 @@ typedef struct pm_client {
 	pm_spill_file *spill_files;
 
 	pm_client_shortage shortage;
-	void *spill_attached[PM_SPILL_DIRECTORIES]; /* see spill/orphan_directories.h */
+	void *spill_attached[PM_SPILL_DIRECTORIES]; /* marks each spill directory as in use; see spill/orphan_directories.h */
 	pm_client_file file;
 
-	/* this process */
+	/* this process's identity and state as a client */
 	pm_process process;
 	uint32_t slot, epoch, lock_word;
 	uint64_t lock_timeout_ns;
 	pm_thread lock_thread;              /* the thread of this process that holds the lock, or 0 */
-	pm_pending_wakeups pending_wakeups; /* under the store's lock */
-	uint32_t quota;                     /* granules; 0: none */
-	uint32_t index;                     /* in the registry of this process */
+	pm_pending_wakeups pending_wakeups; /* wake-ups to deliver on unlock; guarded by the store's lock */
+	uint32_t quota;                     /* heap granules that this client's objects may use; 0: no limit */
+	uint32_t index;                     /* position in this process's registry of clients */
 	bool enlisted;                      /* this client's record is published; true from attach to detach */
-	bool has_detached;                  /* some token has been PM_TOKEN_DETACHED */
+	bool has_detached;                  /* set once any token has entered the state PM_TOKEN_DETACHED */
 	bool owns_pins;                     /* there may be pins to release when this process exits */
-	bool copied_in_use;                 /* the file was copied while in use; cleared once plasmid_open has reported it */
-	uint32_t refused;                   /* enum pm_refusal: the reason why all calls fail, or 0 */
+	/* the file is a copy of a store that was in use; cleared once plasmid_open reports it */
+	bool copied_in_use;
+	uint32_t refused; /* enum pm_refusal: the reason why all calls fail, or 0 */
 	/* Rebuilds the derived tables after a crash or a fault under the lock. A function pointer, set by plasmid_open,
 	 * because segment/lock.c is in a lower layer than recovery/rebuild.c. */
 	int32_t (*repair)(struct pm_client *client);
@@ -263,32 +267,33 @@ typedef struct pm_client {
 	struct {
 		uint64_t until_ns;
 		uint32_t servers;
-	} server_seen;       /* cache for pm_server_fetches; under the lock */
-	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/structures/claims.h */
+	} server_seen;       /* caches a positive result of pm_server_fetches; guarded by the lock */
+	uint64_t claimed_ns; /* when this process last waited for a lock or semaphore; see object/structures/claims.h */
 
 	pm_client_prefault prefault;
 	pm_client_notifier notifier;
 	struct pm_io_thread *io_thread; /* performs blocking disk I/O; NULL until needed */
 	pm_client_registration registration;
 
-	/* These fields come last because a late deallocator may still read or increment them after the struct has been reused
-	 * for another client. Such an access is harmless. */
-	uint32_t late;           /* a store was dropped, or closed without the lock: the notifier thread must finish it */
-	uint32_t closing;        /* only leases remain, so the deallocator wakes the notifier thread */
+	/* The remaining fields come last because a buffer's deallocator may still read or increment them after this struct
+	 * has been reused for another client. Such an access is harmless. */
+	/* the notifier thread must finish closing a store that was abandoned or closed without the lock */
+	uint32_t late;
+	uint32_t closing;        /* all stores are closed but views remain, so releasing a view wakes the notifier thread */
 	uint32_t notifier_wakes; /* process-private futex */
 } pm_client;
 
 #define PM_PREALLOCATION_SIZES 8u  /* objects of up to this many granules are preallocated */
-#define PM_PREALLOCATION_SLOTS 32u /* entries that one critical section reserves */
+#define PM_PREALLOCATION_SLOTS 32u /* number of entries preallocated per batch */
 
 /* Reserved entries of one size for later puts; see object/space/reservation.h. */
 typedef struct pm_preallocation {
 	uint32_t count, puts;
-	uint32_t summed; /* used instead of `count` in a store with checksums, so that the fast path sees no entries */
+	uint32_t summed; /* replaces `count` if checksums are on, so that the fast put, which writes none, finds no entries */
 	uint32_t tokens[PM_PREALLOCATION_SLOTS];
 } pm_preallocation;
 
-#define PM_DEFERRED_TOUCHES 1024u /* reads that a store buffers until it next holds the lock */
+#define PM_DEFERRED_TOUCHES 1024u /* maximum number of reads whose LRU update can wait for the lock */
 
 /* A read whose recency update was deferred because another thread held the lock. */
 typedef struct pm_use {
@@ -298,9 +303,9 @@ typedef struct pm_use {
 /* A subscription to events; see api/subscribe.c. */
 typedef struct pm_subscription {
 	bool open;
-	uint32_t token; /* counts as one of the client's tokens, so the client stays attached while subscribed */
+	uint32_t token; /* keeps the client attached to the store while the subscription is open */
 	uint32_t kinds; /* bits of enum plasmid_event_kind */
-	uint32_t walk;  /* the next slot to check for existing objects; 0: done */
+	uint32_t walk;  /* next slot in the initial scan that reports existing objects; 0: scan finished */
 	uint64_t cell;  /* ring position of the next event; if that cell's number is not `number`, it was overwritten */
 	uint64_t number;
 } pm_subscription;
@@ -322,21 +327,22 @@ struct plasmid_store {
 	uint32_t index;
 	uint32_t closed;
 	bool late;     /* closed, but its tokens are not ended yet because the lock was busy */
-	bool kept;     /* do not recycle this store's exchange buffer when the store closes */
-	bool claimed;  /* a thread is about to close it; this and the next four are under the registry's mutex */
+	bool kept;     /* if set, closing the store does not recycle its `exchange` buffer */
+	bool claimed;  /* a thread is about to close it; pm_registry_mutex guards this and the next four fields */
 	bool dropped;  /* the application no longer references it; see process/closed_stores.h */
 	bool finished; /* closed and fully cleaned up */
 	struct plasmid_store *previous, *next_dropped;
-	int wake_socket; /* the socket that wakes the thread's event loop, which owns it; -1: none */
+	int wake_socket; /* socket that wakes this thread's event loop; the loop owns it; -1: none */
 	uint64_t wake_socket_name;
-	uint32_t armed; /* the event loop has an active watch */
-	/* whether this thread waits, and the generations it has seen; see segment/awaited_names.h */
+	uint32_t armed; /* the event loop has asked to be woken when something changes */
+	/* Whether this thread is waiting, and the notification counts at which its last finished and its current round of
+	 * name lookups began; see segment/awaited_names.h. */
 	uint32_t waits, seen, lookup_generation;
 	uint32_t wake_sent; /* a wake-up is pending */
 	uint32_t events;
 	uint32_t destroyed_reported; /* the event loop has been notified of the store's destruction */
-	uint32_t space_seen;         /* the client's wake word before the last search for space */
-	uint32_t collected;          /* the last value of superblock.collect that this store's thread has handled */
+	uint32_t space_seen;         /* value of the client's `wake` counter before this store last tried to allocate */
+	uint32_t collected;          /* last garbage collection request (superblock.collect) that this thread handled */
 	plasmid_exchange *exchange;
 	void *rows;
 	uint64_t rows_bytes;
@@ -347,9 +353,10 @@ struct plasmid_store {
 	uint32_t subscription_count;
 	uint32_t deferred_touch_count;
 	pm_use deferred_touches[PM_DEFERRED_TOUCHES]; /* in the order of use */
-	uint32_t session; /* slot of the draft that represents this store in its claims; 0: none yet */
+	uint32_t session; /* slot of the empty draft that identifies this thread in locks and channels; 0: none yet */
 	uint64_t session_word;
-	uint64_t turn_ns; /* when this store's turn began on claim key `turn_key` of the structure in `turn_slot` */
+	/* start of the period in which this thread may retake lock `turn_key` in `turn_slot` ahead of waiters */
+	uint64_t turn_ns;
 	uint64_t turn_key;
 	uint32_t turn_slot;
 	pm_receive_user receives;
@@ -366,7 +373,7 @@ static inline pm_entry *pm_entry_at(const pm_client *client, uint32_t slot) {
 static inline uint32_t pm_state_of(const pm_entry *entry) {
 	return pm_word_state(pm_load(&entry->word));
 }
-/* Follows a link to an entry, checking its bounds. Requires the lock. */
+/* Returns the entry for a slot number read from a list link, verifying that it is in range. Requires the lock. */
 static inline pm_entry *pm_entry_linked(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(slot != 0 && slot <= client->plan.max_objects);
 	return pm_entry_at(client, slot);
@@ -377,7 +384,7 @@ static inline uint32_t pm_slots_used(const pm_client *client) {
 	PM_VERIFY(used <= client->super->entries_reserved && used <= client->plan.max_objects);
 	return used;
 }
-/* Returns the record of the client that created the object with this word. */
+/* Returns the client record of an object's creator, given the `word` field of the object's entry. */
 static inline pm_client_record *pm_creator_of(const pm_client *client, uint64_t word) {
 	PM_VERIFY(pm_word_creator(word) - 1 < client->plan.max_clients);
 	return &client->records[pm_word_creator(word) - 1];
@@ -405,7 +412,8 @@ static inline uint32_t pm_max_objects(const pm_client *client) {
 static inline bool pm_oversize(const pm_client *client, const pm_entry *entry) {
 	return __builtin_expect(client->locations != NULL, 0) && pm_load_relaxed(&entry->start) == PM_ON_DISK;
 }
-/* Returns the payload for reads under the lock. Private pages (segment/view_mapping.h) never hide it. */
+/* Returns an object's payload, for reading under the lock. This mapping always shows the shared bytes, even if a view
+ * of the object has become copy-on-write (segment/view_mapping.h). */
 static inline const uint8_t *pm_payload(const pm_client *client, const pm_entry *entry) {
 	return client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
 }
@@ -449,8 +457,8 @@ static inline const uint8_t *pm_name_unlocked(const pm_client *client, const pm_
 	return NULL;
 }
 
-/* Returns the slot of the object to which a contained ref refers, or 0 if it no longer exists. A ref has no checksum,
- * so its slot may have any value. `used` is pm_slots_used. Requires the lock. */
+/* Returns the slot of the object that a contained ref points to, or 0 if that object no longer exists. A ref has no
+ * checksum, so its slot is checked against `used`, the result of pm_slots_used. Requires the lock. */
 static inline uint32_t pm_reference_slot_within(const pm_client *client, const pm_reference *reference, uint32_t used) {
 	uint32_t slot = reference->slot;
 	if (slot == 0 || slot > used)

@@ -44,8 +44,8 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 		pm_cow_set(word, PM_COW_SHARED);
 		return 0;
 	}
-	/* Increment `cow_count` before remapping. Afterwards another thread can write without faulting, and that thread's
-	 * next get must see the new count. */
+	/* Increment `cow_count` before remapping. Once the pages are remapped, another thread can write to them without
+	 * faulting, and its next read of the object must already see the new count. */
 	pm_add(&seen->client->views.cow_count, 1);
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);

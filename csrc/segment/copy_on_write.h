@@ -31,12 +31,12 @@ int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 /* Sets the copy-on-write state (enum pm_cow_state) in the low bits of *word. */
 void pm_cow_set(uint32_t *word, uint32_t cow_state);
 
-/* Waits briefly for another thread that has claimed a mapping and is inside a system call. Sleeps instead of
- * spinning, because that thread may have a lower priority. */
+/* Waits briefly while another thread finishes changing a mapping. Sleeps instead of spinning, because that thread may
+ * have a lower priority. */
 void pm_cow_wait(void);
 
-/* Maps zeros over the page of a DISK mapping that raised SIGBUS, and marks the mapping copy-on-write. Returns false
- * if out of memory. Called from the signal handler. */
+/* Handles SIGBUS in a mapping of a file on disk: maps zeros over the faulting page and marks the mapping copy-on-write.
+ * Returns false if out of memory. Called from the signal handler. */
 bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address);
 
 /* Returns true if part of the draft's mapping was replaced with zeros, losing bytes written to it. */

@@ -7,7 +7,7 @@
 #include "platform/wake_socket.h"
 #include "platform/bytelock.h"
 
-#define CLOSED (-1) /* closed on detach; never reopened */
+#define CLOSED (-1) /* descriptor value: closed on purpose when the client detached, so never reopened */
 #define LOST (-2)
 
 static int reopen(const pm_client *client) {
@@ -27,8 +27,8 @@ static int reopen(const pm_client *client) {
 	return -1;
 }
 
-/* Returns the descriptor at `location`, replacing it first if it is stale. If threads race, only one replacement is
- * kept. */
+/* Returns the descriptor at `location`, reopening the store's file first if the descriptor no longer refers to it. If
+ * threads race to reopen it, only one new descriptor is kept. */
 static int checked_fd(const pm_client *client, const int *location) {
 	int fd = pm_load(location);
 	if (__builtin_expect(fd == CLOSED || pm_file_is(fd, pm_client_file_id(client)), 1))
@@ -52,7 +52,7 @@ int pm_wake_sender_fd(const pm_client *client) {
 	int fd = pm_load(&client->file.wake_sender);
 	if (__builtin_expect(fd == CLOSED || pm_file_is(fd, client->file.wake_sender_id), 1))
 		return fd;
-	/* The socket was closed by mistake, so open a new one. The mutex ensures that only one thread does. */
+	/* Other code in this process closed the socket, so open a new one. The mutex ensures that only one thread does. */
 	static pm_mutex mutex = PM_MUTEX_INIT;
 	pm_client *own = (pm_client *)(uintptr_t)client;
 	pm_mutex_lock(&mutex);

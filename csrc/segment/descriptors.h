@@ -29,7 +29,8 @@ int pm_wake_sender_fd(const pm_client *client);
 /* Returns the error to report when a descriptor cannot be recovered. */
 int32_t pm_descriptor_lost(const pm_client *client);
 
-/* Holds the lock on the client's byte until pm_lock_file_drop or process exit. Errors: NO_MEMORY, SYSTEM. */
+/* Keeps the file lock that shows this client is alive until pm_lock_file_drop or process exit, even if its descriptor
+ * is closed. Errors: NO_MEMORY, SYSTEM. */
 int32_t pm_lock_file_keep(pm_client *client);
 void pm_lock_file_drop(pm_client *client);
 

@@ -14,8 +14,8 @@ static inline uint16_t pm_entry_location_checksum(uint64_t bytes, uint64_t exten
 	return (uint16_t)(sum >> 48 ^ sum >> 24);
 }
 
-/* Returns the checksums of the fields that never change after the seal: the location in the lower half, the name in the
- * upper half. Requires the lock, unless this client is creating the entry. */
+/* Returns two 16-bit checksums of the fields that never change after the seal. The lower half covers the object's
+ * location, and the upper half its id and name fields. Requires the lock, unless this client is creating the entry. */
 static inline uint32_t pm_entry_checksum(const pm_entry *entry) {
 	uint64_t name = pm_mix((uint64_t)entry->id[0] << 32 | entry->id[1], 0x9e3779b97f4a7c15ull);
 	name ^= pm_mix((uint64_t)entry->id[2] << 32 | entry->id[3], 0xa0761d6478bd642full);
@@ -45,10 +45,10 @@ static inline bool pm_entry_retainable(const pm_entry *entry) {
 /* Checks that the extent is inside the heap. */
 bool pm_entry_in_heap(const pm_client *client, const pm_entry *entry);
 
-/* Checks that the object's parts fit in its granules, regardless of the extent's position. */
+/* Checks that the object's payload, refs and name fit in its extent. Does not check where the extent lies. */
 bool pm_entry_fits(const pm_entry *entry);
 
-/* Combines the two checks above, and also checks that a large object occupies whole pages. */
+/* Combines pm_entry_in_heap and pm_entry_fits, and also checks that a large object occupies whole pages. */
 bool pm_entry_in_bounds(const pm_client *client, const pm_entry *entry);
 
 /* Checks that a SEALED entry is unchanged since it was sealed. */

@@ -13,7 +13,7 @@ typedef struct fact {
 #define BIT(field) {0, 0} /* a bit field has no offset, so only its position in the list is hashed */
 #define ALL {0, sizeof(T)}
 
-/* A field added in a released layout's padding, which that release can ignore. Does not affect the fingerprint. */
+/* Lists a field that was added in former padding. Older releases ignore it, so it is left out of the fingerprint. */
 #define ADDED(field)
 
 #define T pm_plan

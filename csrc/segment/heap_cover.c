@@ -6,7 +6,7 @@
 #include "platform/atomic.h"
 #include "platform/memory.h"
 
-/* Maps the store's file back over the object's extent in the HEAP mapping. */
+/* Remaps the object's pages in the read-only heap mapping from the store's file, replacing any private pages. */
 static bool map_file_again(const pm_client *client, uint32_t slot) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	uint64_t page = client->plan.page, from = of.at & ~(page - 1), to = pm_align(of.at + of.bytes, page);
@@ -15,8 +15,8 @@ static bool map_file_again(const pm_client *client, uint32_t slot) {
 	       0;
 }
 
-/* Discards the private pages, so that the mapping shows the file again but stays private. Unlike remapping part of a
- * mapping, this works even at the kernel's limit on mappings. */
+/* Discards the object's copy-on-write pages, so that reads see the file's contents again. Unlike remapping, this works
+ * even when the process has reached the kernel's limit on the number of mappings. */
 static bool drop_private_pages(const pm_client *client, uint32_t slot) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	void *at = (void *)((uintptr_t)client->heap + of.at);

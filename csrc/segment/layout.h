@@ -45,7 +45,8 @@
 
 #define PM_MAGIC 0x31644d534c50ull /* "PLSMd1" */
 #define PM_LAYOUT_VERSION 6u
-/* incremented when a field changes meaning but not offset, which the fingerprint cannot detect */
+/* Increment this when a field changes meaning but keeps its offset, because the layout fingerprint cannot detect
+ * that. */
 #define PM_LAYOUT_MEANING 2u
 #define PM_PAGE 4096u
 #define PM_HEAP_ALIGNMENT 65536u /* heap offset in the file: the largest page size of any supported system */
@@ -53,22 +54,25 @@
 #define PM_PAGE_GRANULES 64u     /* granules in a page */
 #define PM_LARGE_BYTES 32768u    /* objects of at least this size own whole pages and are read in place */
 #define PM_WAIT_BUCKETS 64u      /* hash buckets; a collision only causes a spurious wake-up */
-#define PM_EVENT_CELLS 16384u    /* a power of two */
-#define PM_TOMBSTONES 1024u      /* freed ids remembered after their slots are reused */
+#define PM_EVENT_CELLS 16384u    /* size of the event ring; must be a power of two */
+#define PM_TOMBSTONES 1024u      /* number of freed ids that are remembered after their slots are reused */
 #define PM_MAX_CLIENTS 1024u
-#define PM_FIRST_SLOTS 1024u /* entries and nodes that a new store reserves, unless its maximum is lower */
+#define PM_FIRST_SLOTS 1024u /* initial number of object entries and heap nodes, unless the store's limit is lower */
 #define PM_MIN_CAPACITY (1u << 20)
 #define PM_MAX_CAPACITY (1ull << 37) /* 2^31 granules */
-#define PM_NO_OLDEST UINT32_MAX      /* special value of pm_client_record.oldest; see object/space/quota.h */
+#define PM_NO_OLDEST UINT32_MAX      /* value of pm_client_record.oldest if the client has no evictable objects */
 #define PM_DESTROYED 0x64616564u     /* marks a destroyed store; no single flipped bit produces this value */
 #define PM_SPILL_DIRECTORIES 8u
-#define PM_SPILL_PATH 256u                  /* bytes of a directory's path, including the terminator */
-#define PM_SPILL_FILES 4096u                /* maximum number of files at a time */
-#define PM_LOCK_BYTES_AT (1ull << 40)       /* offset of the clients' lock bytes, far beyond the end of the file */
-#define PM_WAIT_ROWS (PM_WAIT_BUCKETS + 2u) /* one more for events, and one for requests */
-#define PM_PROMISE_HEADS (1u << 18)         /* maximum per store */
+#define PM_SPILL_PATH 256u   /* bytes of a directory's path, including the terminator */
+#define PM_SPILL_FILES 4096u /* maximum number of spill files at a time */
+/* file offset of the bytes that clients lock to show they are alive; far past the end */
+#define PM_LOCK_BYTES_AT (1ull << 40)
+/* the hash buckets, plus one row for event subscribers and one for the server */
+#define PM_WAIT_ROWS (PM_WAIT_BUCKETS + 2u)
+#define PM_PROMISE_HEADS (1u << 18) /* maximum number of hash buckets in the index of promised objects */
 
-/* Superblock flags. A single flipped bit cannot produce these values, and a rebuild repairs a few wrong bits. */
+/* Values of on/off fields in the superblock. They are multi-bit patterns, so that one flipped bit cannot turn a field
+ * on and a rebuild can repair a few wrong bits. */
 #define PM_PROMISES 0x6d6f7270u /* the promise tables are allocated */
 #define PM_NODE 0x65646f6eu     /* the store is a node of a cluster */
 #define PM_SUMS 0x736d7573u     /* payloads are checksummed, and the checksum table is allocated */
@@ -80,33 +84,33 @@ typedef struct pm_client_record {
 	uint32_t epoch;
 	uint32_t state; /* enum pm_client_state */
 	uint32_t pid;   /* for diagnostics; liveness is determined by the OFD lock */
-	uint32_t file;  /* low bits of the inode that the client opened; reveals that a file is a copy */
+	uint32_t file;  /* low bits of the inode that the client opened; a mismatch shows that the file was copied */
 	uint64_t opened_ms;
-	uint64_t charge;        /* derived; granules that its objects use, packed with its epoch; see object/space/quota.h */
-	uint32_t quota;         /* maximum granules of its objects; 0: no limit */
-	uint32_t oldest;        /* derived: a hint for its oldest evictable object */
-	uint32_t subscriptions; /* number of its stores' subscriptions; super.subscribers is the sum */
+	uint64_t charge;        /* derived: epoch << 32 | granules counted against the quota; see object/space/quota.h */
+	uint32_t quota;         /* heap granules that the client's objects may use; 0: no limit */
+	uint32_t oldest;        /* derived: slot at which to start searching for the client's oldest evictable object */
+	uint32_t subscriptions; /* number of the client's event subscriptions; superblock.subscribers sums all clients */
 	uint32_t waiting;       /* threads waiting for an object or a name, including those currently rechecking */
 	uint8_t pad[16];
-	uint32_t wake;         /* 64: futex for blocked threads; incremented to make them recheck */
+	uint32_t wake;         /* at byte 64: futex for blocked threads; incremented to make them recheck */
 	uint32_t blocked;      /* number of blocked threads; the futex wake is skipped if 0 */
 	uint32_t notifier_seq; /* futex for the notifier thread; incremented when an event loop should recheck */
 	uint32_t loop_waiting; /* an event loop is waiting; the notifier thread is not woken otherwise */
-	uint32_t collect;      /* the last value of superblock.collect that this client has handled */
+	uint32_t collect;      /* last garbage collection request (superblock.collect) that this client handled */
 	uint32_t preallocated; /* entries reserved by this client; already counted in superblock.objects and sealed_total */
-	uint64_t wake_socket;  /* socket of the only waiting event loop; 0: the notifier thread wakes all loops */
-	uint64_t wake_key;     /* key of all wake sockets of this client */
-	uint32_t wake_seq;     /* incremented when another client wakes the notifier thread to wake the loops */
+	uint64_t wake_socket;  /* socket to wake directly if only one event loop waits; 0: wake the notifier thread instead */
+	uint64_t wake_key;     /* key that must accompany a wake-up sent to any of this client's sockets */
+	uint32_t wake_seq;     /* incremented to ask the notifier thread to wake this client's event loops */
 	uint32_t notifying;    /* the client has released the lock but not yet notified the waiters */
-	uint64_t started;      /* process start time in clock ticks; with pid and namespace, a fallback liveness check */
+	uint64_t started;      /* process start time in clock ticks; identifies the process if it loses its file lock */
 	uint32_t pid_namespace;
-	uint32_t awaited_ms;     /* monotonic time when the first group was added to awaited_groups */
-	uint64_t awaited_groups; /* groups of names for which this client was woken, but which it has not read yet */
-	uint32_t awaited_since;  /* superblock.clock when the first of those groups was added */
+	uint32_t awaited_ms;     /* monotonic time at which eviction protection for awaited_groups was started or renewed */
+	uint64_t awaited_groups; /* hash groups of names that the client was woken for but has not looked up yet */
+	uint32_t awaited_since;  /* superblock.clock when awaited_groups last became non-empty */
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
-	uint32_t woken_groups;   /* name and id groups woken since the client last polled; see plasmid_woken */
+	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the last plasmid_woken */
 	uint32_t mapped;         /* heap granules that the client has mapped; see segment/capacity.h */
-	uint8_t tail[40];        /* 0: for future fields */
+	uint8_t tail[40];        /* zeroed; reserved for future fields */
 } pm_client_record;
 
 enum pm_serves {
@@ -123,7 +127,7 @@ enum pm_client_state {
 
 /* ---- an object's entry (128 bytes) ---------------------------------------------------------------
  *
- *   word   [ version:32 | creator slot + 1 : 16 | reservation : 8 | state : 8 ]   one store changes the state
+ *   word   [ version:32 | creator slot + 1 : 16 | reservation : 8 | state : 8 ]   one atomic write changes the state
  *
  *   (absent) --create--> CREATED --seal--> SEALED --free--> FREED --last lease and handle--> (absent)
  *                           |                 \--evict (nothing refers to it)--------------> (absent)
@@ -150,52 +154,52 @@ enum pm_client_state {
 typedef struct pm_entry {
 	uint64_t word;
 	uint32_t id[4];
-	uint64_t bytes; /* payload: in-band bytes, table, buffers */
+	uint64_t bytes; /* payload size: in-band bytes, buffer table and buffers */
 	union {
 		struct {
 			uint32_t start;    /* extent: first granule */
 			uint32_t granules; /* extent: length */
 		};
-		uint64_t extent; /* start and granules as one word; `parts` is analogous */
+		uint64_t extent; /* start and granules as one word, for atomic access */
 	};
 	union {
 		struct {
-			uint32_t inband;  /* bytes */
-			uint32_t buffers; /* count; a table {offset, bytes}[buffers] follows the in-band bytes, 8-aligned */
+			uint32_t inband;  /* size of the in-band data, in bytes */
+			uint32_t buffers; /* number of buffers; their {offset, bytes} table follows the in-band data, 8-aligned */
 		};
 		uint64_t parts;
 	};
-	uint32_t references; /* count; pm_reference[] follows the payload, 8-aligned */
+	uint32_t references; /* number of contained refs; their pm_reference array follows the payload, 8-aligned */
 	uint32_t linked;     /* how many of its references have been added to their targets' `contained` counts */
 	uint32_t check;      /* checksums of the immutable fields, written before SEALED: see segment/entry.h */
 	uint32_t creator_epoch;
 	uint64_t name_order; /* if two SEALED objects have the same name, the greater value wins */
 	uint64_t stamp;      /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
 	uint32_t pins;
-	uint16_t name_bytes;    /* the name follows the references; 0: none, or unbound */
-	uint16_t name_capacity; /* bytes of name written at creation (immutable) */
+	uint16_t name_bytes;    /* length of the name, which is stored after the refs; 0: no name, or name removed */
+	uint16_t name_capacity; /* length of the name at creation; never changes */
 	uint32_t made_s;        /* creation time, in Unix seconds */
-	/* the remaining fields are derived */
+	/* After a crash, a rebuild recomputes the remaining fields, except any marked "primary". */
 	uint32_t contained; /* number of container objects that hold a ref to this one */
 	uint32_t node;      /* heap node of the extent, 0: none */
 	union {
-		uint32_t free_next;   /* ABSENT: the free list */
-		uint32_t pin_records; /* otherwise: the first record that pins the object; see object/holders/pin.h */
+		uint32_t free_next;   /* in an unused (ABSENT) slot: the next slot in the free list */
+		uint32_t pin_records; /* in a used slot: the object's first pin record; see object/holders/pin.h */
 	};
 	uint32_t name_next;
 	uint32_t list_prev,
-			list_next;     /* evictable objects; list_next also links the containers that release their references */
+			list_next;     /* eviction list links; list_next also queues removed containers whose refs await release */
 	uint8_t evictable; /* enum pm_evictable_state */
 	uint8_t in_drop;
 	uint8_t named : 1, charged : 1, marked : 1; /* marked: some client's `oldest` hint may point to this entry */
-	uint8_t name_pins : 1;                      /* primary: its name pins the object while it is bound */
+	uint8_t name_pins : 1;                      /* primary: the object is pinned for as long as it has its name */
 	uint8_t promised : 1;                       /* it has a row in the table of promises */
 	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
-	uint8_t reserves;                           /* primary: a CREATED object has reserved its name */
+	uint8_t reserves;                           /* primary: the object reserves its name while still a draft (CREATED) */
 	uint32_t name_hash;
 	union {
-		uint32_t cold;       /* CREATED: granules at the end of the extent that were untouched when it was allocated */
-		uint32_t expires_at; /* SEALED: see object/eviction/expiry.h */
+		uint32_t cold;       /* while CREATED: number of granules at the extent's end that had never been written */
+		uint32_t expires_at; /* once SEALED: monotonic expiry time; see object/eviction/expiry.h */
 	};
 } pm_entry;
 
@@ -218,27 +222,29 @@ typedef struct pm_event {
 	uint64_t at_ms; /* Unix time */
 	uint64_t bytes; /* payload size; for a DEATH event, the client's opened_ms */
 	uint32_t id[4];
-	uint32_t slot;       /* of the object, or of the dead client */
+	uint32_t slot;       /* slot of the object or, for a DEATH event, of the dead client */
 	uint32_t pid;        /* the process that caused the event, or that died */
 	uint16_t kind;       /* enum plasmid_event_kind */
-	uint16_t name_bytes; /* the name is in the cells that follow */
+	uint16_t name_bytes; /* length of the object's name, which is stored in the ring cells after this record */
 	uint8_t pad[12];
 } pm_event;
 
 /* ---- a promised object (40 bytes per slot) --------------------------------------------------------
- * The checksum covers the id and the home, so it also proves that the entry in this slot is a promised object. */
+ * `check` is a checksum of the object's id and home node, so a match also proves that the entry in this slot is a
+ * promised object. */
 typedef struct pm_promise {
 	uint64_t node;  /* the node that owns the object (its home); 0 if a local process will create it */
-	uint32_t slot;  /* the object's slot on that node; if `node` is 0, 1 + the responsible client's slot */
-	uint32_t check; /* 0: the row is free */
-	/* the remaining fields are derived */
-	uint32_t next; /* in the index by id */
+	uint32_t slot;  /* the object's slot on that node; if `node` is 0, 1 + the slot of the client that must create it */
+	uint32_t check; /* checksum; 0: the row is free */
+	/* After a crash, a rebuild recomputes the remaining fields. */
+	uint32_t next; /* next slot in the same hash chain of the id index */
 	uint32_t list_next, list_prev;
-	uint32_t server;    /* superblock.servers at the last request */
-	uint32_t failed_ms; /* monotonic time of `failure`; a free row keeps its old `check` here, to validate `node` */
-	int16_t failure;    /* error code of the last request, or 0 */
-	uint8_t priority;   /* priority of the pending request; 0: none */
-	uint8_t list;       /* enum pm_promise_list */
+	uint32_t server; /* superblock.servers when the object was requested, to detect a change of server */
+	/* monotonic time of `failure`; in a freed row, the old `check`, so that `node` can still be verified */
+	uint32_t failed_ms;
+	int16_t failure;  /* error code of the last request, or 0 */
+	uint8_t priority; /* priority of the pending request; 0: none */
+	uint8_t list;     /* enum pm_promise_list */
 } pm_promise;
 
 enum pm_promise_list {
@@ -249,7 +255,7 @@ enum pm_promise_list {
 };
 #define PM_PROMISE_LISTS 3u
 
-/* The ends of a list of promised objects. */
+/* First and last slot of a list of promised objects. */
 typedef struct pm_promise_ends {
 	uint32_t first, last;
 } pm_promise_ends;
@@ -267,12 +273,13 @@ typedef struct pm_disk_location {
 	uint64_t sum;         /* checksum of the payload */
 	uint64_t trailer;
 	uint64_t target;   /* extent being restored into; valid while the `restorer` client is alive */
-	uint32_t restorer; /* lock word of the client that restores it, or 0 */
+	uint32_t restorer; /* identifies (by lock word) the client that is reading the object back into memory, or 0 */
 	uint32_t check;    /* checksum of `sum` and the entry's immutable fields */
-	/* the remaining fields are derived, or hints */
+	/* The remaining fields are only hints, or are recomputed by a rebuild after a crash. */
 	uint32_t target_node;
 	uint32_t used_version; /* the version of the object to which `used` belongs */
-	uint64_t used;         /* superblock.clock at its last use, updated once per spill pass; see spill/victims.h */
+	/* superblock.clock at a recent use; updated at most once per spill pass; see spill/victims.h */
+	uint64_t used;
 	uint64_t reserved;
 } pm_disk_location;
 
@@ -289,24 +296,24 @@ typedef struct pm_spill_file {
 	uint64_t number; /* the file's name; never reused */
 	uint64_t bytes;
 	uint32_t state;
-	uint32_t owner; /* lock word, or 0 */
+	uint32_t owner; /* identifies (by lock word) the client that is working on the file, or 0 */
 	uint32_t check; /* checksum of `number` and `bytes`; see pm_file_check */
-	uint32_t live;  /* derived: disk locations that refer to it */
+	uint32_t live;  /* derived: number of objects stored in the file */
 	uint64_t live_bytes;
 } pm_spill_file;
 
 /* The state of spilling in a store. */
 typedef struct pm_spill {
-	/* immutable; the plan's spill_sum is the checksum of these and of the limits */
+	/* Immutable. The plan's spill_sum is a checksum of these paths, `limit` and `file_bytes`. */
 	char directories[PM_SPILL_DIRECTORIES][PM_SPILL_PATH];
-	uint64_t limit;            /* bytes of all files; immutable */
-	uint64_t file_bytes;       /* size of a multi-object file; immutable */
-	uint64_t numbers;          /* the last number used */
-	uint32_t busy;             /* lock word of the client that is spilling */
-	uint32_t needs_compaction; /* less than half of some file is live */
+	uint64_t limit;            /* maximum total size of all spill files, in bytes; immutable */
+	uint64_t file_bytes;       /* target size of a file that holds several objects; immutable */
+	uint64_t numbers;          /* the most recently assigned spill file number */
+	uint32_t busy;             /* identifies (by lock word) the client that is spilling, or 0 */
+	uint32_t needs_compaction; /* set when live objects fill less than half of some spill file */
 	uint64_t mark;             /* superblock.clock when the last spill pass began */
 	uint64_t spilled_total, restored_total;
-	/* derived */
+	/* totals that a rebuild recomputes */
 	uint64_t disk_bytes;
 	uint64_t spilled_bytes;
 	uint32_t spilled;
@@ -319,36 +326,36 @@ typedef struct pm_spill {
 typedef struct pm_plan {
 	uint64_t magic;
 	uint32_t version;     /* magic and version have the same offset in every layout */
-	uint32_t page;        /* bytes: large objects own whole pages of this size, and the system's pages are not larger */
+	uint32_t page;        /* page size in bytes, at least the system's; large objects occupy whole pages */
 	uint64_t fingerprint; /* hash of all struct sizes and offsets; an incompatible build rejects the file */
 	uint64_t capacity;    /* bytes of the heap when the store was created; see segment/capacity.h */
-	uint32_t max_objects; /* slots of the tables */
+	uint32_t max_objects; /* number of slots in the object table */
 	uint32_t max_clients;
-	uint32_t holder_words; /* u64 words per kind of holder bits */
-	uint32_t flags;        /* PLASMID_OPEN_LAST_CLOSE */
+	uint32_t holder_words; /* 64-bit words in a bitmap that has one bit per client */
+	uint32_t flags;        /* PLASMID_OPEN_* flags that are fixed at creation, such as LAST_CLOSE and LRU */
 	uint64_t clients_at, waits_at, names_at, entries_at, holder_bits_at, nodes_at, events_at, heap_at, file_bytes;
 	uint64_t spill_at, locations_at, files_at; /* 0: the store does not spill */
 	uint32_t spill_directories;
 	uint32_t spill_sum;
-	uint64_t generation; /* random: distinguishes two stores of one name */
-	uint64_t tables_at;  /* the first table; after the heap in a converted store */
+	uint64_t generation; /* random; distinguishes this store from an earlier one with the same name */
+	uint64_t tables_at;  /* offset of the first table; it follows the heap in a store migrated from an older layout */
 	uint64_t promises_at, promise_heads_at;
-	uint64_t capacity_limit; /* bytes to which the heap can grow */
+	uint64_t capacity_limit; /* maximum size that the heap can grow to, in bytes */
 	uint32_t first_objects;  /* object limit when the store was created */
 	uint32_t reserved;
 	uint64_t sums_at;
-	uint64_t spare[7]; /* 0: for the offsets of future tables */
+	uint64_t spare[7]; /* zeroed; reserved for the offsets of future tables */
 	uint64_t seal;
 } pm_plan;
 
 /* A thread that waits for space; see object/space/space_queue.h. */
 typedef struct pm_waiter {
-	uint32_t ticket; /* ticket of the thread's oldest waiter; 0: the row is free */
-	uint32_t owner;  /* lock word */
+	uint32_t ticket; /* queue position of the thread's oldest waiting put; 0: the row is free */
+	uint32_t owner;  /* identifies (by lock word) the thread's client */
 	uint64_t thread;
 	uint32_t granules, align; /* size and alignment that it needs; 0 if not known yet, or if it needs only a slot */
 	uint32_t seen_ms;         /* monotonic time of its last attempt */
-	uint32_t trying;          /* the thread's current allocation is for this waiter */
+	uint32_t trying;          /* set while the thread is retrying the allocation that this row waits for */
 	uint32_t needs_slot;
 	uint32_t reserved;
 } pm_waiter;
@@ -357,7 +364,7 @@ typedef struct pm_waiter {
 
 typedef struct pm_queue {
 	uint32_t tickets;   /* the last ticket issued */
-	uint32_t ticket;    /* ticket of the waiter for which the zone is reserved */
+	uint32_t ticket;    /* ticket of the waiter for which the range below is set aside */
 	uint32_t from, to;  /* the zone: a range of heap granules set aside for that waiter */
 	uint32_t chosen_ms; /* monotonic time when the zone was chosen */
 	uint32_t reserved;
@@ -371,66 +378,71 @@ typedef struct pm_superblock {
 
 	/* The lock (segment/lock.c). These two words have a cache line to themselves, because every writer changes `lock`. */
 	uint32_t lock __attribute__((aligned(64)));
-	uint32_t waking; /* a release woke a thread that has not yet tried to take the lock */
+	uint32_t waking; /* set from when an unlock wakes a thread until that thread tries to take the lock */
 
 	uint32_t destroyed __attribute__((aligned(64))); /* PM_DESTROYED, set once, before the file is unlinked */
-	uint32_t subscribers; /* sum of the records' subscriptions; next to `destroyed`, which every call reads anyway */
-	uint32_t damaged;     /* a thread unwound, or died, during a change: see base/unwind.h */
-	uint32_t recovered;   /* statistics that a rebuild keeps */
+	/* total subscriptions of all clients; shares a cache line with `destroyed`, which every call reads */
+	uint32_t subscribers;
+	uint32_t damaged;   /* a thread died or aborted in mid-update, so the tables need a rebuild; see base/unwind.h */
+	uint32_t recovered; /* this and the next two counters are statistics that survive a rebuild */
 	uint32_t reaped, quarantined;
 	uint32_t pin_records;        /* number of pin records; derived, like the next two fields; see object/holders/pin.h */
 	uint32_t timed_pins;         /* head of the list of pins with a deadline, which every locked call checks */
 	uint64_t pins_due_ms;        /* monotonic clock: no pin expires earlier */
-	uint32_t awaited_groups_any; /* groups of names for which clients were woken: see segment/awaited_names.h */
-	uint32_t sums;               /* PM_SUMS or 0 */
-	uint64_t capacity;           /* granules of the heap, and their complement: see segment/capacity.h */
+	uint32_t awaited_groups_any; /* union of all clients' awaited_groups; see segment/awaited_names.h */
+	uint32_t sums;               /* PM_SUMS if payloads are checksummed, else 0 */
+	uint64_t capacity;           /* heap size in granules, with its complement in the high half as a check */
 
 	uint32_t collect __attribute__((aligned(64))); /* incremented by each request for a garbage collection */
 	uint32_t space_watchers; /* some client waits for space: a process that frees space wakes all clients */
 	uint32_t tombstone_cursor;
-	uint32_t collect_ms;       /* monotonic time of the last request; see plasmid_collection_due */
-	uint32_t collect_pause_ms; /* pause before the next request */
-	/* Derived. Used instead of pins_due_ms while that field is PM_PINS_WEAK; see object/holders/pin.h. This was padding
-	 * in release c123aaf0. */
+	uint32_t collect_ms;       /* monotonic time of the last garbage collection request; see plasmid_collection_due */
+	uint32_t collect_pause_ms; /* delay before the next garbage collection request */
+	/* The earliest pin deadline, used while pins_due_ms holds the marker PM_PINS_WEAK instead of a time; see
+	 * object/holders/pin.h. A rebuild recomputes it. In release c123aaf0 these bytes were padding. */
 	uint64_t strong_pins_due_ms;
 
-	/* high-water marks: primary data about the file, lowered only by a trim */
+	/* How much of the file is allocated. A rebuild trusts these values; they shrink only when the heap is trimmed. */
 	uint32_t entries_reserved __attribute__((aligned(64)));
 	uint32_t nodes_reserved;
 	uint32_t committed; /* heap granules that are backed by memory */
-	uint32_t touched;   /* hint: granules below this have been written, so their pages are warm */
-	uint32_t trims;     /* incremented by each trim, so that a concurrent growth restarts */
-	uint32_t queued;    /* some thread waits for space: see object/space/space_queue.h */
+	uint32_t touched;   /* hint: granules below this have been written before, so their pages are resident */
+	/* incremented when heap pages are returned to the system, so that a concurrent heap growth restarts */
+	uint32_t trims;
+	uint32_t queued; /* some thread waits for space: see object/space/space_queue.h */
 	/* Derived: the number of name buckets in use; see object/table/name_index.c. Every lookup by name reads it, so it
 	 * is kept off the cache line that every put writes. */
 	uint32_t name_buckets;
 
-	/* These words are derived, and change under the lock. A put into a full store writes only their first cache line. */
-	uint32_t free_slot __attribute__((aligned(64))); /* free list of slots below entries_used, through free_next */
+	/* The following fields change under the lock, and a rebuild recomputes them. They are ordered so that a put into a
+	 * full store writes only the first cache line. */
+	uint32_t free_slot __attribute__((aligned(64))); /* head of the list of free slots, linked by free_next */
 	uint32_t objects;                                /* slots in use */
-	uint32_t names;                                  /* bound names */
+	uint32_t names;                                  /* number of names in use */
 	uint32_t newest, oldest, evictable;              /* the list of evictable objects; see object/eviction/policy.h */
 	uint32_t hand, behind_hand; /* position of the SIEVE eviction hand, and the number of objects older than it */
 	uint64_t clock;             /* logical clock for recency; incremented by each use */
-	uint64_t order;             /* the last name_order */
+	uint64_t order;             /* the most recently assigned pm_entry.name_order */
 	uint64_t sealed_total, evicted_total;
 
-	uint32_t entries_used;                       /* high-water mark of slots */
-	uint32_t expiring;                           /* some object expires; see object/eviction/expiry.h */
-	uint32_t expiry_cursor;                      /* next slot in the scan for expired objects; 0: no scan in progress */
-	uint32_t expiry_next;                        /* no object expires earlier */
-	uint32_t drop_head, drop_tail;               /* containers whose references are being released, a few per call */
-	uint64_t hand_returned;                      /* evicted_total when the hand was last at the oldest object */
-	uint64_t event_head, event_tail, event_next; /* see object/lifecycle/event_log.h */
+	uint32_t entries_used; /* high-water mark of slots */
+	/* set if any object may have an expiry time; see object/eviction/expiry.h */
+	uint32_t expiring;
+	uint32_t expiry_cursor;        /* next slot in the scan for expired objects; 0: no scan in progress */
+	uint32_t expiry_next;          /* lower bound on the next expiry time */
+	uint32_t drop_head, drop_tail; /* queue of removed containers; each call releases a few of their refs */
+	uint64_t hand_returned;        /* evicted_total when `hand` last returned to the oldest object */
+	/* event ring bounds and next event number; see object/lifecycle/event_log.h */
+	uint64_t event_head, event_tail, event_next;
 	uint64_t freed_total;
 	pm_heap heap;
 
 	/* promised objects; see object/lifecycle/promise.h */
-	uint32_t promises __attribute__((aligned(64))); /* PM_PROMISES or 0 */
-	uint32_t node;                                  /* PM_NODE or 0 */
+	uint32_t promises __attribute__((aligned(64))); /* PM_PROMISES once the promise tables are allocated, else 0 */
+	uint32_t node;                                  /* PM_NODE if the store is part of a cluster, else 0 */
 	uint32_t servers;         /* incremented when a server joins or leaves, to invalidate earlier requests */
-	uint32_t promise_changes; /* see plasmid_remote_changes */
-	uint32_t promised;        /* derived, like promise_lists: number of rows in use */
+	uint32_t promise_changes; /* counts changes to objects owned by other nodes; see plasmid_remote_changes */
+	uint32_t promised;        /* number of promised objects; a rebuild recomputes this and promise_lists */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
 
 	uint32_t tombstones[PM_TOMBSTONES][4] __attribute__((aligned(64)));
@@ -448,8 +460,8 @@ _Static_assert(sizeof(pm_promise) == 40, "promise");
 _Static_assert(sizeof(pm_disk_location) == 64, "place");
 _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 
-/* The state of a slot with a pin record instead of an object (object/holders/pin.h). It differs in several bits from
- * the states of objects. */
+/* Entry state for a slot that holds a pin record (object/holders/pin.h) instead of an object. The value differs from
+ * every object state in several bits, so that one flipped bit cannot confuse them. */
 #define PM_PIN 0x78u
 
 /* The value of pm_entry.start for an object that was larger than the heap when it was created. Such an object stays on
@@ -457,8 +469,8 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 #define PM_ON_DISK UINT32_MAX
 
 /* Flags in the word of a CREATED entry. */
-#define PM_WORD_PREALLOCATED 0x100u /* reserved: the lock holder may revoke it */
-#define PM_WORD_CLAIMED 0x200u      /* no longer reserved: its creator is about to seal it */
+#define PM_WORD_PREALLOCATED 0x100u /* set aside for a future put; any thread that holds the lock may revoke it */
+#define PM_WORD_CLAIMED 0x200u      /* a put has taken the preallocated entry and is about to seal it */
 
 static inline uint32_t pm_word_state(uint64_t word) {
 	return (uint32_t)(word & 0xff);
@@ -480,7 +492,7 @@ static inline uint64_t pm_align(uint64_t n, uint64_t to) {
 	return (n + to - 1) & ~(to - 1);
 }
 
-/* The offsets of an object's parts from its first byte. */
+/* These return the offsets of an object's buffer table, refs and name, measured from its first byte. */
 static inline uint64_t pm_table_at(uint64_t inband) {
 	return pm_align(inband, 8);
 }
@@ -491,12 +503,12 @@ static inline uint64_t pm_name_at(uint64_t bytes, uint64_t references) {
 	return pm_references_at(bytes) + references * sizeof(pm_reference);
 }
 
-/* The maximum number of nodes in a heap with max_objects extents. */
+/* Returns the maximum number of allocator nodes (used and free extents) in a heap that holds `max_objects` objects. */
 static inline uint32_t pm_max_nodes(uint32_t max_objects) {
 	return 2 * max_objects + 8;
 }
 
-/* The number of heads in the index of promised objects: a power of two. */
+/* Returns the number of hash buckets in the index of promised objects, a power of two. */
 static inline uint32_t pm_promise_heads(uint32_t max_objects) {
 	uint32_t heads = 64;
 	while (heads < max_objects && heads < PM_PROMISE_HEADS)
@@ -504,7 +516,7 @@ static inline uint32_t pm_promise_heads(uint32_t max_objects) {
 	return heads;
 }
 
-/* An extent packed into one word. */
+/* Packs an extent's start and length into one word. */
 static inline uint64_t pm_packed_extent(uint32_t start, uint32_t granules) {
 	return (uint64_t)granules << 32 | start;
 }

@@ -13,13 +13,13 @@
 #include "segment/capacity.h"
 #include "segment/waiters.h"
 
-#define CHECK_OWNER_NS 4000000u /* interval between checks that the owner is alive */
+#define CHECK_OWNER_NS 4000000u /* how often a waiter checks that the lock's owner is still alive */
 
 /* A spinning waiter polls the lock about every 0.1 microseconds. The lock is held for under a microsecond and soon
  * retaken, so longer pauses would miss the gaps and serialize busy processes. After SPIN_NS the waiter sleeps,
  * because the owner may need its core. */
 #define PAUSES_PER_CHECK 3
-#define CHECKS_PER_CLOCK 8 /* reading the clock costs as much as one check */
+#define CHECKS_PER_CLOCK 8 /* lock polls per clock read while spinning; a clock read costs as much as a poll */
 #define SPIN_NS 20000u
 
 /* How long to wait for a woken thread to take the lock. The wait is bounded because that thread may be stopped or
@@ -30,8 +30,8 @@
 __thread const void *pm_unwind_frame;
 #endif
 
-/* Returns whether a client's process is still running even though its byte lock was released. Returns false for a
- * process in another pid namespace. */
+/* Returns whether a client's process is still running even though it lost the file lock that normally shows it is
+ * alive. Returns false for a process in another pid namespace. */
 static __attribute__((noinline, cold)) bool runs_without_lock(const pm_client *client, const pm_client_record *record) {
 	const pm_process process = {.started = pm_load_relaxed(&record->started),
 	                            .pid = pm_load_relaxed(&record->pid),
@@ -73,7 +73,7 @@ bool pm_truncated(const pm_client *client) {
 	return pm_file_stat(pm_store_fd(client), &info) == 0 && info.bytes < length;
 }
 
-/* Rebuilds the derived tables, after an owner died or unwound during a change. */
+/* Rebuilds the store's indexes and counts after a lock owner died or aborted in the middle of an update. */
 static __attribute__((noinline, cold)) int32_t repair(pm_client *client) {
 	int32_t r = client->repair(client);
 	if (r == 0)
@@ -104,9 +104,9 @@ static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client
 	return r;
 }
 
-/* Finishes acquiring the lock: records this thread in `lock_thread` and checks that the client is still usable. No
- * fence is needed between the two, because a thread that sets `refused` runs a process-wide barrier before it reads
- * `lock_thread` (recovery/truncation.c). */
+/* Finishes acquiring the lock: sets `lock_thread` to this thread, then checks that `refused` is not set. No fence is
+ * needed between that write and that read, because a thread that sets `refused` runs a process-wide barrier before it
+ * reads `lock_thread` (recovery/truncation.c). */
 static int32_t finish_acquire(pm_client *client) {
 	pm_store_relaxed(&client->lock_thread, pm_thread_self());
 	__atomic_signal_fence(__ATOMIC_SEQ_CST);
@@ -158,8 +158,8 @@ static int32_t timeout_error(pm_client *client, uint32_t seen, uint64_t timeout_
 	               (unsigned long long)(timeout_ns / 1000000u));
 }
 
-/* Takes over a dead owner's lock, after which the derived data is unreliable. `damaged` is set first so that the
- * next owner rebuilds if this client is disabled or its rebuild fails. */
+/* Finishes taking the lock from a dead owner, which may have left the tables inconsistent. Sets `damaged` first, so
+ * that the next owner rebuilds them if this client cannot. */
 static int32_t take_over(pm_client *client) {
 	pm_store(&client->super->damaged, 1);
 	return finish_acquire(client);
@@ -201,7 +201,7 @@ static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 		 * waiter gets here when its sleep times out. */
 		pm_store(&super->waking, 0);
 		bool timed_out = seen != 0 && pm_futex_wait(&super->lock, seen, CHECK_OWNER_NS) != 0;
-		/* If the file was truncated under the lock's owner, the lock is never released. */
+		/* If the file was truncated while another thread held the lock, that thread never releases it. */
 		if (timed_out && pm_truncated(client))
 			pm_refuse(client);
 		if (pm_load(&client->refused) != 0)
@@ -256,8 +256,8 @@ void pm_lock_abandon(pm_client *client) {
 }
 
 /* Wakes one waiter, unless a previously woken one has yet to run; a second would only find the lock taken. The woken
- * thread sets PM_LOCK_WAITERS again when it takes the lock or goes back to sleep. Must directly follow the exchange
- * that released the lock. */
+ * thread sets PM_LOCK_WAITERS again when it takes the lock or goes back to sleep. Call this directly after the atomic
+ * exchange that releases the lock. */
 static void wake_one(pm_superblock *super) {
 	/* Without the fence, this could read a stale `waking` while the thread that just cleared it still sees the lock as
 	 * held. That thread would then sleep for CHECK_OWNER_NS. */

@@ -16,8 +16,8 @@
 
 #define PM_LOCK_WAITERS 0x80000000u
 
-/* Debug builds check that the lock is released by the function with the unwind point, or by a function that it
- * calls. */
+/* Debug builds record the stack frame that took the lock. They assert that the lock is released by that function or one
+ * that it calls, because error handling jumps back to that frame. */
 #ifdef PLASMID_DEBUG_CHECK
 extern __thread const void *pm_unwind_frame;
 #define PM_UNWIND_POINT_HERE(here) (pm_unwind_frame = __builtin_frame_address(0), pm_jump_set((here)->step))
@@ -25,8 +25,9 @@ extern __thread const void *pm_unwind_frame;
 #define PM_UNWIND_POINT_HERE(here) pm_jump_set((here)->step)
 #endif
 
-/* Sets an unwind point and evaluates `call`, which may return holding the lock. The enclosing function must release
- * the lock before it returns. An unwind clobbers that function's locals, so afterwards it may only return. */
+/* Sets an unwind point (like setjmp) and evaluates `call`, which may take the lock. If corruption or a fault is
+ * detected under the lock, control jumps back here and the macro yields an error. The enclosing function must release
+ * the lock before it returns. The jump clobbers that function's locals, so afterwards it may only return. */
 #define PM_UNWIND_POINT(client, call)        \
 	__extension__({                            \
 		int32_t unwound_;                        \
@@ -41,7 +42,8 @@ extern __thread const void *pm_unwind_frame;
 		unwound_;                                \
 	})
 
-/* Returns the error that the interrupted call should report after an unwind. */
+/* Called after corruption or a fault made a locked operation jump back to PM_UNWIND_POINT. Returns the error to
+ * report. */
 int32_t pm_unwound(pm_client *client);
 
 /* Takes the lock. Returns 0, LOCK_TIMEOUT, a recovery error, or the error from pm_refusal. */
@@ -50,7 +52,7 @@ int32_t pm_unwound(pm_client *client);
 /* Like pm_lock, with an explicit timeout. */
 #define pm_lock_within(client, timeout_ns) PM_UNWIND_POINT(client, pm_relock_within(client, timeout_ns))
 
-/* Like pm_lock, but sets no unwind point. For a function that has temporarily released its caller's lock. */
+/* Like pm_lock, but keeps the caller's PM_UNWIND_POINT. Use it to retake the lock after releasing it temporarily. */
 int32_t pm_relock(pm_client *client);
 int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 
@@ -58,8 +60,8 @@ int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 #define pm_lock_try(client) PM_UNWIND_POINT(client, pm_lock_try_once(client))
 int32_t pm_lock_try_once(pm_client *client);
 
-/* Returns true if this thread holds the lock. A signal handler may then unwind the thread, after marking the lock as
- * not held with pm_lock_abandon. */
+/* Returns true if this thread holds the lock. If so, a signal handler may call pm_lock_abandon to mark the lock as not
+ * held, and then jump out of the interrupted operation. */
 bool pm_lock_held_here(const pm_client *client);
 void pm_lock_abandon(pm_client *client);
 
@@ -81,8 +83,9 @@ static inline __attribute__((always_inline)) int32_t pm_lock_yield(pm_client *cl
 	return pm_relock(client);
 }
 
-/* Returns true if this client was reaped while still alive. That can happen if other code in the process closes the
- * descriptor that locks its byte. Its record may since have been reused, so the client rejects all further calls. */
+/* Returns true if other clients took this one for dead and cleaned it up. That can happen if other code in the process
+ * closes the descriptor of its file lock. Its record may since have been reused, so the client rejects all further
+ * calls. */
 bool pm_reaped_alive_slow(pm_client *client);
 static inline bool pm_reaped_alive(pm_client *client) {
 	const pm_client_record *record = &client->records[client->slot];

@@ -15,23 +15,23 @@
 bool pm_map_for_write_open(pm_client *client);
 void pm_map_for_write_close(pm_client *client);
 
-/* Maps [at, at + bytes) of the heap for the core's writes, unless this process has mapped it before. */
+/* Prefaults [at, at + bytes) of the writable heap mapping, skipping parts that this process has already prefaulted. */
 void pm_map_for_write(pm_client *client, uint64_t at, uint64_t bytes);
 
-/* Returns the index of the window that contains heap offset `at`. The kernel aligns windows to addresses, not to heap
- * offsets. */
+/* Returns the index of the 64 KiB window that contains heap offset `at`. Windows are aligned by virtual address rather
+ * than by heap offset, because that is how the kernel maps pages on a fault. */
 static inline uint64_t pm_window_of(const pm_client *client, uint64_t at) {
 	uintptr_t heap = (uintptr_t)client->heap_writable;
 	return (heap + at) / PM_WINDOW_BYTES - heap / PM_WINDOW_BYTES;
 }
 
-/* Returns the value that marks a window as mapped. A trim unmaps pages in all processes, so it invalidates earlier
- * marks. */
+/* Returns the value that marks a window as prefaulted. It includes the count of heap trims, because a trim unmaps pages
+ * in all processes and so must invalidate earlier marks. */
 static inline uint8_t pm_window_mark(const pm_client *client) {
 	return (uint8_t)(0x80u | pm_load_relaxed(&client->super->trims));
 }
 
-/* Returns true if this process has mapped heap offset `at` for the core's writes. */
+/* Returns true if this process has already prefaulted heap offset `at` in the writable mapping. */
 static inline bool pm_is_mapped_for_write(const pm_client *client, uint64_t at) {
 	return pm_load_relaxed(&client->mapped_windows[pm_window_of(client, at)]) == pm_window_mark(client);
 }

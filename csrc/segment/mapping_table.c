@@ -126,7 +126,7 @@ bool pm_mapping_find(uintptr_t address, pm_mapping *seen) {
 		*seen = mapping;
 		found = true;
 		if (mapping.kind != PM_MAPPING_HEAP)
-			break; /* a HEAP match is not final, because a private mapping may cover this part of it */
+			break; /* keep searching only after a HEAP match, because a private copy may be mapped over that part */
 	}
 	return found;
 }

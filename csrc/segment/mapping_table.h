@@ -4,8 +4,9 @@
 
 #include "segment/client.h"
 
-#define PM_MAPPINGS 4096u /* per process, across all its stores */
-/* Rows reserved for FILE, HEAP and PEEK mappings, so that per-object mappings never prevent opening a store. */
+#define PM_MAPPINGS 4096u /* maximum number of mappings per process, across all its stores */
+/* The first rows of the table are reserved for the three mappings that each open store needs, so that per-object
+ * mappings never prevent opening a store. */
 #define PM_MAPPINGS_OF_STORES 512u
 
 enum pm_mapping_kind {
@@ -20,8 +21,8 @@ enum pm_mapping_kind {
 	PM_MAPPING_PRIVATE
 };
 
-/* An object's state in HEAP, stored in the low two bits of pm_client.views.cow_states[slot]. The upper bits hold the
- * version of the last object with a recorded write fault. */
+/* An object's copy-on-write state in the heap mapping, stored in the low two bits of pm_client.views.cow_states[slot].
+ * The upper bits belong to write_fault.c, which uses them to report each object only once. */
 enum pm_cow_state {
 	PM_COW_SHARED,
 	PM_COW_PENDING,
@@ -40,10 +41,11 @@ typedef struct pm_mapping {
 } pm_mapping;
 
 typedef struct pm_mapping_row {
-	uint32_t version; /* odd during a change */
+	uint32_t version; /* seqlock counter: odd while the row is being changed */
 	uint32_t kind, slot;
 	uint32_t cow_state; /* for OBJECT, DISK and PRIVATE mappings */
-	uint32_t leases;    /* for the same kinds, unless the mapping covers HEAP; under the store's lock */
+	/* leases that use this per-object mapping; 0 for a copy mapped over HEAP; guarded by the store's lock */
+	uint32_t leases;
 	uintptr_t address;
 	uint64_t bytes, at;
 	pm_client *client;
@@ -58,16 +60,16 @@ extern uint32_t pm_mapping_end;
 /* Reserves the first free row at or after `from`. Returns its index, or 0 if there is none. */
 uint32_t pm_mapping_reserve(uint32_t from);
 
-/* Sets a reserved row. */
+/* Fills and publishes a row obtained from pm_mapping_reserve. */
 void pm_mapping_set(uint32_t index, const pm_mapping *mapping);
 
 /* Frees a row. */
 void pm_mapping_clear(uint32_t index);
 
-/* Adds the mappings of a new client. NO_MEMORY if there are too many. */
+/* Adds a new client's mappings to the table. Returns 0, or NO_MEMORY if the table is full. */
 int32_t pm_mappings_open(pm_client *client);
 
-/* Removes all mappings of this client from the table, and unmaps those of objects. */
+/* Removes all of this client's mappings from the table, and unmaps the per-object ones. */
 void pm_mappings_close(pm_client *client);
 
 /* Makes a client's views inaccessible in a forked child. Their addresses stay reserved, so that a view never aliases
@@ -81,7 +83,7 @@ bool pm_mapping_find(uintptr_t address, pm_mapping *seen);
  * Called from the signal handler. */
 bool pm_mappings_zero(const pm_client *client, uint64_t from, uint64_t to);
 
-/* Returns true if the mapping replaces part of HEAP. */
+/* Returns true if the row is a private copy that is mapped over part of the heap mapping. */
 bool pm_mapping_is_cover(const pm_mapping_row *row);
 
 /* Returns true if the row is an OBJECT, DISK or PRIVATE mapping of the object. */

@@ -10,7 +10,7 @@
 
 #define COLD_STEP (16u << 20) /* bytes written between checks that the descriptor still refers to our file */
 #define MAP_STEP (256u << 10) /* bytes prefaulted per step, small enough for another thread to prefault ahead */
-#define COLD_MIN 65536u       /* size at which a system call costs less than the page faults it saves */
+#define COLD_MIN 65536u       /* minimum size for which a file write is cheaper than faulting in new pages */
 
 int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout) {
 	uint64_t bytes = item->inband_bytes;
@@ -83,7 +83,8 @@ static void write_buffer(const pm_destination *destination, uint64_t offset, con
 	if (warm >= span->bytes || span->bytes - warm < COLD_MIN)
 		warm = span->bytes;
 	write_warm(destination, offset, from, warm);
-	/* The pages are reserved, so after a failed write the rest can be copied to memory. */
+	/* Write never-used pages through the file. If that fails, memcpy the rest, which is safe because the file space is
+	 * already allocated. */
 	if (warm < span->bytes)
 		warm += write_cold(destination, offset + warm, from + warm, span->bytes - warm);
 	if (warm < span->bytes)

@@ -21,7 +21,7 @@ typedef struct pm_object_layout {
  * object is too large for any store. */
 int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout);
 
-/* Returns the granules of an object that has only in-band bytes, and fewer than PM_LARGE_BYTES. */
+/* Returns the size in granules of an object that consists only of `bytes` in-band bytes, fewer than PM_LARGE_BYTES. */
 static inline uint32_t pm_inband_granules(uint32_t bytes) {
 	return bytes == 0 ? 1 : (bytes + PM_GRANULE - 1) / PM_GRANULE;
 }
@@ -29,7 +29,7 @@ static inline uint32_t pm_inband_granules(uint32_t bytes) {
 /* Returns true if the item has a part that the caller will fill in later. */
 bool pm_item_has_reserved_buffer(const plasmid_item *item);
 
-/* Returns the start of a buffer whose predecessor ends at `end`. */
+/* Returns the aligned offset of the next buffer, given the offset at which the previous part ends. */
 static inline uint64_t pm_buffer_at(uint64_t end) {
 	return pm_align(end, PM_GRANULE);
 }
@@ -42,17 +42,18 @@ static inline uint64_t pm_table_end(uint64_t inband, uint64_t buffers) {
 typedef struct pm_destination {
 	uint8_t *to; /* the object's first byte */
 	int file;
-	pm_file_id file_id; /* nothing is written if the descriptor refers to another file */
+	pm_file_id file_id; /* identity of the store's file; `file` is not used if it now refers to another file */
 	uint64_t at;        /* offset of the object's first byte in the file */
 	uint64_t cold;      /* offset in the object at which its never-touched pages begin */
-	bool is_unmapped;   /* its warm pages may not be mapped yet, so the copy maps each part before it writes there */
+	bool is_unmapped;   /* this process may not have mapped the pages before `cold`, so prefault them while copying */
 } pm_destination;
 
 /* Writes only the table of buffers, for an item with PLASMID_ITEM_RAW. `to` is the object's first byte. */
 void pm_object_write_table(const plasmid_item *item, uint8_t *to);
 
-/* Copies the in-band bytes, the table, and the buffers that have an address. Returns the address of the first buffer
- * without one, or NULL. Clears such buffers if `zero` is set. */
+/* Writes the item's in-band bytes and buffer table, and copies each buffer that has a source address. Buffers without
+ * one are left for the caller to fill, and are zeroed if `zero` is set. Returns the address of the first of those, or
+ * NULL. */
 uint8_t *pm_object_write(const plasmid_item *item, const pm_destination *destination, bool zero);
 
 #endif

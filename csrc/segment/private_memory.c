@@ -17,8 +17,8 @@ static uint32_t *cow_state_of(const pm_client *client, uint32_t slot, uint32_t m
 	return mapping == 0 ? &client->views.cow_states[slot] : &pm_mapping_table[mapping].cow_state;
 }
 
-/* Claims a mapping's copy-on-write state for this thread, like `claim` in copy_on_write.c. Also accepts a mapping that
- * is already copy-on-write, and sets *was_private in that case. */
+/* Locks a mapping against changes by other threads, by setting its state to PENDING. Unlike `claim` in copy_on_write.c,
+ * also accepts a mapping that is already copy-on-write, and sets *was_private in that case. */
 static void claim_any(uint32_t *word, bool *was_private) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
@@ -35,7 +35,8 @@ static void add_part(pm_client *client, pm_privatizing *it, uint32_t mapping, ui
 	claim_any(cow_state_of(client, it->slot, mapping), &part->was_private);
 	if (mapping != 0)
 		pm_mapping_table[mapping].leases++;
-	/* A writer that faults on these pages waits until the claim ends. */
+	/* Make the pages read-only while they are copied. A thread that writes to them faults, and waits for
+	 * pm_privatize_end. */
 	if (part->was_private)
 		pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_READ);
 }
@@ -76,8 +77,8 @@ bool pm_privatize_copy(const pm_client *client, pm_privatizing *it) {
 	return true;
 }
 
-/* Replaces the mapping in one step, because other threads may read there. The kernel checks its limit of mappings
- * before it removes the old one. */
+/* Replaces the mapping with its private copy in one system call, because other threads may be reading it. If the
+ * kernel's limit on mappings is reached, the call fails and the old mapping stays intact. */
 static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part *part) {
 	void *at = part_at(client, it, part);
 	if (pm_memory_move(at, part->copy, it->bytes) != 0)
@@ -120,8 +121,8 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)
 			pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_WRITE);
-		/* Release the claim, so that blocked writers retry. If the object's part of HEAP was replaced by a private copy,
-		 * the object counts as copy-on-write there. */
+		/* Leave the PENDING state, so that blocked writers retry. If a private copy has replaced the object's part of the
+		 * heap mapping, the object counts as copy-on-write there. */
 		pm_cow_set(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);
 	}
 }

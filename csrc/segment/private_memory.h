@@ -14,7 +14,7 @@
 #define PM_PRIVATE_PARTS 8u
 
 typedef struct pm_private_part {
-	uint32_t mapping, cover; /* `cover`: the row reserved for a cover of HEAP */
+	uint32_t mapping, cover; /* mapping-table rows: the one to copy (0: the heap), and one for a copy over the heap */
 	bool was_private;        /* the mapping was copy-on-write */
 	void *copy;
 } pm_private_part;
@@ -25,14 +25,14 @@ typedef struct pm_privatizing {
 	pm_private_part parts[PM_PRIVATE_PARTS];
 } pm_privatizing;
 
-/* Starts moving the object in `slot`. Returns false if it has too many mappings or the mapping table is full;
- * pm_privatize_end must not be called in that case. */
+/* Starts moving the views of the object in `slot` to private memory. Returns false if it has too many mappings or the
+ * mapping table is full; do not call pm_privatize_end in that case. */
 bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it);
 
-/* Returns false if out of memory. */
+/* Copies the bytes of each mapping to private memory. Returns false if out of memory. */
 bool pm_privatize_copy(const pm_client *client, pm_privatizing *it);
 
-/* Returns false if a mapping still shows the file, because the kernel refused a system call. */
+/* Replaces each mapping with its private copy. Returns false if the kernel refused to replace one. */
 bool pm_privatize_finish(pm_client *client, pm_privatizing *it);
 
 void pm_privatize_end(pm_client *client, pm_privatizing *it);

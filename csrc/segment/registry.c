@@ -23,7 +23,8 @@ pm_client *pm_registry_find(uint64_t device, uint64_t inode) {
 	return NULL;
 }
 
-/* Index 0 stays unused, so that a deallocator's context is never 0. */
+/* Index 0 stays unused, because the index is packed into the context passed to buffer deallocators, which must not be
+ * 0. */
 int32_t pm_registry_add(pm_client *client) {
 	client->registration.hidden = 0;
 	if (client->index != 0)

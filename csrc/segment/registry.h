@@ -17,13 +17,13 @@ pm_client *pm_registry_at(uint32_t index);
 /* Returns the highest index in use. */
 uint32_t pm_registry_last(void);
 
-/* These three need the mutex. */
+/* The caller of pm_registry_find, pm_registry_add and pm_registry_hide must hold pm_registry_mutex. */
 pm_client *pm_registry_find(uint64_t device, uint64_t inode);
 int32_t pm_registry_add(pm_client *client);
 /* Hides a client from lookups. Deallocators can still reach it by index. */
 void pm_registry_hide(pm_client *client);
 
-/* Works without the mutex in a forked child, which cannot take it. */
+/* Calls `visit` for each client that is not hidden. Does not take the mutex, so a forked child can call it. */
 void pm_registry_each(void (*visit)(pm_client *));
 
 #endif

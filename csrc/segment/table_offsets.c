@@ -50,7 +50,8 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 		plan->locations_at = at = pm_align(at + PM_SPILL_FILES * sizeof(pm_spill_file), PM_PAGE);
 		at = pm_align(at + (objects + 1) * sizeof(pm_disk_location), PM_PAGE);
 	}
-	/* A conversion needs space for a second superblock at the end. The last page must exist, because pm_lock reads it. */
+	/* A store converted from an older layout ends with room for staging its new superblock. The last page of that room
+	 * must stay allocated, because pm_lock reads it. */
 	if (converted)
 		plan->file_bytes = at + PM_MOVE_BYTES;
 	else

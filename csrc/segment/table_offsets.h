@@ -4,11 +4,11 @@
 
 #include "segment/layout.h"
 
-#define PM_MOVE_BYTES 65536u /* at the file's end, for the new superblock during a conversion */
+#define PM_MOVE_BYTES 65536u /* space at the file's end that stages the new superblock during a layout migration */
 _Static_assert(sizeof(pm_superblock) <= PM_MOVE_BYTES, "superblock");
 
-/* Computes all offsets in the plan from its sizes. For a converted store, the caller must set `tables_at` and
- * `heap_at`. For a new store, it leaves both 0 and they are computed too. */
+/* Computes all offsets in the plan from its sizes. For a store converted from an older layout, the caller must set
+ * `tables_at` and `heap_at`. For a new store, the caller leaves both 0, and they are computed too. */
 void pm_plan_compute_offsets(pm_plan *plan);
 
 uint64_t pm_plan_checksum(const pm_plan *plan);

@@ -10,7 +10,7 @@
 #include "platform/memory.h"
 
 #define MOVABLE_DRAFT_MAX (16u << 20)
-#define MOVABLE_DRAFT_FRACTION 6u /* a movable draft is at least 1/n of the capacity */
+#define MOVABLE_DRAFT_FRACTION 6u /* only drafts of at least 1/6 of the capacity can move to private memory */
 
 static uint32_t find_shared(const pm_client *client, uint32_t slot) {
 	uint32_t end = pm_load(&pm_mapping_end);

@@ -43,22 +43,24 @@
 
 #include "segment/client.h"
 
-/* Mapping index for a lease that uses the core's own mapping. */
+/* Special mapping index: the lease uses the core's writable mapping of the whole file, not a mapping for views. */
 #define PM_MAPPING_FIXED UINT32_MAX
 
 /* Returns the address for a new view of the object and sets *mapping (0: HEAP), or returns NULL if no mapping is
  * available. Requires the lock. The caller holds a lease on the object or is about to take one. */
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping);
 
-/* Registers `address` as a DISK mapping of the object in `slot`, with one lease, and takes ownership of the memory.
- * Returns the mapping's index, or 0 if the table is full. A draft's mapping is never shared. Requires the lock. */
+/* Registers `address` as a mapping of the file that holds the object in `slot`, with one lease, and takes ownership of
+ * the memory. Returns the mapping's index, or 0 if the table is full. If `draft` is set, no other lease will reuse the
+ * mapping. Requires the lock. */
 uint32_t pm_mapping_add(pm_client *client, uint32_t slot, void *address, uint64_t bytes, bool draft);
 
-/* Returns true if the object has an unmodified DISK mapping. Requires the lock. */
+/* Returns true if this process has a mapping of the object's file on disk that no view has written to. Requires the
+ * lock. */
 bool pm_mapping_shows(const pm_client *client, uint32_t slot);
 
-/* Adds a lease to an unmodified DISK mapping of the object. Returns its index, or 0 if there is none. Requires the
- * lock. */
+/* Adds a lease to a mapping of the object's file on disk that no view has written to. Returns the mapping's index, or 0
+ * if there is none. Requires the lock. */
 uint32_t pm_mapping_share(const pm_client *client, uint32_t slot);
 
 /* Returns the address of a mapping that has a lease. */
@@ -67,8 +69,8 @@ const uint8_t *pm_mapping_address(uint32_t mapping);
 /* Adds another lease to a leased mapping and returns its address. Requires the lock. */
 const uint8_t *pm_mapping_retain(uint32_t mapping);
 
-/* Acquires a mapping in which a draft can be written; the caller takes the lease. Returns false if there is none. Under
- * the lock. */
+/* Makes a large draft writable in a mapping for views, and sets *mapping; the caller then takes the lease. Returns
+ * false if the draft must use the core's own mapping instead. Requires the lock. */
 bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mapping);
 
 /* Returns the address of the object's first byte in the mapping of one of its leases. For PM_MAPPING_FIXED, that is in
@@ -78,8 +80,8 @@ uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t map
 /* Makes the draft's pages in this mapping read-only. Returns 0 or an errno. */
 int pm_mapping_protect(const pm_client *client, uint32_t slot, uint32_t mapping);
 
-/* Call under the lock, before dropping a view's lease. After the last view, restores the mapping to the sealed
- * bytes. Returns false if that fails, in which case the lease must be kept. */
+/* Releases a view's mapping. Call it under the lock, before dropping the view's lease. After the object's last view, it
+ * also discards any copy-on-write pages. Returns false if that fails; the caller must then keep the lease. */
 bool pm_mapping_release(pm_client *client, uint32_t slot, uint32_t mapping);
 
 #endif

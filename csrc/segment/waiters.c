@@ -6,8 +6,8 @@
 #include "platform/wake_socket.h"
 #include "platform/futex.h"
 
-#define EVENTS PM_WAIT_BUCKETS         /* the bucket of the subscribers to events */
-#define REQUESTS (PM_WAIT_BUCKETS + 1) /* the bucket of the server */
+#define EVENTS PM_WAIT_BUCKETS         /* index of the wait bucket for event subscribers */
+#define REQUESTS (PM_WAIT_BUCKETS + 1) /* index of the wait bucket for the server, which waits for fetch requests */
 
 static uint64_t *bucket(pm_client *client, uint32_t index) {
 	return client->waits + (uint64_t)index * client->plan.holder_words;
@@ -45,8 +45,9 @@ bool pm_wakeups_pending(const pm_client *client) {
 	return false;
 }
 
-/* Wakes a client's blocked threads and event loops. Unless `force` is set, each wake-up is skipped if `blocked` or
- * `loop_waiting` is 0. That is safe because a waiter updates those fields before setting its waiter bit. */
+/* Wakes a client's blocked threads and event loops. Unless `force` is set, skips the threads if `blocked` is 0 and the
+ * event loops if `loop_waiting` is 0. That is safe because a waiter updates those fields before setting its waiter
+ * bit. */
 static void wake_client(pm_client *client, uint32_t record, bool force) {
 	pm_client_record *at = &client->records[record];
 	if (force)
@@ -90,8 +91,8 @@ void pm_notify_server(pm_client *client) {
 	client->pending_wakeups.groups |= PM_WAKE_SERVER;
 }
 
-/* Wakes all clients once the lock is released. A client that has no record yet wakes them immediately instead: if it
- * died before delivering, no process would notice and wake them. */
+/* Wakes all clients once the lock is released. If this client has no record in the store yet, it wakes them immediately
+ * instead, because no other process would notice if it died before delivering the wake-ups. */
 void pm_notify_all(pm_client *client) {
 	if (client->enlisted)
 		client->pending_wakeups.groups |= PM_WAKE_EVERYONE;
@@ -99,7 +100,8 @@ void pm_notify_all(pm_client *client) {
 		pm_wake_all(client);
 }
 
-/* Clears one word of a bucket's waiter bits and records the woken group for each waiter. Returns the cleared bits. */
+/* Takes the waiters from one 64-bit word of bucket `index`: clears their bits, and notes in each waiter's record what
+ * it is being woken for. Returns the cleared bits. */
 static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
 	uint64_t *bits = bucket(client, index) + word;
 	uint64_t taken = pm_load_relaxed(bits) == 0 ? 0 : pm_exchange(bits, 0);
@@ -108,7 +110,7 @@ static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
 		/* A corrupt bit must not cause a write beyond the records. */
 		if (record >= client->plan.max_clients)
 			return taken & ~left;
-		/* Record the group before waking the client, because the client clears it once it wakes. */
+		/* Mark the names as awaited before waking the client, because the client clears that mark once it wakes. */
 		if (index < PM_WAIT_BUCKETS)
 			pm_awaited_notify(client, record, index);
 		pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
@@ -154,8 +156,8 @@ static void notify_waiters(pm_client *client, pm_pending_wakeups pending_wakeups
 		notify_buckets(client, pending_wakeups);
 	if ((pending_wakeups.groups & PM_WAKE_EVERYONE) == 0)
 		return;
-	/* Clear the flag only now, so that until this point any other process that frees space also notifies the waiters. A
-	 * client that sets the flag again is woken by the next line. */
+	/* Clear `space_watchers` only now, so that until this point any other process that frees space also notifies the
+	 * waiters. A client that has just set the flag is still woken, by pm_wake_all below. */
 	pm_store_relaxed(&client->super->space_watchers, 0);
 	pm_wake_all(client);
 }

@@ -17,7 +17,7 @@
 
 void pm_wait_register(pm_client *client, uint32_t hash);
 void pm_wait_register_events(pm_client *client);
-/* Registers the server for requests of promised objects. */
+/* Registers the server to be woken when a client requests a promised object. */
 void pm_wait_register_requests(pm_client *client);
 /* Registers this client to be woken whenever space is freed (by pm_notify_all). */
 void pm_wait_register_space(pm_client *client);
@@ -26,14 +26,14 @@ void pm_wait_register_space(pm_client *client);
  * stopped. */
 bool pm_wakeups_pending(const pm_client *client);
 
-/* Queue a notification for, respectively, the waiters on this hash, the subscribers, the server, or all clients.
- * Require the lock. */
+/* These queue a wake-up that is delivered when the lock is released. In order, they wake the waiters on `hash`, the
+ * event subscribers, the server, and all clients. All require the lock. */
 void pm_notify(pm_client *client, uint32_t hash);
 void pm_notify_subscribers(pm_client *client);
 void pm_notify_server(pm_client *client);
 void pm_notify_all(pm_client *client);
 
-/* Delivers the recorded notifications, directly after the exchange that released the lock. */
+/* Delivers the queued wake-ups. Call it directly after the atomic exchange that releases the lock. */
 void pm_deliver_wakeups(pm_client *client, pm_pending_wakeups pending_wakeups);
 
 /* Notifies the waiters on this hash immediately. Called without the lock. */

@@ -4,9 +4,10 @@
 
 #include "platform/atomic.h"
 
-#define VERSION_SHIFT 2u /* in pm_client.views.cow_states; the lower bits belong to segment/mapping_table.h */
+#define VERSION_SHIFT 2u /* a cow_states word holds the object's version above two bits of copy-on-write state */
 
-/* Returns true only on the first call for this object. It stores the object's version + 1, so that 0 means none. */
+/* Returns true only on the first call for this object. Remembers the object by storing its version + 1 in the slot's
+ * cow_states word, where 0 means that no object has been seen. */
 static bool first_time(pm_client *client, uint32_t slot) {
 	uint32_t *word = &client->views.cow_states[slot], seen = pm_load(word);
 	uint32_t version = ((pm_word_version(pm_load(&pm_entry_at(client, slot)->word)) + 1) << VERSION_SHIFT);
@@ -30,8 +31,8 @@ bool pm_write_fault_note(pm_client *client, uint32_t slot) {
 	memcpy(write_fault->id, entry->id, sizeof write_fault->id);
 	uint32_t bytes;
 	const uint8_t *name = pm_name_unlocked(client, entry, &bytes);
-	/* An oversize object loses its name before its last view is released, and an object moved to private memory has no
-	 * name either. */
+	/* Omit the name if its bytes may already have been freed: the object has moved to private memory, or it is an on-disk
+	 * (oversize) object that has lost its name. */
 	bool nameless = entry->granules == 0 || (pm_oversize(client, entry) && !entry->named);
 	write_fault->name_bytes = nameless ? 0 : bytes;
 	if (write_fault->name_bytes != 0)

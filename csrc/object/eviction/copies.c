@@ -5,7 +5,7 @@
 #include "object/lifecycle/promise.h"
 #include "object/space/quota.h"
 
-#define MAX_STEPS 4096u /* copies that one call checks, because each may cost a cache miss under the lock */
+#define MAX_STEPS 4096u /* maximum number of copies checked per call; each may cost a cache miss under the lock */
 
 bool pm_evict_copy(pm_client *client, bool own) {
 	const pm_promise_ends *copies = &client->super->promise_lists[PM_PROMISE_COPIES - 1];

@@ -6,8 +6,8 @@
 
 #include "segment/client.h"
 
-/* Drops one copy that has no views; with `own`, only one charged to this client's quota. Returns false if it found
- * none. Requires the lock. */
+/* Drops one local copy of a remote object that has no views. If `own` is set, considers only copies charged to this
+ * client's quota. Returns false if it found none. Requires the lock. */
 bool pm_evict_copy(pm_client *client, bool own);
 
 #endif

@@ -12,7 +12,7 @@
 #include "platform/atomic.h"
 #include "segment/awaited_names.h"
 
-#define AWAITED_MAX 1024u /* maximum number of awaited objects that one eviction skips */
+#define AWAITED_MAX 1024u /* maximum number of objects that one eviction skips because a thread is waiting for them */
 
 /* Verifies that the next object to evict is evictable. */
 static inline void verify_evictable(const pm_client *client, uint32_t slot) {
@@ -20,9 +20,9 @@ static inline void verify_evictable(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(pm_evictable(entry) && pm_state_of(entry) == PLASMID_SEALED && !pm_leased_or_handled(client, slot));
 }
 
-/* Returns the next object to evict, or 0. Objects that a thread is waiting for are skipped by touching them, which
- * makes `candidate` return another one. If only such objects are left, one is evicted only if together they exceed half
- * the heap. */
+/* Returns the next object to evict, or 0. Skips objects that a thread is waiting for: marking one as recently used
+ * makes `candidate` return another. If only such objects are left, returns one of them only if together they exceed
+ * half the heap. */
 static uint32_t next_victim(pm_client *client, uint32_t (*candidate)(pm_client *client, bool *more), bool *more) {
 	uint32_t first = 0, slot;
 	uint64_t skipped = 0;

@@ -17,8 +17,8 @@ static inline bool pm_expired(const pm_entry *entry) {
 	return entry->expires && pm_expiry_due(entry->expires_at);
 }
 
-/* Scans a batch of slots for an expired, evictable object. Returns its slot, or 0 if none was found or the oldest
- * object has itself expired. */
+/* Scans a batch of slots for an expired, evictable object, and returns its slot or 0. Skips the scan and returns 0 if
+ * the oldest evictable object has expired, because that one is evicted next anyway. */
 uint32_t pm_expiry_search(pm_client *client);
 
 #endif

@@ -3,8 +3,8 @@
 #include "base/failpoint.h"
 #include "platform/atomic.h"
 
-/* If this is its creator's only evictable object, records it as that client's `oldest`, where eviction for a quota
- * starts searching (object/space/quota.h). */
+/* If this is its creator's only evictable object, stores its slot in the creator's `oldest` field. When that client
+ * exceeds its quota, the search for an object to evict starts there (object/space/quota.h). */
 static void set_hint(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_client_record *record = pm_creator_of(client, pm_load(&entry->word));
@@ -28,8 +28,8 @@ void pm_list_append(pm_client *client, uint32_t slot) {
 	super->evictable++;
 }
 
-/* For an object that is leaving the list: moves each client's `oldest` hint that points to it on to the next newer
- * object. */
+/* Call before removing an object from the list. Any client whose `oldest` hint points to the object gets the next newer
+ * object as its hint. */
 static void move_hints(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	entry->marked = 0;

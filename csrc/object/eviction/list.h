@@ -6,7 +6,8 @@
 #include "platform/atomic.h"
 #include "segment/client.h"
 
-/* Values of pm_entry.evictable. Readers change EVICTABLE to MARKED without the lock; all else happens under it. */
+/* Values of pm_entry.evictable. MARKED means evictable but recently read. Readers change EVICTABLE to MARKED without
+ * the lock; every other change requires the lock. */
 enum pm_evictable_state {
 	PM_RETAINED = 0,
 	PM_EVICTABLE = 1,
@@ -17,21 +18,22 @@ static inline bool pm_evictable(const pm_entry *entry) {
 	return pm_load_relaxed(&entry->evictable) != PM_RETAINED;
 }
 
-/* Advances the recency clock and returns the new stamp. The clock is read without the lock
- * (object/table/spill_location.h). */
+/* Advances the logical clock that orders objects by last use, and returns its new value. The write is atomic because
+ * other threads read the clock without the lock, for example in pm_disk_location_touch. */
 static inline uint64_t pm_recency_tick(pm_client *client) {
 	uint64_t now = client->super->clock + 1;
 	pm_store_relaxed(&client->super->clock, now);
 	return now;
 }
 
-/* Adds an object at the new end, with a new stamp. */
+/* Adds an object to the eviction list as the most recently used, and updates its `stamp`. */
 void pm_list_push(pm_client *client, uint32_t slot);
 
-/* Adds an object at the old end, with a stamp before that of the others. */
+/* Adds an object to the eviction list as the least recently used, with a `stamp` older than all others. */
 void pm_list_push_oldest(pm_client *client, uint32_t slot);
 
-/* Appends an object at the old end, keeping its stamp. Used by rebuilds; does not set any client's `oldest` hint. */
+/* Adds an object as the least recently used, but keeps its `stamp` and sets no client's `oldest` hint. Used to rebuild
+ * the list after a crash. */
 void pm_list_append(pm_client *client, uint32_t slot);
 
 /* Removes an object that is in the list. */

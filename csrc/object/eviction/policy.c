@@ -13,7 +13,7 @@ static void return_hand(pm_superblock *super) {
 	super->hand_returned = super->evicted_total;
 }
 
-/* Moves the SIEVE hand (see policy.h) from this object to the next newer one. */
+/* Moves the SIEVE policy's scan position (its "hand"; see policy.h) from this object to the next newer one. */
 static void advance(pm_superblock *super, const pm_entry *entry) {
 	super->hand = entry->list_prev;
 	if (super->hand == 0)
@@ -64,8 +64,8 @@ void pm_eviction_touch(pm_client *client, uint32_t slot) {
 	pm_list_push(client, slot);
 }
 
-/* Picks a victim with the SIEVE policy: the oldest object if it is replaced or expired, otherwise the next unmarked
- * object from the hand onwards. */
+/* Picks the object to evict under the SIEVE policy. That is the oldest object if it has expired or lost its name to
+ * another. Otherwise the scan continues from `hand` to the first object that is not marked as recently used. */
 static uint32_t sieve(pm_client *client) {
 	pm_superblock *super = client->super;
 	if (replaced(pm_entry_linked(client, super->oldest)) || pm_expired(pm_entry_linked(client, super->oldest)))

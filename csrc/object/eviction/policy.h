@@ -54,11 +54,12 @@ static inline void pm_eviction_mark(pm_entry *entry) {
 /* Removes an object from the eviction list. No-op if it is not in the list. */
 void pm_eviction_remove(pm_client *client, uint32_t slot);
 
-/* Returns the next victim, or 0. The result is stable until the objects change. */
+/* Returns the slot of the next object to evict, or 0. Repeated calls return the same slot until an object is used,
+ * added or removed. */
 uint32_t pm_eviction_victim(pm_client *client);
 
-/* Gives a marked object a second chance by making it the newest. Returns false if it was not marked, which is always
- * the case under LRU. */
+/* If the object is marked as recently used, gives it a second chance by making it the newest. Returns false if it was
+ * not marked, which is always the case under LRU. */
 bool pm_eviction_spare(pm_client *client, uint32_t slot);
 
 /* For rebuilds: empty the eviction list, then append each evictable object, most recently used first. */

@@ -17,8 +17,8 @@ static bool frees_memory(const pm_client *client, uint32_t slot) {
 	       is_weakly_retained(client, slot);
 }
 
-/* Returns true if releasing the object's weak pins may free heap space indirectly. Either its views can then move to
- * private memory, or it is spilled and its name and refs still occupy the heap. */
+/* Returns true if releasing the object's weak pins may free heap space indirectly. An object with views can then move
+ * to private memory, and a spilled object can give up the heap space of its name and refs. */
 static bool may_free_memory(const pm_client *client, uint32_t slot) {
 	return pm_entry_at(client, slot)->node != 0 && is_weakly_retained(client, slot);
 }

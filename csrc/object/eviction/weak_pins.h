@@ -5,7 +5,8 @@
 
 #include "segment/client.h"
 
-/* Implements plasmid_end_weak_pins. */
+/* Releases a batch of the oldest weak pins to relieve `shortage` (enum plasmid_shortage). Returns the number
+ * released. */
 uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage);
 
 /* Releases the pins of an in-memory object if only weak pins retain it. */

@@ -26,8 +26,8 @@ static uint32_t bits(const uint64_t *words, uint32_t count) {
 }
 
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
-	/* The scan also unmarks blocks of slots in which this process holds nothing. That is unsafe while it has preallocated
-	 * entries, because a put into one adds a handle without the lock. */
+	/* The scan below also clears the flag of each block of slots in which this process holds nothing. It must not do so
+	 * while the process has preallocated entries, because a put into one adds a handle without the lock. */
 	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;
 	uint32_t used = pm_slots_used(client), shift = client->held.block_shift;
 	*leased = *handled = 0;
@@ -49,7 +49,8 @@ void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count) {
 		pm_held_block_use(client, slot);
 		set(pm_leases_at(client, slot), client->slot);
 	}
-	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] + count); /* a fault handler reads it */
+	/* atomic, because the signal handler reads the count */
+	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] + count);
 }
 
 void pm_lease_add_fixed(pm_client *client, uint32_t slot) {

@@ -12,8 +12,8 @@
 #include "segment/client.h"
 
 void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count);
-/* Like pm_lease_add, for bytes that the caller uses in the core's own mapping (PM_MAPPING_FIXED). The object does not
- * move to private memory until the lease ends. */
+/* Like pm_lease_add, for a caller that accesses the object through the core's writable mapping (PM_MAPPING_FIXED). The
+ * object cannot be moved to private memory while this lease exists. */
 void pm_lease_add_fixed(pm_client *client, uint32_t slot);
 void pm_handle_add(pm_client *client, uint32_t slot);
 
@@ -22,7 +22,8 @@ void pm_handle_add(pm_client *client, uint32_t slot);
 bool pm_lease_drop(pm_client *client, uint32_t slot);
 bool pm_handle_drop(pm_client *client, uint32_t slot);
 
-/* Marks the slot's block as in use by this process, so that pm_held_objects scans it. */
+/* Flags the block of slots that contains `slot` as one in which this process holds objects, so that pm_held_objects
+ * scans it. */
 static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
 	uint8_t *block = &client->held.blocks[slot >> client->held.block_shift];
 	if (pm_load_relaxed(block) == 0)

@@ -12,7 +12,7 @@
 #define PINS_PER_MS 4096u /* the next expiry scan is delayed by 1 ms for every 4,096 timed pins */
 #define WEAK_TTL_MS 1u
 
-/* Fields of an entry that have another meaning in a pin record. */
+/* A pin record is stored in a pm_entry. These macros name the entry fields that it reuses for other purposes. */
 #define TARGET(record) ((record)->references)
 #define KIND(record) ((record)->reserves)
 #define SINCE_MS(record) ((record)->stamp)
@@ -190,8 +190,8 @@ bool pm_pins_all_weak(const pm_client *client, uint32_t target) {
 }
 
 bool pm_pin_weaken(pm_entry *record) {
-	/* Also accept a checksum computed without the TTL, which a crash between the stores below leaves behind. The owner is
-	 * cleared last, so a rebuild repeats an interrupted call. */
+	/* Also accept a checksum computed with a TTL of 0, which is what remains if a process crashes between the first two
+	 * writes below. The last write clears the owner, so recovery calls this function again after such a crash. */
 	if (KIND(record) != PM_PIN_SHARED || (!pm_pin_intact(record) && record->check != checksum_with(record, 0)))
 		return false;
 	pm_store(&TTL_MS(record), WEAK_TTL_MS);
@@ -203,8 +203,8 @@ bool pm_pin_weaken(pm_entry *record) {
 uint32_t pm_pin_disown(pm_client *client, uint32_t slot) {
 	pm_entry *record = pm_entry_linked(client, slot);
 	uint32_t target = TARGET(record);
-	/* A pin on a copy of a remote object is removed rather than made weak. It would keep retaining the original on the
-	 * other node, which has no way to release it when short of space. */
+	/* Only shared pins on local objects become weak; all others are removed. A weak pin on a copy of a remote object
+	 * would retain the original, and the node that owns it could not release that pin when short of space. */
 	if (KIND(record) != PM_PIN_SHARED || pm_promise_is_copy(client, target))
 		return pm_pin_end(client, slot);
 	uint32_t earlier = pm_pin_weak(client, target);

@@ -21,7 +21,8 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
-/* How a pin is removed: by `unpin` (SHARED), or by adopting the exported string that identifies it (NAMED). */
+/* How a pin is removed. A SHARED pin is removed by `unpin`. A NAMED pin is identified by an exported ref string, and is
+ * removed when a process adopts that string. */
 enum pm_pin_kind {
 	PM_PIN_SHARED = 1, /* one pin per process and object, with a count of that process's exports */
 	PM_PIN_NAMED = 2
@@ -41,13 +42,14 @@ void pm_pin_create(pm_client *client, uint32_t record, const pm_pin_options *ter
 /* Removes the pin and releases its slot. Returns the pinned object's slot. */
 uint32_t pm_pin_end(pm_client *client, uint32_t record);
 
-/* Adds a record to both lists during a rebuild. Returns false if its object is gone, or the record is damaged. */
+/* During a rebuild, adds a pin record back to its object's list and, if it has a deadline, to the list of timed pins.
+ * Returns false if its object is gone or the record is corrupt. */
 bool pm_pin_relink(pm_client *client, uint32_t record);
 
 /* Verifies the record's checksum. */
 bool pm_pin_intact(const pm_entry *record);
 
-/* Checks that none of the object-only fields are set in the record. */
+/* Checks that a pin record has none of the entry fields set that only real objects use. */
 static inline bool pm_pin_bare(const pm_entry *record) {
 	return record->node == 0 && !pm_evictable(record) && !record->in_drop && !record->named && !record->promised;
 }
@@ -73,13 +75,14 @@ bool pm_pins_all_weak(const pm_client *client, uint32_t target);
 /* Handles the exit of a pin's owner: a shared pin becomes weak, any other is removed. Returns the object's slot. */
 uint32_t pm_pin_disown(pm_client *client, uint32_t record);
 
-/* Like pm_pin_disown, during a rebuild, when the record is in no list. Returns false if the pin must be removed. */
+/* Makes an exited process's shared pin weak without touching the pin lists, so that a rebuild can call it. Returns
+ * false if the pin is not shared or is corrupt, in which case the caller must remove it. */
 bool pm_pin_weaken(pm_entry *record);
 
-/* Returns the last record in the list of timed pins, or 0. */
+/* Returns the slot of the oldest pin that has a deadline, or 0. */
 uint32_t pm_pin_oldest_timed(const pm_client *client);
 
-/* Returns the number of all pins on the object. */
+/* Returns the total number of pins on the object, of every kind. */
 uint32_t pm_pins_of(const pm_client *client, uint32_t slot);
 
 /* An iteration over the timed pins. */
@@ -93,8 +96,8 @@ typedef struct pm_pin_walk {
  * before the next step. */
 uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk);
 
-/* The value of superblock.pins_due_ms while weak pins may exist; the real deadline is then in strong_pins_due_ms. The
- * older release c123aaf0 reads this value as a time in the past. */
+/* Stored in superblock.pins_due_ms while weak pins may exist; the real deadline is then in strong_pins_due_ms. Release
+ * c123aaf0, which has no weak pins, reads this value as a past deadline and so removes them as expired. */
 #define PM_PINS_WEAK 1u
 
 /* Returns a lower bound for the next pin deadline. */

@@ -32,14 +32,14 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		if (chunk >= PM_TOKEN_CHUNKS)
 			return 0;
 		if (client->tokens.chunks[chunk] == NULL) {
-			/* Not calloc: once a block of this size has been freed, calloc zeroes later ones by hand, which makes all their
-			 * pages resident. */
+			/* Avoid calloc: once a block of this size has been freed, calloc zeroes later ones with memset, which makes all
+			 * their pages resident. */
 			pm_token *fresh = pm_memory_alloc(CHUNK_BYTES, false);
 			if (fresh == NULL)
 				return 0;
 			pm_store(&client->tokens.chunks[chunk], fresh);
 		}
-		pm_store_relaxed(&client->tokens.high, token + 1); /* api/draft.c reads it without the lock */
+		pm_store_relaxed(&client->tokens.high, token + 1); /* atomic, because api/draft.c reads `high` without the lock */
 	}
 	pm_token *at = pm_token_at(client, token);
 	*at = (pm_token){.slot = slot, .store = store, .kind = kind};
@@ -61,7 +61,8 @@ void pm_token_retire(pm_client *client, uint32_t token) {
 	pm_token *at = pm_token_at(client, token);
 	at->slot = 0;
 	if (at->viewed == 0)
-		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1); /* a close reads it without the lock */
+		/* atomic, because closing a store reads `live` without the lock */
+		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1);
 }
 
 void pm_token_keep_view(pm_client *client, uint32_t token) {
@@ -99,7 +100,7 @@ static void end_view(pm_client *client, uint32_t token) {
 	at->viewed = 0;
 	if (at->slot == 0)
 		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1);
-	if (is_protected) /* a still writable view keeps its lease, so that it cannot corrupt a later object */
+	if (is_protected) /* if the pages are still writable, keep the lease so that no other object is placed in them */
 		drop_lease(client, slot, at->count);
 }
 
@@ -165,7 +166,7 @@ void pm_token_end(pm_client *client, uint32_t token) {
 		pm_subscription_end(at->subscriber, slot);
 		break;
 	case PM_TOKEN_DRAFT:
-		/* Seal and abort retire the token, so this draft was abandoned. */
+		/* The draft was abandoned: sealing or aborting it would have ended the token already. */
 		pm_draft_end(client, slot, at->promised);
 		break;
 	}

@@ -14,36 +14,38 @@
 
 #include "segment/client.h"
 
-/* Maximum number of released handles and leases that one call processes. It exceeds one batch of preallocated entries,
- * but is small enough to keep the critical section short. */
+/* Maximum number of garbage-collected handles and leases that one call drops. It is larger than a batch of preallocated
+ * entries, so that dropping keeps pace with puts, but small enough to hold the lock only briefly. */
 #define PM_DRAIN_BATCH 64u
-/* Like PM_DRAIN_BATCH, for calls that report statistics or only release handles. */
+/* A larger limit than PM_DRAIN_BATCH, used by calls that report statistics or do nothing but release handles. */
 #define PM_DRAIN_MANY 1024u
 
 /* Returns a new token, or 0 if out of memory. */
 uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t store);
 
-/* Ends the token. No-op if it is already ended. */
+/* Drops the token's lease, handle or draft. No-op if that has already happened. */
 void pm_token_end(pm_client *client, uint32_t token);
 
 /* Marks a token as ended after its lease, handle or draft was disposed of by other means. */
 void pm_token_retire(pm_client *client, uint32_t token);
 
-/* Takes a lease that keeps a draft's bytes until the token is released, even if the draft is aborted, because its
- * view can still write to them. */
+/* Takes a lease on a draft for the view through which it is written. The lease lasts until that view is released, even
+ * if the draft is aborted, because the view can still write to the bytes. */
 void pm_token_keep_view(pm_client *client, uint32_t token);
 
-/* Makes the draft's pages read-only, if it has its own, once writing is finished. Returns 0 or NO_MEMORY. */
+/* Makes a draft's pages read-only once writing is finished. No-op unless they were made writable for its view. Returns
+ * 0 or NO_MEMORY. */
 int32_t pm_token_protect(const pm_client *client, uint32_t token);
 
-/* Makes the number available again. */
+/* Puts an ended token on the free list, so that its number can be reused. */
 void pm_token_recycle(pm_client *client, uint32_t token);
 
-/* Ends and recycles a token that has no buffer. If the lock is not held, only marks it released for a later call to
- * process. */
+/* Ends and recycles a token that no JavaScript buffer uses. If `locked` is false, only queues the token; a later call
+ * that holds the lock finishes the work. */
 void pm_token_drop(pm_client *client, uint32_t token, bool locked);
 
-/* Marks a token as released. Deallocators call this, so it takes no lock. `at` is the token with that number. */
+/* Queues a token whose buffer was released. Takes no lock, because buffer deallocators call it. `at` must be
+ * pm_token_at(client, token). */
 static inline void pm_token_push_released(pm_client *client, uint32_t token, pm_token *at) {
 	uint32_t head = pm_load_relaxed(&client->tokens.released);
 	do

@@ -27,21 +27,21 @@
 #include "segment/waiters.h"
 
 #define REFS_PER_SECTION 1024u
-#define SMALL PM_PAGE_GRANULES /* maximum granules of an object that is written under the lock */
+#define SMALL PM_PAGE_GRANULES /* objects of up to this many granules are written while holding the lock */
 
 /* Returns true if the draft reserves its name at creation rather than at the seal. */
 static bool reserves_name(const plasmid_item *item) {
 	return item->name_bytes > 0 && (item->flags & PLASMID_ITEM_REPLACE) == 0;
 }
 
-/* Sets all fields of an entry except its extent and its word. A promised object keeps its id, its pins and its
- * containers. Inlined into all callers, because a small put does little else. */
+/* Initializes an entry, except for its extent and its state word. If `promised` is set, the entry already exists and
+ * keeps its id, pins and containment count. Always inlined, because this is most of the work of a small put. */
 static inline __attribute__((always_inline)) void fill(pm_client *client, uint32_t slot, uint32_t node,
                                                        const plasmid_item *item, uint64_t bytes, uint32_t made_s,
                                                        bool promised) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* Lock-free readers may read these fields, but detect the change through the word. So a relaxed atomic store per
-	 * field is enough. */
+	/* Lock-free readers may be reading these fields, but they discard the result when they see that `word` has changed.
+	 * So a relaxed atomic store per field is enough. */
 	if (!promised) {
 		uint32_t id[4];
 		pm_id_generate(client, id);
@@ -147,7 +147,7 @@ void pm_destination_map(pm_client *client, const pm_destination *destination) {
 		pm_map_for_write(client, (uint64_t)(destination->to - client->heap_writable), destination->cold);
 }
 
-/* Writes the name after the payload and the references. Under the lock, because the index of names reads it. */
+/* Writes the name after the payload and the refs. Requires the lock, because name lookups read these bytes. */
 static void write_name(pm_client *client, pm_entry *entry, const plasmid_item *item) {
 	pm_reference *references = (pm_reference *)pm_trailer(client, entry);
 	if (item->name_bytes > 0)
@@ -164,7 +164,8 @@ void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_
 	}
 }
 
-/* Returns the slot that holds the name, or 0. Aborts a draft that holds it if the draft's creator is dead. */
+/* Returns the slot of the object or draft that has the name, or 0. If that is a draft whose creator has died, aborts
+ * the draft and returns 0. */
 static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash) {
 	uint32_t slot = pm_index_find_name(client, name, bytes, hash);
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -202,13 +203,14 @@ static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32
 	return 0;
 }
 
-/* Returns the granules of the extent for an oversize object's references and name. */
+/* Returns the heap granules needed for the refs and name of an object whose payload stays on disk. */
 static uint32_t trailer_granules(const plasmid_item *item, const pm_object_layout *layout) {
 	uint64_t trailer = item->reference_count * sizeof(pm_reference) + item->name_bytes;
 	return trailer == 0 ? 1 : pm_trailer_granules_for(layout->bytes, trailer);
 }
 
-/* Takes a slot, and the extent that the object needs in memory. */
+/* Allocates a slot and a heap extent. If the payload is on disk (`file_offset` is not 0), the extent only needs to hold
+ * the refs and name. */
 static int32_t take_space(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                           uint64_t file_offset, uint32_t *slot, uint32_t *node, bool *locked) {
 	if (file_offset == 0)
@@ -277,7 +279,8 @@ void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, cons
 
 /* ---- the draft of a promised object ---------------------------------------------------------------- */
 
-#define RELEASING 1 /* the refs of the object's previous copy have yet to be released */
+/* result of may_begin: an evicted copy of the object still holds refs that must be released first */
+#define RELEASING 1
 
 /* Finds the promised object. Returns 0 if a draft can be created for it, RELEASING, or an error. */
 static int32_t may_begin(pm_client *client, const plasmid_ref *ref, uint32_t *slot) {
@@ -310,8 +313,9 @@ static int32_t await_promised(pm_client *client, const plasmid_ref *ref, uint32_
 	return r;
 }
 
-/* Allocates an extent for an object that already has a slot. Only pm_space_take enforces quotas and the queue for
- * space, and it always allocates a slot too. So if either applies, the extra slot is freed again. */
+/* Allocates an extent for an object that already has a slot. If this client has a quota or other puts are waiting for
+ * space, it must use pm_space_take, the only function that honors those. That also allocates a slot, which is freed
+ * again here. */
 static int32_t take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked) {
 	uint32_t spare;
 	if (client->quota == 0 && !pm_queued(client))

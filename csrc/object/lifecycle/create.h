@@ -20,12 +20,12 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
                         uint64_t file_offset, uint32_t *slot, bool *locked);
 
 /* Like pm_create_begin, for the promised object item->ref, which already has a slot. The draft holds a lease until
- * pm_draft_lease_end. Errors: ALREADY_SEALED; NOT_SEALED: another draft, or an earlier draft's view, exists; FREED,
- * LOST. */
+ * pm_draft_lease_end. Errors: ALREADY_SEALED, FREED, LOST, or NOT_SEALED if the object has another draft or a view of
+ * an earlier draft still exists. */
 int32_t pm_create_promised(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                            uint64_t file_offset, uint32_t *slot, bool *locked);
 
-/* Fills the entry of an allocated slot, except its word. */
+/* Initializes the entry of an allocated slot, but does not publish it by setting its state. */
 void pm_entry_fill(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item,
                    const pm_object_layout *layout);
 
@@ -43,11 +43,13 @@ pm_destination pm_destination_of(pm_client *client, uint32_t slot);
  * segment/map_for_write.h. */
 void pm_destination_map(pm_client *client, const pm_destination *destination);
 
-/* Writes a draft's references; call it before pm_retain_children. Like the payload, they need no lock. */
+/* Writes the refs that a draft contains. Call it before pm_retain_children. Needs no lock, because only the creator can
+ * see the draft. */
 void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_item *item);
 
-/* Retains the contained refs. Errors: NOT_SEALED, FREED, LOST: a ref is not containable. FREED also if the promised
- * object itself was freed. Sets *locked to false if the lock could not be reacquired. */
+/* Makes the draft retain the objects that its refs point to. Returns NOT_SEALED, FREED or LOST if one of them is in
+ * that state, and FREED if the draft is for a promised object that was freed meanwhile. Sets *locked to false if the
+ * lock could not be reacquired. */
 int32_t pm_retain_children(pm_client *client, uint32_t slot, bool *locked);
 
 /* The result of looking up a draft's name; valid for one critical section. */
@@ -62,7 +64,7 @@ typedef struct pm_name_claim {
 int32_t pm_create_place(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                         pm_name_claim *claim, uint32_t *slot, uint32_t *node, bool *locked);
 
-/* Fills the entry from pm_create_place, except for its word, and writes the object's bytes and name. */
+/* Initializes the entry that pm_create_place allocated, and writes the object's bytes and name. Does not publish it. */
 void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item);
 
 /* Checks that the draft can be sealed under its name. Returns 0 or NAME_TAKEN. */

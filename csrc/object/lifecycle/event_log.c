@@ -135,7 +135,8 @@ void pm_subscriptions_end(plasmid_store *store) {
 	store->subscription_count = 0;
 }
 
-/* Returns true if the operation described by the last record was committed. */
+/* Returns true if the operation that `event` describes took effect. An event is logged just before its operation, so a
+ * crash can leave one that never happened. */
 static bool has_happened(const pm_client *client, const pm_event *event) {
 	if (event->kind == PLASMID_KIND_DEATH) {
 		const pm_client_record *dead = &client->records[event->slot % client->plan.max_clients];
@@ -182,7 +183,7 @@ void pm_events_recover(pm_client *client, const uint8_t *living) {
 	/* A single store, because a put reads the sum without the lock. */
 	pm_store(&super->subscribers, subscribers);
 	if (walk(client, &last) != NULL) {
-		/* At least one event was missed, but the number is unknown. */
+		/* The ring is corrupt, so empty it. Skip a sequence number so that subscribers see that they missed events. */
 		super->event_next++;
 		if (super->event_head > UINT64_MAX / 2)
 			super->event_head = 0; /* the head itself is corrupt; readers will see a gap */

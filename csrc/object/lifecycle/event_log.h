@@ -24,8 +24,8 @@ static inline bool pm_subscribed(const pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->subscribers) != 0, 0);
 }
 
-/* Writes a record of an enum plasmid_event_kind. Waiting subscribers are notified when the lock is released. See
- * pm_event_add. */
+/* Logs an event of type `kind` (enum plasmid_event_kind) for the object in `slot`. Waiting subscribers are woken when
+ * the lock is released. This is the slow path of pm_event_add. */
 void pm_event_append(pm_client *client, uint32_t kind, uint32_t slot);
 
 /* Records an event that is about to happen to the object in the slot. Called under the lock, directly before the write
@@ -41,12 +41,13 @@ void pm_event_quarantined(pm_client *client, uint32_t slot);
 /* Records the death of the client at index `record`. Call it before the record is freed. */
 void pm_event_death(pm_client *client, uint32_t record);
 
-/* These return the record at a cell, the sequence number of the oldest record, and the number of cells in a record. */
+/* Accessors for the event ring. pm_event_at returns the record at position `cell`, pm_event_first the sequence number
+ * of the oldest record, and pm_event_cells the number of cells that a record occupies. */
 const pm_event *pm_event_at(const pm_client *client, uint64_t cell);
 uint64_t pm_event_first(const pm_client *client);
 uint32_t pm_event_cells(const pm_event *event);
 
-/* Copies the name of the record at a cell. */
+/* Copies the object name from the event record at ring position `cell` to `name`. */
 void pm_event_name(const pm_client *client, uint64_t cell, uint8_t *name);
 
 /* Adds to the number of this client's subscriptions; `count` may be negative. */
@@ -55,7 +56,7 @@ void pm_subscribers_add(pm_client *client, int32_t count);
 /* Cancels all subscriptions of a dead client. */
 void pm_subscribers_drop(pm_client *client, uint32_t record);
 
-/* Cancels one of a store's subscriptions, leaving its token alive. Idempotent. */
+/* Cancels one of a store's subscriptions, but does not free the subscription's token. Idempotent. */
 void pm_subscription_end(plasmid_store *store, uint32_t number);
 
 /* Cancels all subscriptions of a store that is being closed. */

@@ -18,7 +18,7 @@
 #include "segment/view_mapping.h"
 #include "segment/waiters.h"
 
-/* refs of a removed container that are released immediately; later calls release the rest */
+/* Number of refs released immediately when the object that contains them is removed; later calls release the rest. */
 #define CHILDREN_AT_ONCE 64u
 
 void pm_space_released(pm_client *client) {
@@ -44,8 +44,8 @@ void pm_release_extent(pm_client *client, uint32_t slot) {
 	release_extent(client, entry);
 }
 
-/* pm_update_retention for a PROMISED object. Frees the bytes left by an aborted draft or a dropped copy, once they have
- * no views and their refs are released. Removes the object if nothing retains it. */
+/* Handles the PROMISED state for pm_update_retention. Frees the bytes left by an aborted draft or a dropped copy, once
+ * they have no views and their refs are released. Removes the object if nothing retains it. */
 static __attribute__((noinline)) void update_promised(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
@@ -168,7 +168,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(pm_state_sealed(pm_state_of(entry)) || pm_state_of(entry) == PLASMID_CREATED ||
 	          pm_state_of(entry) == PLASMID_PROMISED);
-	/* The entry locates the name, the references and the extent, so it must be intact. */
+	/* Removal relies on the entry to find the object's name, refs and extent, so verify that it is not corrupt. */
 	PM_VERIFY(pm_state_of(entry) != PLASMID_SEALED || pm_entry_intact(client, entry));
 	bool spilled = pm_state_of(entry) == PLASMID_SPILLED;
 	PM_VERIFY(!spilled || client->spill != NULL);
@@ -177,7 +177,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 		pm_event_add(client, kind, slot);
 	pm_store(&entry->word,
 	         pm_word(pm_word_version(pm_load(&entry->word)), pm_word_creator(pm_load(&entry->word)), state));
-	pm_fence_release(); /* before another object reuses its bytes */
+	pm_fence_release(); /* readers must see the new state before another object reuses these bytes */
 	PM_FAILPOINT("remove:published");
 	if (spilled) {
 		client->spill->spilled--;
@@ -301,8 +301,8 @@ bool pm_preallocation_revoke(pm_client *client, uint32_t slot) {
 
 bool pm_preallocations_revoke_all(pm_client *client) {
 	uint32_t preallocated = pm_slots_preallocated(client), taken = 0;
-	/* The count may include entries that a put has just claimed. Those cannot be revoked, so the scan may run to the
-	 * end. */
+	/* `preallocated` may include entries that a put has just started to use. Those cannot be revoked, so the loop may
+	 * scan the whole table without reaching that count. */
 	for (uint32_t slot = 1; slot <= pm_slots_used(client) && taken < preallocated; slot++)
 		taken += pm_preallocation_revoke(client, slot);
 	return taken > 0;

@@ -14,8 +14,8 @@
 
 #include "segment/client.h"
 
-/* Applies the table above to the object. Called after each change of its leases, handles, pins, containment or
- * state. */
+/* Updates an object according to what still retains it: makes it evictable or not, or releases a removed object's bytes
+ * and slot. Call it after each change to its leases, handles, pins, containers or state. */
 void pm_update_retention(pm_client *client, uint32_t slot);
 
 /* Removes a SEALED, SPILLED, CREATED or PROMISED object. `state` is FREED for an explicit free, else GONE. */
@@ -24,8 +24,8 @@ void pm_retire(pm_client *client, uint32_t slot, uint32_t state);
 /* Returns a promised object to PROMISED, discarding its local copy or draft. */
 void pm_promise_reset(pm_client *client, uint32_t slot);
 
-/* Aborts a draft. `promised` is the entry word of a promised object's draft, or 0; it detects whether another
- * process has freed the object in the meantime. */
+/* Aborts a draft. For the draft of a promised object, `promised` is the entry's word from when the draft was created;
+ * if the word has changed, another process has freed the object. For other drafts, pass 0. */
 void pm_draft_end(pm_client *client, uint32_t slot, uint64_t promised);
 
 /* Drops the lease held by a promised object's draft. That lease protects the bytes until the writer is done, because
@@ -40,16 +40,17 @@ void pm_quarantine(pm_client *client, uint32_t slot);
  * object's own pin count, and last are pins that expire automatically. */
 void pm_unpin(pm_client *client, uint32_t slot);
 
-/* Removes one of the exports that a shared pin counts. */
+/* Decrements a shared pin's count of exported refs, and removes the pin when the count reaches 0. */
 void pm_unpin_shared(pm_client *client, uint32_t record);
 
 /* Removes expired pins. Returns true if there were any. */
 bool pm_end_due_pins(pm_client *client);
 
-/* Releases an unused reserved entry. Returns false if it is not reserved, or its creator has just claimed it. */
+/* Frees an entry that was preallocated for a future put. Returns false if it is not such an entry, or if a put has just
+ * started to use it. */
 bool pm_preallocation_revoke(pm_client *client, uint32_t slot);
 
-/* Releases the reserved entries of all clients. Returns false if there were none. */
+/* Frees the entries that any client has preallocated for future puts. Returns false if there were none. */
 bool pm_preallocations_revoke_all(pm_client *client);
 
 /* Releases up to `budget` contained refs of removed containers. Returns true if some are left. */

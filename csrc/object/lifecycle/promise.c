@@ -65,7 +65,7 @@ static void remove_from_index(pm_client *client, uint32_t slot) {
 
 /* ---- the lists ------------------------------------------------------------------------------------- */
 
-/* Follows a list link, checking its bounds. */
+/* Returns the promise row for a slot number read from a list link, verifying that it is in range. */
 static pm_promise *linked(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(slot != 0 && slot <= client->super->entries_reserved);
 	return &client->promises[slot];
@@ -201,8 +201,8 @@ void pm_promise_end(pm_client *client, uint32_t slot) {
 	pm_entry_at(client, slot)->promised = 0;
 }
 
-/* Returns true if the slot holds a lost promised object whose removed row is still readable. pm_promise_end leaves the
- * row's checksum in `failed_ms` for this test. */
+/* Returns true if the slot holds a promised object that was lost, and its removed promise row still has valid contents.
+ * pm_promise_end moves the row's checksum to `failed_ms` so that this can be checked. */
 static bool is_lost(const pm_client *client, uint32_t slot) {
 	const pm_promise *promise = &client->promises[slot];
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -234,8 +234,8 @@ void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *h
 	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	promise->priority = 0;
 	promise->failure = 0;
-	/* A crash between these stores leaves a bad checksum, which loses the object. That is acceptable: the caller is
-	 * responsible for the object before or after this call, so its death would lose the object anyway. */
+	/* A crash between these writes leaves a bad checksum, and recovery then drops the object. That is acceptable: the
+	 * caller is handing over or taking over the duty to create the object, so its death could lose the object anyway. */
 	promise->node = home->node;
 	promise->slot = home->slot;
 	PM_FAILPOINT("promise:redirected");

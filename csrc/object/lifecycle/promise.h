@@ -61,22 +61,22 @@ bool pm_promise_owned_by(const pm_client *client, uint32_t slot, uint32_t record
 /* Removes the row of an object that is being removed. */
 void pm_promise_end(pm_client *client, uint32_t slot);
 
-/* Clears the fields that describe the bytes of an object, after these were released. */
+/* Resets an entry's size and extent fields after its bytes have been freed. */
 void pm_promise_clear_bytes(pm_entry *entry);
 
-/* Moves the object to the end of this list, and out of any other. */
+/* Removes the object from its current list, if any, and appends it to `list` unless that is PM_PROMISE_UNLISTED. */
 void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list);
 
-/* Asks the server for the object. */
+/* Asks this store's server to fetch the object from its home node. */
 void pm_promise_request(pm_client *client, uint32_t slot, uint32_t priority);
 
-/* Changes the home of an unfulfilled promise, and wakes its waiters. */
+/* Changes the node from which a promised object will be fetched, and wakes the threads waiting for it. */
 void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *home);
 
 /* Records that the object cannot currently be fetched, and wakes its waiters. */
 void pm_promise_fail(pm_client *client, uint32_t slot, int32_t code);
 
-/* Increments the counter behind plasmid_remote_changes, if the object's home is another node. */
+/* Increments the counter that plasmid_remote_changes returns, if the object belongs to another node. */
 void pm_promise_changed(pm_client *client, uint32_t slot);
 
 /* A rebuild clears the index and the lists, and then adds each promised object again. */

@@ -15,8 +15,8 @@
 #include "segment/private_memory.h"
 
 #define VICTIMS 256u            /* maximum number of objects that one call moves */
-#define STEPS 65536u            /* extents that one search checks */
-#define NAMED_COST (1ull << 40) /* added cost, in bytes, of a named object: other processes may still want it */
+#define STEPS 65536u            /* maximum number of extents that one search examines */
+#define NAMED_COST (1ull << 40) /* cost penalty for moving a named object, which other processes may still want */
 #define CHILDREN_PER_STEP 1024u
 #define CHILDREN_STEPS 64u
 
@@ -43,8 +43,8 @@ typedef struct choice {
 	uint32_t wanted;  /* granules */
 	uint64_t allowed; /* maximum bytes to copy */
 	uint32_t steps;
-	bool limited; /* a candidate was rejected because of `allowed` */
-	/* the best run so far: extents from `first` to `last` */
+	bool limited; /* some object was skipped because copying it would exceed `allowed` */
+	/* the cheapest run of adjacent extents found so far, from `first` to `last` */
 	uint64_t cost;
 	uint32_t first, last;
 } choice;
@@ -123,7 +123,7 @@ static uint32_t choose_charged(pm_client *client, choice *best, victim *victims)
 
 /* ---- moving an object ------------------------------------------------------------------------------- */
 
-/* Takes a lease for each mapping that is copied, so that the mapping and the extent stay during the copy. */
+/* Takes a lease for each mapping to be copied, so that neither the mapping nor the extent is freed during the copy. */
 static bool take_tokens(pm_client *client, uint32_t store, const pm_privatizing *it, uint32_t *tokens) {
 	for (uint32_t i = 0; i < it->count; i++) {
 		tokens[i] = pm_token_take(client, PM_TOKEN_LEASE, it->slot, store);

@@ -12,9 +12,9 @@
 
 #include "segment/client.h"
 
-/* Frees `client->shortage.wanted` granules. Requires the lock, but releases it while copying. `store` is the calling
- * store's index. Returns the number of objects moved, NO_MEMORY (see plasmid_privatize), or a lock error with
- * *locked set to false. */
+/* Makes room for the last failed allocation by moving views to private memory, up to `limit` bytes in total. Requires
+ * the lock, but releases it while copying. `store` is the calling store's index. Returns the number of objects moved,
+ * NO_MEMORY (see plasmid_privatize), or a lock error with *locked set to false. */
 int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *locked);
 
 #endif

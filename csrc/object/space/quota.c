@@ -18,7 +18,7 @@ void pm_recharge(pm_client *client, pm_entry *entry) {
 void pm_uncharge_marked(pm_client *client, pm_entry *entry) {
 	entry->charged = 0;
 	pm_client_record *record = pm_creator_of(client, pm_load(&entry->word));
-	/* The record may have been reused by another process. */
+	/* Skip the update if the creator has exited and another process now uses its client record. */
 	if (record->charge >> 32 == entry->creator_epoch)
 		record->charge -= entry->granules;
 }
@@ -43,8 +43,8 @@ uint32_t pm_quota_oldest(pm_client *client, bool *more) {
 		bool last = steps == STEPS_PER_SECTION;
 		const uint32_t newer = entry->list_prev;
 		if (own && !last && pm_eviction_spare(client, slot)) {
-			/* The object was recently used, and has just moved to the new end of the list. If it was there already, examine
-			 * it again. */
+			/* The object was recently used, so pm_eviction_spare made it the newest. Continue with its former neighbor, or
+			 * examine it again if it already was the newest. */
 			slot = newer != 0 ? newer : slot;
 			continue;
 		}

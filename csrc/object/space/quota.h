@@ -28,7 +28,7 @@ static inline void pm_charge(pm_client *client, pm_entry *entry) {
 /* Charges the object to its creator, if that client is alive and has a quota. */
 void pm_recharge(pm_client *client, pm_entry *entry);
 
-/* Removes an entry that is marked `charged` from its creator's count. */
+/* Slow path of pm_uncharge: subtracts a `charged` entry's size from its creator's quota usage. */
 void pm_uncharge_marked(pm_client *client, pm_entry *entry);
 
 /* Removes the object's charge from its creator's quota, if any. Call it before releasing the extent. */

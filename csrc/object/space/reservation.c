@@ -35,7 +35,8 @@ bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
 	return pm_max_objects(client) >= min && pm_heap_granules(client) >= min * granules;
 }
 
-/* Publishes a reserved entry, and saves its version and extent in the token for the put to validate. */
+/* Publishes an entry as preallocated. Saves its version and extent in the token, so that the put that later uses the
+ * entry can check that it is unchanged. */
 static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *at) {
 	pm_entry_fill_reserved(client, slot, node);
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -43,7 +44,7 @@ static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *a
 	at->count = version;
 	at->extent = entry->extent;
 	entry->stamp = pm_recency_tick(client);
-	pm_held_block_use(client, slot); /* done here because the put does not hold the lock */
+	pm_held_block_use(client, slot); /* the put will add a handle without the lock, so flag the slot's block now */
 	pm_add(&client->records[client->slot].preallocated, 1);
 	client->super->sealed_total++;
 	PM_FAILPOINT("preallocate:filled");

@@ -21,16 +21,17 @@
 /* Counts a put of this many granules. Returns whether the store should reserve entries of this size. */
 bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules);
 
-/* Reserves at least one entry for puts of this size, and more if space is plentiful. Requires the lock; *locked is
- * as for pm_space_take. Returns 0, or the error from reserving the first entry. */
+/* Preallocates at least one entry for puts of this size, and more if space is plentiful. Requires the lock, and sets
+ * *locked to false if it had to release the lock and could not retake it. Returns 0, or the error from allocating the
+ * first entry. */
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked);
 
-/* Seals a reserved entry with the first `bytes` bytes of the exchange, which must fit in `granules`. Returns the
- * handle's token, or 0 if no entry is reserved. Lock-free. */
+/* Puts an object into a preallocated entry without taking the lock. The payload is the first `bytes` bytes of the
+ * store's exchange buffer, and must fit in `granules`. Returns the handle's token, or 0 if no entry is left. */
 uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
-/* Like pm_preallocation_put, but also writes the payload's checksum. A store with checksums must use this function,
- * because its entries are in a separate list. */
+/* Like pm_preallocation_put, but also writes the payload's checksum. With checksums enabled, only this function finds
+ * preallocated entries, because they are counted separately. */
 uint32_t pm_preallocation_put_summed(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
 /* Releases all reserved entries of a store that is being closed. Requires the lock. */

@@ -25,7 +25,8 @@
 
 static int32_t reserve_range(const pm_client *client, uint64_t at, uint64_t from, uint64_t to) {
 	uint64_t first = (at + from) & ~(uint64_t)(PM_PAGE - 1), end = pm_align(at + to, PM_PAGE);
-	/* Get the descriptor again for each step, because a step is slow and other code may close it in the meantime. */
+	/* Look up the descriptor on every iteration, because allocating is slow and other code may close it in the
+	 * meantime. */
 	for (uint64_t next; first < end; first = next) {
 		int file = pm_store_fd(client);
 		next = end - first < PM_RESERVE_STEP ? end : first + PM_RESERVE_STEP;
@@ -42,7 +43,7 @@ int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32
 	const pm_plan *plan = &client->plan;
 	bool promises = pm_load_relaxed(&client->super->promises) == PM_PROMISES;
 	bool sums = pm_sums_enabled(client);
-	/* These tables have a row for slot 0. */
+	/* Slot numbers start at 1, so a table indexed by slot needs `entries_to` + 1 rows, including an unused row 0. */
 	uint32_t rows_to = entries_from < entries_to ? entries_to + 1 : 0;
 	struct {
 		uint64_t at, unit;
@@ -97,7 +98,7 @@ typedef struct optional_table {
 	uint32_t *mark; /* the superblock field that records whether the table is allocated */
 	uint32_t set;   /* the value of *mark once the table is allocated */
 	uint64_t at, unit;
-	uint64_t heads_at, heads; /* offset and size of its fixed-size part */
+	uint64_t heads_at, heads; /* file offset and byte size of the table's hash buckets, if it has any */
 } optional_table;
 
 static int32_t reserve_optional(pm_client *client, const optional_table *table, bool *locked) {
@@ -193,8 +194,8 @@ static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	 * nothing, and let the caller retry. */
 	if (super->trims == trims && super->committed < to) {
 		pm_store(&super->committed, to);
-		/* A fault handler that still reads the old `committed` maps zeros over the new pages. The fence ensures that this
-		 * thread's next lease notices that; see map_hole in recovery/truncation.c. */
+		/* A signal handler in another thread may still see the old `committed` and map zeros over the new pages. The fence
+		 * ensures that this thread detects that when it next takes a lease; see map_hole in recovery/truncation.c. */
 		pm_fence();
 		pm_heap_grow(&super->heap, client->nodes, to);
 	}
@@ -210,7 +211,8 @@ static int32_t yield_lock(pm_client *client, uint32_t attempt, bool *locked) {
 	return r;
 }
 
-/* Frees something unused: references of removed containers, the oldest unreferenced object, or reserved entries. */
+/* Frees the first of these that exists: refs held by removed containers, expired pins, an evictable object, or
+ * preallocated entries. Returns false if there is nothing to free. */
 static bool free_unused(pm_client *client) {
 	if (client->super->drop_head != 0) {
 		pm_release_children(client, CHILDREN_PER_STEP);
@@ -235,7 +237,7 @@ static inline bool reuse_evicted(pm_client *client, uint32_t granules, uint32_t 
 	return true;
 }
 
-/* Makes sure that a slot is available in this critical section. */
+/* Grows the table or frees objects until a slot is available. The slot stays available until the lock is released. */
 static int32_t ensure_slot(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
 	while (!pm_slot_available(client)) {
@@ -253,8 +255,8 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 	return 0;
 }
 
-/* Records the failed allocation and returns its error. That is `refused` if the file system kept the heap from growing,
- * else STORE_FULL. */
+/* Records the failed allocation and returns its error. `refused` is the file system's error if it kept the heap from
+ * growing, and is returned as is. If it is 0, the error is STORE_FULL. */
 static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refused) {
 	client->shortage.wanted = granules;
 	client->shortage.usable = refused != 0 ? client->super->committed : pm_heap_granules(client);
@@ -407,8 +409,8 @@ void pm_space_return(pm_client *client, uint32_t slot, uint32_t node) {
 	pm_slot_return(client, slot);
 }
 
-/* Returns a byte range of the store's file to the system. The result is 1 on success, 0 if the file system does not
- * support this, or an error. */
+/* Punches a hole in the store's file to free the memory of a byte range. Returns 1 on success, 0 if the file system
+ * does not support this, or an error. */
 static int32_t punch(const pm_client *client, uint64_t from, uint64_t to) {
 	int file = pm_store_fd(client);
 	if (file < 0)

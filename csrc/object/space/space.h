@@ -11,10 +11,11 @@
 int32_t pm_space_take(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node,
                       bool *locked);
 
-/* Allocates only a slot. *locked is as for pm_space_take. Errors: TABLE_FULL. */
+/* Like pm_space_take, but allocates only a slot. Errors: TABLE_FULL. */
 int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked);
 
-/* Allocates only an extent, for an object that already has a slot. That object may be gone by the time this returns. */
+/* Allocates only an extent, for an object that already has a slot. May release the lock temporarily, so the caller must
+ * check that the object still exists. */
 int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked);
 
 /* Grows the table of heap nodes until `spare` nodes are unused, or the table has its maximum size. Errors: NO_SPACE;
@@ -30,11 +31,11 @@ int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
 /* Frees a slot and an extent that were allocated but not used. */
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node);
 
-/* Returns free pages at the top of the heap to the system, at most PM_RESERVE_STEP per call. Returns the number of
- * bytes, or an error. */
+/* Gives free pages at the end of the heap back to the system, at most PM_RESERVE_STEP bytes per call. Returns the
+ * number of bytes freed, or an error. */
 int64_t pm_space_trim(pm_client *client);
 
-/* Releases the part of the heap's byte range [from, to) that lies beyond the committed size to the system. Errors:
+/* Frees the memory behind the heap's byte range [from, to), skipping any part below the heap's committed size. Errors:
  * LOCK_TIMEOUT, SYSTEM. */
 int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to);
 

@@ -6,9 +6,10 @@
 #include "platform/clock.h"
 
 #define ABANDONED_MS 60000u /* a waiter's row can be reused after this long without a retry */
-#define CHOOSE_MS 500u      /* how long the head's reserved zone is kept before searching for a better one */
-#define CHOOSE_MAX 65536u   /* extents that one search checks */
-#define KEPT_MAX 256u       /* free extents of the zone that one allocation skips */
+/* How long the heap range set aside for the first waiter is kept before searching for a better one. */
+#define CHOOSE_MS 500u
+#define CHOOSE_MAX 65536u /* maximum number of extents examined when choosing a range to set aside */
+#define KEPT_MAX 256u     /* maximum number of set-aside free extents that one allocation skips */
 #define TICKETS 0x3fffffffu
 
 static uint32_t now_ms(void) {
@@ -100,7 +101,8 @@ static pm_waiter *first_of(const pm_client *client) {
 	return first;
 }
 
-/* Returns the head of the queue, or NULL if there is none or this thread is allocating for it. */
+/* Returns the first waiter, which this allocation must leave room for. Returns NULL if there is no waiter, or if this
+ * allocation is the first waiter's own retry. */
 static const pm_waiter *first_before(const pm_client *client) {
 	const pm_waiter *first = first_of(client);
 	return first == NULL || (is_mine(client, first) && first->trying != 0) ? NULL : first;
@@ -114,7 +116,8 @@ typedef struct zone {
 	uint32_t from, to;
 } zone;
 
-/* Returns the zone that is reserved for the first waiter. It is empty before that waiter's first attempt. */
+/* Returns the heap range that is set aside for the first waiter. It is empty until that waiter has failed to
+ * allocate. */
 static zone zone_of(const pm_client *client, const pm_waiter *first) {
 	const pm_queue *queue = &client->super->queue;
 	return queue->ticket == first->ticket ? (zone){queue->from, queue->to} : (zone){0, 0};

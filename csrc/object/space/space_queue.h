@@ -17,29 +17,30 @@
 
 #define PM_QUEUE_STALE_MS 1000u
 
-/* Returns the ticket of a new waiter; never 0. */
+/* Returns a ticket that gives a new waiter its position in the queue; never 0. */
 uint32_t pm_queue_ticket(const pm_client *client);
 
-/* Makes this thread's next allocations use the queue position of `ticket`. With ticket 0, they have no position. */
+/* Makes this thread's next allocations count as retries of the waiter that holds `ticket`. Pass 0 to make them ordinary
+ * allocations again. */
 void pm_queue_attempt(pm_client *client, uint32_t ticket);
 
-/* Removes this thread's waiter. */
+/* Removes this thread from the queue of threads waiting for space. */
 void pm_queue_leave(pm_client *client);
 
 /* Removes the waiters of a dead client. */
 void pm_queue_drop(pm_client *client, uint32_t record);
 
-/* Like pm_heap_allocate, for use while the queue is not empty. Leaves the head's space alone unless this thread is
- * the head. */
+/* Like pm_heap_allocate, for use while threads are waiting for space. Avoids the space set aside for the first waiter,
+ * unless this thread is that waiter. */
 uint32_t pm_queue_allocate(pm_client *client, uint32_t granules, uint32_t align);
 
-/* These return false if the space of the object in `slot`, or the last free table slot, is reserved for the head of the
- * queue. */
+/* Each returns false if the first waiter in the queue needs what the caller wants to take: the extent of the object in
+ * `slot` (may_replace), or the last free table slot (may_take_slot). */
 bool pm_queue_may_replace(pm_client *client, uint32_t slot);
 bool pm_queue_may_take_slot(pm_client *client);
 
-/* Records that this thread found no space or, if `granules` is 0, no slot. If it is the head, that much is reserved
- * for it. */
+/* Records that this thread failed to allocate `granules`, or a slot if `granules` is 0. If the thread is first in the
+ * queue, sets that much aside for it. */
 void pm_queue_reserve(pm_client *client, uint32_t granules, uint32_t align);
 
 /* Returns true if a thread of the client at index `record` is waiting for space. */

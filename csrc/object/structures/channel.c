@@ -13,7 +13,8 @@
 #include "segment/entry.h"
 #include "segment/waiters.h"
 
-#define WAKE_MS 200u    /* a woken sender loses its reserved row if it does not retry within this time */
+/* a woken sender loses the space reserved for its message if it does not retry within this time */
+#define WAKE_MS 200u
 #define STOPPED_MS 100u /* a receiver that has not consumed its batch after this long is presumed stopped */
 #define CHECK_MS 50u    /* interval between checks for dead receivers while messages are flowing */
 #define AHEAD 2u        /* prefetch distance, in messages */
@@ -40,7 +41,7 @@ int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel
 	return 0;
 }
 
-/* ---- parties ------------------------------------------------------------------------------------------- */
+/* ---- senders and receivers ----------------------------------------------------------------------------- */
 
 static bool exists(const pm_client *client, const pm_channel_party *party) {
 	return pm_session_exists(client, party->slot, party->session);
@@ -59,7 +60,7 @@ static pm_channel_party *party_at(const pm_channel *channel, uint32_t index, boo
 	return sends ? &channel->memory->senders[index - 1] : &channel->memory->receivers[index - 1].party;
 }
 
-/* Returns true if `index` is a party row that this store has joined. */
+/* Returns true if this store is the channel's sender (if `sends`) or receiver number `index`. */
 static bool has_row(const plasmid_store *store, const pm_channel *channel, uint32_t index, bool sends) {
 	return index - 1 < PLASMID_CHANNEL_PARTIES && is_own(store, party_at(channel, index, sends));
 }
@@ -119,7 +120,8 @@ static void wake_senders(pm_channel *channel) {
 	}
 }
 
-/* Removes a receiver. A queue requeues its messages; a fan-out channel removes those that no other receiver needs. */
+/* Removes a receiver. In queue mode, the messages it holds are requeued. In fan-out mode, its unread messages are
+ * removed unless another receiver still needs them. */
 static void remove_receiver(pm_channel *channel, uint32_t index) {
 	pm_channel_receiver *receiver = &channel->memory->receivers[index - 1];
 	uint64_t bit = 1ull << (index - 1);
@@ -261,8 +263,8 @@ static bool drop_oldest(pm_channel *channel) {
 	return false;
 }
 
-/* Counts the rows reserved for senders that have waited longer. Skips those that ignored a wake-up; they may be
- * stopped. */
+/* Counts the senders that have waited longer than `sender`; each has room for one message reserved. Skips senders that
+ * ignored a wake-up, because their process may be stopped. */
 static uint32_t reserved_rows(const plasmid_store *store, const pm_channel *channel, uint32_t sender) {
 	uint32_t count = 0, now_ms = (uint32_t)pm_monotonic_ms();
 	const pm_channel_party *senders = channel->memory->senders;
@@ -324,8 +326,8 @@ static bool is_in_place(const pm_entry *entry) {
 	       (entry->buffers != 0 && entry->bytes >= PM_LARGE_BYTES);
 }
 
-/* Writes the header of the message in row `index` to `to`, followed by a copy if it is small. Returns the bytes
- * written, or 0 if they do not fit in `space`. */
+/* Writes a plasmid_message header for row `index` to `to`, followed by the message's bytes if it is small enough to
+ * copy. Returns the number of bytes written, or 0 if they do not fit in `space`. */
 static uint64_t describe(const pm_channel *channel, uint32_t index, uint32_t message, uint8_t *to, uint64_t space) {
 	const pm_client *client = channel->client;
 	const pm_entry *entry = pm_entry_at(client, message);
@@ -398,7 +400,7 @@ static uint32_t fetch(pm_channel *channel, uint32_t receiver, uint32_t limit, ui
 		plasmid_message *head = (plasmid_message *)(to + used);
 		if (count + AHEAD < known)
 			pm_channel_prefetch_message(channel, ahead[count + AHEAD]);
-		/* A message that is read in place ends the batch, so that its space is freed promptly. */
+		/* A message that is too large to copy (head->bytes < 0) ends the batch, so that its space is freed promptly. */
 		uint64_t bytes = describe(channel, index, message, to + used, PLASMID_DATA_BYTES - used);
 		if (bytes == 0)
 			break;
@@ -461,7 +463,7 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 		party->ticket = ++channel->header->order;
 		channel->header->waiting_receivers++;
 	}
-	/* Some messages may have been requeued above. */
+	/* Wake other receivers, because this call may have requeued messages. */
 	if (!channel->fans_out)
 		wake_receivers(channel, channel->header->shared.ready);
 	wake_senders(channel);

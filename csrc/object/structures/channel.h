@@ -11,19 +11,21 @@
 
 #include "object/structures/channel_rows.h"
 
-/* Resolves a token to its channel. Returns 0 or an error. All functions in this file require the lock. */
+/* Fills *channel from `structure`, the token of an open channel. Returns 0 or an error. All functions in this file
+ * require the lock. */
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel);
 
-/* Implement plasmid_channel_join and plasmid_channel_leave. */
+/* These register and unregister this thread as a receiver or, if `sends` is set, as a waiting sender. */
 int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, bool sends);
 void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t index, bool sends);
 
-/* The message is discarded: there are no receivers, or a dropping channel is full of messages that are being
- * processed. */
+/* Result of pm_channel_space that tells the sender to discard its message. Either a fan-out channel has no receivers,
+ * or a channel that drops on overflow is full of messages that are already being processed. */
 #define PM_CHANNEL_DISCARDED (INT32_MAX - 1)
 
-/* Returns how many messages a sender may send now, PM_CHANNEL_DISCARDED or PLASMID_CHANNEL_ENDED. `sender` is its
- * row if it is waiting, else 0. A dropping channel drops its oldest message to make room. */
+/* Returns how many messages a sender may send now, or PM_CHANNEL_DISCARDED or PLASMID_CHANNEL_ENDED. `sender` is the
+ * index from pm_channel_join if the sender is waiting, else 0. If the channel is full and set to drop on overflow,
+ * drops its oldest message to make room. */
 int32_t pm_channel_space(const plasmid_store *store, pm_channel *channel, uint32_t sender);
 
 /* Enqueues an object, or part of one, and wakes a receiver. The channel must have room. */
@@ -33,7 +35,7 @@ void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_
 int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint32_t index, uint32_t limit, bool waits,
                            uint8_t *to);
 
-/* Implements plasmid_channel_settle. */
+/* Acknowledges the message in row `index`, or requeues it if `again` is set; see plasmid_channel_settle. */
 int32_t pm_channel_settle(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
                           bool again);
 

@@ -19,7 +19,7 @@ uint32_t pm_channel_message(const pm_channel *channel, uint32_t index) {
 	return pm_reference_slot(channel->client, pm_channel_reference(channel, index));
 }
 
-/* ---- derived fields ---------------------------------------------------------------------------------- */
+/* ---- rebuilding the lists and counts after a crash ----------------------------------------------------- */
 
 /* Merges two lists that are linked by `next`, in the order of arrival. */
 static uint32_t merge(pm_channel_row *rows, uint32_t a, uint32_t b) {
@@ -34,7 +34,8 @@ static uint32_t merge(pm_channel_row *rows, uint32_t a, uint32_t b) {
 	return first;
 }
 
-/* Links the used rows in the order of arrival, and the others in the free list. Returns the first used one. */
+/* Rebuilds two lists: the rows that hold a message, in order of arrival, and the free rows. Returns the row of the
+ * oldest message. */
 static uint32_t sort(pm_channel *channel) {
 	pm_channel_row *rows = channel->memory->rows;
 	uint32_t bins[BINS] = {0}, first = 0;
@@ -162,7 +163,7 @@ static void unlink_row(pm_channel *channel, uint32_t index) {
 		if (receiver->next != index)
 			continue;
 		receiver->next = row->next;
-		receiver->fetched = 0; /* a late settle for this message must not affect the row's next message */
+		receiver->fetched = 0; /* so that a late acknowledgment cannot affect a message that reuses the row */
 	}
 	row->next = header->free;
 	header->free = index;

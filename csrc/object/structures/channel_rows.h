@@ -27,19 +27,20 @@ enum pm_message_state {
 
 /* A thread that receives, or waits to send. */
 typedef struct pm_channel_party {
-	uint64_t session; /* see object/structures/session.h; stored last; 0: the row is free */
-	uint64_t ticket;  /* position in the waiting line; 0: a receiver that is not waiting */
+	uint64_t session; /* identifies the thread (object/structures/session.h); written last; 0: the row is free */
+	uint64_t ticket;  /* position in the waiting line; 0 for a receiver that is not waiting */
 	uint32_t slot;    /* slot of the session's draft */
 	uint32_t woken_ms;
 } pm_channel_party;
 
 typedef struct pm_channel_receiver {
 	pm_channel_party party;
-	uint32_t fetched_ms;              /* monotonic time at which the batch was fetched */
-	uint32_t fetched;                 /* size of the batch */
-	uint32_t held;                    /* derived: number of messages it holds */
-	uint32_t next;                    /* derived: in a fan-out channel, the row of its next message */
-	uint32_t batch[PM_CHANNEL_BATCH]; /* row numbers; ignore rows that this receiver no longer holds */
+	uint32_t fetched_ms; /* monotonic time at which the batch was fetched */
+	uint32_t fetched;    /* number of messages in `batch` */
+	uint32_t held;       /* derived: number of messages it holds */
+	uint32_t next;       /* derived: in a fan-out channel, the row of its next message */
+	/* rows of the last fetched messages; some may since have been removed or requeued */
+	uint32_t batch[PM_CHANNEL_BATCH];
 } pm_channel_receiver;
 
 /* A message's byte range within an object shared by several small messages. If `bytes` is 0, it is the whole object. */
@@ -51,7 +52,7 @@ typedef struct pm_message_part {
 
 typedef struct pm_channel_row {
 	uint64_t order;
-	uint64_t pending;    /* one bit per receiver that has yet to take it */
+	uint64_t pending;    /* fan-out mode: one bit per receiver that has yet to take this message */
 	uint32_t state;      /* enum pm_message_state in the low byte; above it, the row of the receiver that holds it */
 	uint32_t attempts;   /* number of deliveries */
 	uint32_t next, prev; /* derived: the neighbouring rows in order of arrival */
@@ -62,10 +63,10 @@ typedef struct pm_channel_header {
 	plasmid_channel shared;
 	uint64_t order; /* the last sequence number given to a message or a waiter */
 	uint64_t dropped;
-	/* The remaining fields are derived from the rows. */
+	/* After a crash, the remaining fields are recomputed from the rows. */
 	uint64_t present; /* one bit per receiver row that is in use */
 	uint32_t used, free, first, last;
-	uint32_t next_ready; /* no READY row precedes this one */
+	uint32_t next_ready; /* row at which the search for the next READY message starts */
 	uint32_t waiting_receivers;
 	uint32_t checked_ms; /* monotonic time of the last search for dead receivers */
 	uint32_t reserved[11];
@@ -82,7 +83,7 @@ typedef struct pm_channel_memory {
 _Static_assert(sizeof(pm_channel_memory) == PLASMID_CHANNEL_FIXED, "channel");
 _Static_assert(sizeof(pm_channel_row) == PLASMID_CHANNEL_ROW_BYTES, "message");
 
-/* A resolved channel, valid for one critical section. */
+/* Pointers into a channel's shared memory, valid only while the lock is held. */
 typedef struct pm_channel {
 	pm_client *client;
 	uint32_t slot; /* slot of the channel's structure */
@@ -106,7 +107,7 @@ static inline uint32_t pm_message_kind(uint32_t state) {
 	return state & 0xff;
 }
 
-/* Returns the unvalidated ref to the message in a row. */
+/* Returns the ref to the object that holds a row's message, without checking that the object still exists. */
 const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t index);
 
 /* Returns the slot of the message in a row, or 0. */

@@ -21,7 +21,8 @@ pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot) {
 	                        .slot = slot};
 }
 
-/* Returns true if the claim's session exists. A dead client keeps its session until it is reaped. */
+/* Returns true if the thread that made the claim still has its session. A dead process's session exists until another
+ * client cleans it up. */
 static bool is_valid(const pm_client *client, const pm_claim_record *claim) {
 	return pm_session_exists(client, claim->slot, claim->session);
 }
@@ -50,7 +51,7 @@ static void wake(pm_client *client, pm_claim_record *claim, uint32_t now_ms) {
 	pm_notify(client, pm_session_key(client, claim->slot));
 }
 
-/* Summary of a key's other claims. */
+/* Summary of the claims on one key, excluding the caller's own waiting claim. */
 typedef struct others {
 	uint32_t taken;         /* number of permits that they hold */
 	pm_claim_record *first; /* the waiter that comes next, or NULL */
@@ -59,7 +60,8 @@ typedef struct others {
 	uint32_t free;          /* index of a free row, or UINT32_MAX */
 } others;
 
-/* Summarizes the key's claims other than `own`. With `thorough`, also detects owners that died since the last reap. */
+/* Summarizes the claims on `key`, except `own`. If `thorough` is set, also checks that each owner's process is alive,
+ * which costs a system call, and removes the claims of dead ones. */
 static others find_others(const plasmid_store *store, const pm_claim_table *table, uint64_t key,
                           const pm_claim_record *own, uint32_t now_ms, bool thorough) {
 	const pm_client *client = store->client;
@@ -72,7 +74,7 @@ static others find_others(const plasmid_store *store, const pm_claim_table *tabl
 		if (claim->session == 0 && found.free == UINT32_MAX)
 			found.free = i;
 		if (claim->ticket == 0)
-			break; /* no later row was ever used */
+			break; /* this row has never been used, so neither have the later ones */
 		if (claim->session == 0 || claim->key != key || claim == own)
 			continue;
 		if (claim->owns != 0 && thorough && is_dead(client, claim)) {
@@ -156,7 +158,8 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 		return pm_fail(PLASMID_E_TABLE_FULL, "the limit of %u threads holding or waiting for this claim is reached",
 		               PLASMID_CLAIM_GROUP);
 	if (joins) {
-		/* Both claims belong to this thread's session, so a crash between these steps leaks nothing. */
+		/* This thread already holds permits for the key, so add the new ones to that claim and remove its waiting claim. A
+		 * crash in between leaks nothing, because both claims end with the thread. */
 		if (own != NULL)
 			pm_store(&own->session, 0);
 		PM_FAILPOINT("claim:joins");

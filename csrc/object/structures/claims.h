@@ -17,7 +17,7 @@
 
 typedef struct pm_claim_record {
 	uint64_t ticket;  /* a waiter's arrival time, or an owner's fencing token; 0: the row was never used */
-	uint64_t session; /* word of the owner's session; 0: the row is free */
+	uint64_t session; /* identifies the claiming thread (object/structures/session.h); 0: the row is free */
 	uint64_t key;
 	uint32_t slot; /* slot of the session's draft */
 	uint32_t permits;
@@ -29,10 +29,10 @@ typedef struct pm_claim_record {
 
 _Static_assert(sizeof(pm_claim_record) == PLASMID_CLAIM_BYTES, "claim");
 
-#define PM_CLAIMS_AT 64u /* byte offset of the first row; the header before it starts with the format version minus 1 */
+#define PM_CLAIMS_AT 64u /* byte offset of the first claim row, after a header that starts with (format version - 1) */
 
-/* A process polls frequently for dead owners for this long after one of its threads waited for a claim. A waiting
- * thread retries at least twice per interval. */
+/* After one of its threads has waited for a claim, a process checks for dead clients more often for this long. A thread
+ * that keeps waiting retries at least twice in that time, which extends it. */
 #define PM_CLAIM_RECENT_NS 1000000000ull
 
 /* The arguments of plasmid_claim. */
@@ -43,7 +43,7 @@ typedef struct pm_claim_request {
 	bool waits, joins;
 } pm_claim_request;
 
-/* The rows of a structure for claims. */
+/* The table of claims inside a lock or semaphore structure. */
 typedef struct pm_claim_table {
 	pm_claim_record *rows;
 	uint32_t count;
@@ -54,21 +54,21 @@ typedef struct pm_claim_table {
  * lock. */
 pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot);
 
-/* Implements plasmid_claim. */
+/* Acquires permits for a key, or queues for them; see plasmid_claim. Returns 1 if acquired, 0 if not, or an error. */
 int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const pm_claim_request *request,
                       plasmid_claimed *claimed);
 
-/* Implements plasmid_claim_awaited. */
+/* Returns true if another claim is waiting for the same key as the claim in `row`. */
 bool pm_claim_awaited(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
 
-/* Implements plasmid_claim_end. */
+/* Releases `permits` of the claim in `row`, or the whole claim if `permits` is 0; see plasmid_claim_end. */
 int32_t pm_claim_release(plasmid_store *store, const pm_claim_table *table, uint32_t row, uint32_t permits,
                          bool wake_all);
 
-/* Implements plasmid_claim_holds. */
+/* Returns true if this thread still holds the permits of the claim in `row`. */
 bool pm_claim_holds(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
 
-/* Implements plasmid_claims. */
+/* Writes up to `limit` claims of live threads to `rows`, and returns the count. */
 int32_t pm_claim_list(pm_client *client, const pm_claim_table *table, plasmid_claim_row *rows, uint32_t limit);
 
 #endif

@@ -6,7 +6,7 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
-/* The current time, and the index of the current step in each row. */
+/* The current time, and the time bucket ("step") of the rate limiter's window that it falls into. */
 typedef struct instant {
 	uint32_t now_ms, window_ms;
 	uint32_t step_age_ms; /* time since the current step began */
@@ -22,8 +22,8 @@ static instant instant_at(uint64_t now, uint32_t window_ms) {
 	                 .step = (uint32_t)(now / step_ms % PM_LIMIT_STEPS)};
 }
 
-/* Returns `fake_ms`, advanced to the latest use that other threads have recorded since. Without this, the age of those
- * uses would be negative and wrap around, so they would appear expired. */
+/* Returns the fake time `fake_ms`, or the time of the latest use if another thread has recorded a later one. Otherwise
+ * the age of that use would be negative and wrap around, so the use would appear expired. */
 static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t real_ms) {
 	uint32_t lag = (uint32_t)(real_ms - fake_ms), latest = 0;
 	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_MAX_WINDOW_MS; row++)
@@ -61,9 +61,9 @@ static void set_step(pm_limit_step *step, uint32_t last_ms, uint32_t uses) {
 	pm_store(&step->word, next.word);
 }
 
-/* Merges an evicted key's `row` into `max`, the row that new keys start from. Afterwards `max` has at least as many
- * uses as `row` since any point in time. Works from the newest step backwards, so that a crash midway never
- * undercounts. */
+/* Merges the counts of an evicted key (`row`) into `max`, which holds the initial counts for new keys. Afterwards, for
+ * every n, the newest n steps of `max` total at least as many uses as those of `row`. Works from the newest step
+ * backwards, so that a crash midway never undercounts. */
 static void raise(pm_limit_step *max, pm_limit_step *row, const instant *at) {
 	uint32_t max_uses = 0, row_uses = 0, kept = 0;
 	for (uint32_t back = 0; back < PM_LIMIT_STEPS; back++) {

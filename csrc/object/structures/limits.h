@@ -12,7 +12,8 @@
 #include "segment/client.h"
 
 #define PM_LIMIT_STEPS 15u
-#define PM_LIMIT_MAX_WINDOW_MS (1u << 31) /* times are kept modulo 2^32 */
+/* maximum window length, because times are stored in 32 bits and wrap around */
+#define PM_LIMIT_MAX_WINDOW_MS (1u << 31)
 
 typedef union pm_limit_step {
 	struct {
@@ -22,8 +23,8 @@ typedef union pm_limit_step {
 	uint64_t word; /* both fields, so that they can be written atomically */
 } pm_limit_step;
 
-/* One bucket of the limiter's table. keys[0] is never a key. In the first group, its low half holds the format version
- * minus 1, and its high half the clock offset (see plasmid_limit_at). */
+/* One hash bucket of the limiter's table. keys[0] never holds a key. In the table's first bucket, the low half of
+ * keys[0] is the format version minus 1, and the high half is an offset added to the clock (see plasmid_limit_at). */
 typedef struct pm_limit_group {
 	uint64_t keys[1 + PLASMID_LIMIT_GROUP_KEYS]; /* hashes; 0: the row is free; the first one is unused */
 	/* row 0 has the maximum use counts of evicted keys */
@@ -38,7 +39,8 @@ typedef struct pm_use_request {
 	uint64_t fake_ms; /* the current time in tests; 0: use the real clock */
 } pm_use_request;
 
-/* Implements plasmid_limit for the structure in `slot`. Requires the lock. */
+/* Records the requested uses in the rate limiter in `slot`, if they stay within the limit. Returns whether they did;
+ * see plasmid_limit. Requires the lock. */
 bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *request, plasmid_limited *limited);
 
 #endif

@@ -20,7 +20,7 @@ static inline bool pm_session_dead(const pm_client *client, uint32_t slot, uint6
 	                                   !pm_client_alive(client, creator, pm_entry_at(client, slot)->creator_epoch));
 }
 
-/* The key under which the thread of a session listens. */
+/* Returns the hash to pass to pm_notify in order to wake the session's thread. */
 static inline uint32_t pm_session_key(const pm_client *client, uint32_t slot) {
 	return pm_entry_at(client, slot)->id[0];
 }

@@ -8,14 +8,16 @@
 
 #include "segment/client.h"
 
-/* The first byte of a structure's name; never valid in UTF-8. */
+/* The first byte of every shared structure's name. It is never valid UTF-8, so it cannot clash with an ordinary
+ * name. */
 #define PM_STRUCTURE_MARK 0xffu
 
 /* Returns the slot of the structure that a token represents, or 0 with the reason in *code: INVALID, FREED, LOST.
  * Requires the lock. */
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code);
 
-/* Makes row `index` of the references refer to the object in `target`, or to nothing (0). Requires the lock. */
+/* Points ref number `index` of the structure in `slot` to the object in `target`, or clears the ref if `target` is 0.
+ * Requires the lock. */
 void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32_t target);
 
 #endif

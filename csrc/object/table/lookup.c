@@ -30,8 +30,8 @@ static bool is_in_slot(const pm_client *client, uint32_t slot, const uint32_t id
 	return pm_state_of(entry) != PLASMID_ABSENT && pm_id_equal(entry->id, id);
 }
 
-/* Handles a sealed entry with a wrong checksum: a rebuild quarantines the object. Returns 0 if the caller should look
- * it up again. */
+/* Handles a sealed entry whose checksum did not match. If the mismatch persists under the lock, PM_VERIFY triggers a
+ * rebuild, which quarantines the object. Returns 0 if the caller should look it up again. */
 static __attribute__((noinline, cold)) int32_t handle_damage(pm_client *client, uint32_t slot) {
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_CORRUPT)
@@ -95,8 +95,8 @@ int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, p
 	return pm_lookup_name_within(client, name, bytes, client->lock_timeout_ns, snapshot);
 }
 
-/* Looks a name up under the lock, after an inconclusive lock-free search. Not inlined, so that a lock-free hit avoids
- * the cost of an unwind point. */
+/* Looks a name up under the lock, after an inconclusive lock-free search. Not inlined, so that a lock-free hit does not
+ * pay for the setjmp that taking the lock involves. */
 static __attribute__((noinline)) int32_t lookup_name_locked(pm_client *client, const uint8_t *name, uint32_t bytes,
                                                             uint32_t hash, uint64_t timeout_ns, pm_snapshot *snapshot) {
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -116,8 +116,8 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
                               pm_snapshot *snapshot) {
 	uint32_t hash = pm_name_hash(client, name, bytes);
 	uint32_t slot = pm_index_guess_name(client, bytes, hash);
-	/* A match is valid only if the name is compared between two equal loads of the word. The second attempt handles a
-	 * guess that hit another name with the same hash. */
+	/* A match is valid only if the entry did not change while its name was compared, so take the snapshot first and
+	 * validate it afterwards. The second attempt is needed if the first slot held another name with the same hash. */
 	for (int attempt = 0; attempt < 2 && slot != 0; attempt++) {
 		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
 		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);

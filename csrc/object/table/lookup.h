@@ -17,7 +17,7 @@ typedef struct pm_snapshot {
 	uint64_t word;
 	uint64_t bytes;
 	uint32_t start, inband, buffers, references;
-	bool good; /* the location checksum matches */
+	bool good; /* the size and location fields match the entry's checksum */
 } pm_snapshot;
 
 /* Reads the entry in `slot`. Returns false if it holds another object or changed during the read. */
@@ -41,11 +41,12 @@ static inline __attribute__((always_inline)) bool pm_snapshot_take(const pm_clie
 	return pm_load_relaxed(&entry->word) == word && pm_word_state(word) != PLASMID_ABSENT;
 }
 
-/* Looks up a ref, lock-free unless the object is not in the ref's slot. Returns 0 and a snapshot if the object is
- * SEALED; NOT_SEALED or SPILLED with snapshot->slot set; or FREED or LOST. */
+/* Looks up a ref. Takes no lock if the object is in the slot that the ref names. Returns 0 and fills *snapshot if the
+ * object is SEALED. Otherwise returns FREED, LOST, NOT_SEALED or SPILLED; the last two also set snapshot->slot. */
 int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
 
-/* Slow path of pm_lookup: missing, damaged, or changed during the read. `slot` is 0 if the ref has no valid one. */
+/* Slow path of pm_lookup, for an object that is missing, unsealed or corrupt, or that changed during the read. Pass 0
+ * for `slot` if the ref's slot is out of range. */
 int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
 
 /* Inline form of pm_lookup, for hot paths. */

@@ -24,7 +24,7 @@ static uint32_t split_source(uint32_t fresh) {
 void pm_index_clear(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t heads = super->entries_reserved < FIRST_BUCKETS ? super->entries_reserved : FIRST_BUCKETS;
-	pm_store_relaxed(&super->name_buckets, heads); /* optimistic searches read it without the lock */
+	pm_store_relaxed(&super->name_buckets, heads); /* atomic, because lookups read it without the lock */
 	super->names = 0;
 	for (uint32_t head = 0; head < heads; head++)
 		pm_store_relaxed(&client->names[head], 0);

@@ -15,28 +15,28 @@
 
 void pm_index_clear(pm_client *client);
 
-/* The hash is seeded per store. */
+/* These hash functions are seeded per store, so results differ between stores. */
 uint64_t pm_string_hash(const pm_client *client, const uint8_t *text, uint32_t bytes);
 uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t bytes);
 
-/* Binds the name in the entry, which has this hash, to the object. */
+/* Adds the name of the object in `slot` to the index. `hash` is the name's pm_name_hash. */
 void pm_index_add_name(pm_client *client, uint32_t slot, uint32_t hash);
 void pm_index_remove_name(pm_client *client, uint32_t slot);
 
-/* Returns the slot to which the name is bound, or the CREATED one that has reserved it, or 0. Requires the lock. */
+/* Returns the slot of the object that has this name, or of the draft that has reserved it, or 0. Requires the lock. */
 uint32_t pm_index_find_name(const pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash);
 
 /* Lock-free form of pm_index_find_name; a result of 0 is inconclusive. */
 uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash);
 
-/* Like pm_index_find_name_optimistic, but the result may have another name of this length and hash. */
+/* Like pm_index_find_name_optimistic, but compares only the hash and length, so it may find a different name. */
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
 
 /* Checks that each bound name is in the right chain exactly once, and that the chains hold nothing else. Requires
  * the lock. Safe on corrupt tables. */
 bool pm_index_consistent(const pm_client *client);
 
-/* Returns the name of an object: `name_bytes` of the entry, at most PLASMID_NAME_BYTES. Requires the lock. */
+/* Returns a pointer to an object's name, which is entry->name_bytes long. Requires the lock. */
 static inline const uint8_t *pm_name_of(const pm_client *client, const pm_entry *entry) {
 	PM_VERIFY(entry->name_bytes <= entry->name_capacity && entry->name_capacity <= PLASMID_NAME_BYTES);
 	return pm_trailer(client, entry) + entry->references * sizeof(pm_reference);

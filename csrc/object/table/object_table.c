@@ -12,7 +12,7 @@ static uint32_t take_unused(pm_client *client) {
 		return 0;
 	uint32_t slot = ++super->entries_used;
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* Keep the version: a rebuild may have dropped a slot that readers still refer to. */
+	/* Keep the version, because the slot may have been in use before a rebuild, and readers may still refer to it. */
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), 0, PLASMID_ABSENT));
 	memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t));
 	if (client->locations != NULL)

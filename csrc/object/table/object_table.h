@@ -12,8 +12,8 @@ static inline bool pm_slot_available(const pm_client *client) {
 	return client->super->free_slot != 0 || client->super->entries_used < client->super->entries_reserved;
 }
 
-/* Allocates a slot and increases its version. Returns 0 if no reserved slot is free. The slot stays ABSENT until the
- * caller stores its word. */
+/* Allocates a slot and increments its version. Returns 0 if the table would have to grow first. The slot stays ABSENT
+ * until the caller publishes a new state. */
 uint32_t pm_slot_allocate(pm_client *client);
 
 /* Frees a slot that was allocated but never published. */
@@ -45,7 +45,8 @@ static inline bool pm_slot_is_object(uint64_t word) {
 /* Returns the total number of reserved entries (object/space/reservation.h), which superblock.objects includes. */
 uint32_t pm_slots_preallocated(const pm_client *client);
 
-/* Removes `count` reserved entries of a client from the counts of objects. Requires the lock. */
+/* Updates the counters after `count` preallocated entries of the client at index `record` were freed unused. Requires
+ * the lock. */
 void pm_slots_forget_preallocated(pm_client *client, uint32_t record, uint32_t count);
 
 /* Creates a new id of 128 random bits. */

@@ -5,7 +5,8 @@
 
 #define MAPPED_FROM PM_LARGE_BYTES /* objects from this size up are prefaulted before they are checksummed */
 
-/* Returns the tag that ties a stored checksum to its object. It is never 0, so an empty word matches no object. */
+/* Returns the part of the object's id that is stored with its checksum, to show which object the checksum belongs to.
+ * It is never 0, so a zeroed checksum word matches no object. */
 static uint32_t tag_of(const pm_entry *entry) {
 	return pm_load_relaxed(&entry->id[3]) | 1u;
 }
@@ -32,7 +33,8 @@ void pm_sum_write(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t start = pm_load_relaxed(&entry->start);
 	uint64_t bytes = pm_load_relaxed(&entry->bytes), capacity = pm_capacity(client);
-	/* The entry may be corrupt, and the caller may not hold the lock. In that case the seal detects the corruption. */
+	/* Check the bounds, because the entry may be corrupt. If it is, store no checksum and leave it to the seal to report
+	 * the corruption, because the caller may not hold the lock. */
 	if ((uint64_t)start * PM_GRANULE <= capacity && bytes <= capacity - (uint64_t)start * PM_GRANULE)
 		pm_sum_set(client, slot, pm_sum_compute(client, start, bytes));
 	else

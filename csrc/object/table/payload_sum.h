@@ -38,7 +38,8 @@ void pm_sum_clear(const pm_client *client, uint32_t slot);
 /* Returns the object's stored checksum word (tag and checksum), or 0 if it has none. */
 uint64_t pm_sum_of(const pm_client *client, uint32_t slot);
 
-/* Returns true if `sum` matches the word. A word of 0 matches anything. */
+/* Returns true if `sum` matches `word`, a stored checksum from pm_sum_of. A `word` of 0 (no checksum) matches
+ * anything. */
 bool pm_sum_matches(uint64_t word, uint64_t sum);
 
 /* Computes the checksum of `bytes` bytes of the heap, starting at granule `start`. */

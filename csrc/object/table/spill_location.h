@@ -24,10 +24,10 @@ static inline uint64_t pm_disk_bytes(const pm_entry *entry) {
 	return pm_align(entry->bytes, PM_GRANULE) + PM_GRANULE;
 }
 
-/* Returns the granules of the extent with an object's references and name, or 0 if it has neither. */
+/* Returns the heap granules that a spilled object needs for its refs and name, or 0 if it has neither. */
 uint32_t pm_trailer_granules(const pm_entry *entry);
 
-/* Returns the granules of an extent for `trailer` bytes that follow `payload` bytes. */
+/* Like pm_trailer_granules, given the payload size and the combined size of the refs and name (`trailer`), in bytes. */
 uint32_t pm_trailer_granules_for(uint64_t payload, uint64_t trailer);
 uint64_t pm_trailer_bytes(const pm_entry *entry);
 
@@ -70,7 +70,7 @@ void pm_disk_location_set(pm_client *client, uint32_t slot, uint64_t file_offset
 /* Records that the object no longer needs its file. */
 void pm_disk_location_clear(pm_client *client, uint32_t slot);
 
-/* Cancels a restore, and releases the extent for it. */
+/* Cancels a restore from disk, and frees the heap extent that the object was being read into. */
 void pm_disk_location_cancel_restore(pm_client *client, uint32_t slot);
 
 /* Returns true if a process is restoring the object, in which case its slot must not be reused. */
@@ -78,7 +78,7 @@ static inline bool pm_disk_location_restoring(const pm_client *client, uint32_t 
 	return client->locations != NULL && client->locations[slot].restorer != 0;
 }
 
-/* Marks the object as used, so that the next spills skip it. Without the lock. */
+/* Marks the object as recently used, so that it is not chosen for spilling soon. Needs no lock. */
 static inline void pm_disk_location_touch(const pm_client *client, uint32_t slot, uint64_t word) {
 	pm_disk_location *location = &client->locations[slot];
 	if (pm_load_relaxed(&location->used_version) == pm_word_version(word) &&
