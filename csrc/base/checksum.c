@@ -6,7 +6,7 @@
 #include "platform/processor.h"
 
 #define LOW 0xffffffffull
-#define WIDE_STEPS 16u /* minimum number of steps for which AVX2 pays off */
+#define WIDE_STEPS 16u /* add_steps_wide (AVX2) is faster only from this many steps on */
 #define FACTOR 0x9fb21c651e98df25ull
 
 typedef uint64_t pair __attribute__((vector_size(16)));

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#define PM_CHECKSUM_STEP 32u /* bytes; every input block except the last must be a multiple of this */
+#define PM_CHECKSUM_STEP 32u /* bytes; each pm_checksum_add but the last must add a multiple of this */
 
 typedef struct pm_checksum {
 	uint64_t first[8], second[8], bytes;

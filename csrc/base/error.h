@@ -6,8 +6,8 @@
 
 #include "plasmid.h"
 
-/* Records the detail (printf-style) and returns `code`, so that a caller can write `return pm_fail(PLASMID_E_...,
- * "...")`. */
+/* Saves a printf-style message as this thread's error detail. Returns `code`, so that a caller can write `return
+ * pm_fail(code, "...")`. */
 int32_t pm_fail(int32_t code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Like pm_fail, for a failed system call: `what` names the operation and errno gives the cause. ENOSPC and EDQUOT map

@@ -16,7 +16,8 @@ void pm_failpoint(const char *name);
 #define PM_ASSERT(condition) ((void)0)
 #endif
 
-/* Runs `first`, then `second`. PLASMID_PLANTED_BUG swaps them, to prove that the tests catch the wrong order. */
+/* Runs `first`, then `second`. A test build with PLASMID_PLANTED_BUG runs them in reverse, to prove that the tests
+ * detect the wrong order. */
 #ifdef PLASMID_PLANTED_BUG
 #define PM_ORDERED(first, second) \
 	do {                            \

@@ -12,8 +12,8 @@ static pm_once once = PM_ONCE_INIT;
 static pm_thread_key key;
 static uint32_t ready; /* nonzero once `key` has been created */
 
-/* Runs at thread exit. If another thread-exit destructor later acquires a lock, the unwind point is registered
- * again. */
+/* Runs at thread exit and marks the thread's unwind point as unregistered. If a later thread-exit destructor acquires a
+ * lock, that call registers the point again. */
 static void unregister(void *unwind) {
 	((pm_unwind *)unwind)->known = false;
 }
@@ -24,7 +24,8 @@ static void create_key(void) {
 
 void pm_unwind_register(void) {
 	pm_call_once(&once, create_key);
-	/* If registration fails, a fault while holding the lock terminates the process. */
+	/* If registration fails, the signal handler cannot unwind this thread, so a fault under the lock terminates the
+	 * process. */
 	pm_unwind_here.known = pm_load(&ready) != 0 && pm_thread_set(key, &pm_unwind_here) == 0;
 }
 

@@ -14,9 +14,9 @@
 
 typedef struct pm_unwind {
 	pm_jump step;
-	const pm_thread *holder; /* points to the owner field of the lock that this call acquired */
+	const pm_thread *holder; /* points to the variable that records which thread holds the lock */
 	bool damaged;
-	bool known; /* registered for pm_unwind_find */
+	bool known; /* true once pm_unwind_register has made this struct visible to signal handlers */
 } pm_unwind;
 
 extern __thread pm_unwind pm_unwind_here;
@@ -29,13 +29,15 @@ void pm_unwind_register(void);
 /* Returns this thread's unwind point if it holds a segment lock, otherwise NULL. Async-signal-safe. */
 pm_unwind *pm_unwind_find(void);
 
-/* Unwinds from a signal handler. `context` is that of the interrupted code, which holds the lock. */
+/* Jumps from a signal handler back to the call that acquired the lock. `context` is the handler's ucontext argument. */
 _Noreturn void pm_unwind_from_signal(pm_unwind *unwind, bool damaged, const void *context);
 
-/* Reports damaged tables and unwinds. For use outside signal handlers, with the lock held. */
+/* Jumps back to the call that acquired the lock, reporting that the tables are damaged. The caller must hold the lock
+ * and must not be a signal handler. */
 _Noreturn void pm_unwind_damaged(void);
 
-/* Asserts an invariant of the locked tables; on failure, unwinds with CORRUPT. */
+/* Checks an invariant of the shared tables while the lock is held. If it is violated, jumps back to the call that
+ * acquired the lock, which fails with CORRUPT. */
 #define PM_VERIFY(condition) (__builtin_expect(!(condition), 0) ? pm_unwind_damaged() : (void)0)
 
 #endif

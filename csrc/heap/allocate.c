@@ -22,14 +22,14 @@ static void set_dv(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	heap->free_count++;
 }
 
-/* Splits the unaligned front off an extent that is in no bin. */
+/* Frees the granules before the extent's first multiple of `align`. The extent must already be removed from its bin. */
 static inline void drop_lead(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t align) {
 	uint32_t lead = lead_of(&nodes[node], align);
 	if (lead)
 		free_insert(heap, nodes, split_front(heap, nodes, node, lead));
 }
 
-/* Splits the unaligned end off an extent that is in no bin. */
+/* Frees the granules after the extent's last multiple of `align`. The extent must already be removed from its bin. */
 static inline void drop_tail(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t align) {
 	uint32_t tail = (nodes[node].start + nodes[node].size) & (align - 1);
 	if (tail)
@@ -52,18 +52,18 @@ static uint32_t take_from_top(pm_heap *heap, pm_extent *nodes, uint32_t size, ui
 	return mark_used(heap, nodes, split_front(heap, nodes, TOP, size));
 }
 
-/* Returns whether to split the request from the end of the extent. Page-aligned requests are placed next to the larger
- * neighbour, leaving the remainder next to the smaller one. Over 1,000 traces of two workloads
- * (perf/native/programs/heap.c, p = 0.45 and 0.48), this raised the mean heap occupancy from 0.925 to 0.928 and from
- * 0.888 to 0.898. The opposite rule lowered it to 0.921 and 0.878. */
+/* Returns whether to allocate from the back of a free extent rather than from its front. A page-aligned allocation goes
+ * next to the larger neighbour, which leaves the free remainder next to the smaller one. Over 1,000 traces of two
+ * workloads (perf/native/programs/heap.c, p = 0.45 and 0.48), this rule raised the mean heap occupancy from 0.925 to
+ * 0.928 and from 0.888 to 0.898. The opposite rule lowered it to 0.921 and 0.878. */
 static inline bool splits_from_back(const pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	if (align == 1)
 		return saves_pages_from_back(&nodes[node], size);
 	return nodes[nodes[node].next].size > nodes[nodes[node].prev].size;
 }
 
-/* Allocates from a free extent that is in a bin. After a small request, the remainder becomes the designated victim,
- * which serves the next small requests. Otherwise the remainder goes back to a bin. */
+/* Allocates from a free extent that is in a bin. If the request is small, the unused remainder is set aside to serve
+ * the next small requests (the "designated victim", or dv). Otherwise the remainder goes back to a bin. */
 static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	uint32_t rest = node;
 	verify_neighbours(heap, nodes, node); /* splits_from_back reads the neighbours */
@@ -116,8 +116,9 @@ void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	heap->used -= size;
 	heap->free += size;
 	heap->used_count--;
-	/* Merge with free neighbours. If one of them is the top or the designated victim, its node absorbs the others.
-	 * Otherwise the freed extent's node does. */
+	/* Merge the freed extent with its free neighbours. If a neighbour is the top (the heap's last extent) or the
+	 * designated victim (`dv`), the merged extent keeps that neighbour's node. Otherwise it keeps the freed extent's
+	 * node. */
 	if (next == TOP || (next == heap->dv && next)) {
 		merge_previous(heap, nodes, next);
 		if (!is_free(nodes, previous))
@@ -148,7 +149,7 @@ void pm_heap_shrink(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t siz
 	pm_heap_free(heap, nodes, rest);
 }
 
-/* Counts a free neighbour as used, before the used extent absorbs it. */
+/* Removes a free extent from its bin and counts its granules as used. The caller then merges it into a used extent. */
 static void count_as_used(pm_heap *heap, pm_extent *nodes, uint32_t neighbour) {
 	free_remove(heap, nodes, neighbour);
 	heap->used += nodes[neighbour].size;

@@ -1,6 +1,6 @@
 #include "heap/bins.h"
 
-/* Returns the first extent of a small bin whose bit is set in small_map. */
+/* Returns the first extent in the small bin for `size`. According to small_map, that bin must be non-empty. */
 static inline uint32_t first_in_bin(const pm_heap *heap, uint32_t size) {
 	PM_VERIFY(heap->small[size] != 0);
 	return valid_node(heap, heap->small[size]);
@@ -45,8 +45,8 @@ uint32_t pm_bins_best(const pm_heap *heap, const pm_extent *nodes, uint32_t size
 	PM_VERIFY(!node || fits(&nodes[node], size, align));
 	if (dv && fits(&nodes[dv], size, align) && (!node || key_of(&nodes[dv]) <= key_of(&nodes[node])))
 		node = dv;
-	/* Among extents with the same key, prefer the most recently freed one, which heads the tree node's ring. It is
-	 * likeliest to be in the CPU cache, and removing it leaves the tree unchanged. */
+	/* A tree node has a list (its ring) of other extents with the same key, most recently freed first. Prefer the head of
+	 * that list: it is the likeliest to be in the CPU cache, and removing it leaves the tree unchanged. */
 	if (node && nodes[node].link[KIND] < FIRST_TAG && nodes[node].link[NEXT])
 		node = valid_node(heap, nodes[node].link[NEXT]);
 	return node;

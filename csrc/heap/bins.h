@@ -1,5 +1,5 @@
-/* bins.h - the index of free extents: lists for extents that contain no whole page, tries for those that do, and the
- * designated victim. */
+/* bins.h - the index of free extents. Extents that contain no whole page are kept in lists, and the others in tries.
+ * One extent, the designated victim, is in neither; see heap/heap.h. */
 #ifndef PM_HEAP_BINS_H
 #define PM_HEAP_BINS_H
 
@@ -39,7 +39,8 @@ static inline void free_insert(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 		bin_insert(heap, nodes, node);
 }
 
-/* Removes a free extent from its bin or ring, or clears the designated victim. The node stays in the address list. */
+/* Removes a free extent from the index of free extents, wherever it is kept. The extent stays linked to its neighbours
+ * in memory. */
 static inline void free_remove(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	uint32_t kind = nodes[node].link[KIND];
 	heap->free_count--;
@@ -53,7 +54,7 @@ static inline void free_remove(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 		pm_trie_remove(heap, nodes, node);
 }
 
-/* Returns the best-fitting free extent other than the top, or 0 if none fits. */
+/* Returns the best-fitting free extent, or 0 if none fits. Does not consider the extent at the heap's end (the top). */
 uint32_t pm_bins_best(const pm_heap *heap, const pm_extent *nodes, uint32_t size, uint32_t align);
 
 #endif

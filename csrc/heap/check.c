@@ -15,7 +15,7 @@ typedef struct checker {
 	const pm_heap *heap;
 	const pm_extent *nodes;
 	uint32_t node;   /* the node that is being checked */
-	uint32_t binned; /* free extents that the bin walk has yet to find; must end at 0 */
+	uint32_t binned; /* number of free extents not yet found in a bin; must be 0 after all bins are checked */
 	uint32_t dv_count;
 } checker;
 
@@ -109,15 +109,16 @@ static const char *check_list(checker *check, uint32_t previous, uint32_t kind, 
 	return NULL;
 }
 
-/* A position in a trie. `prefix` holds the `depth` path bits that lead to it, with the last in bit 0. */
+/* A position in a trie. `prefix` encodes the `depth` turns from the root (0 = left, 1 = right), the last one in bit
+ * 0. */
 typedef struct trie_position {
 	uint32_t node, up, depth, prefix;
 } trie_position;
 
-#define TRIE_LEVELS 32 /* the largest key has 31 path bits */
+#define TRIE_LEVELS 32 /* a key has at most 31 bits that select a trie branch */
 
-/* Returns whether an ancestor in the trie has the same key as `node`. That is invalid: extents with equal keys must
- * share one tree node, through its ring. */
+/* Returns whether an ancestor in the trie has the same key as `node`. That is invalid: a key has only one tree node,
+ * and further extents with that key belong in the node's list (its ring). */
 static bool ancestor_has_key(const pm_extent *nodes, uint32_t node) {
 	uint64_t key = key_of(&nodes[node]);
 	while ((node = nodes[node].link[UP]))

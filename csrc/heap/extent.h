@@ -20,18 +20,19 @@ enum {
 /* State tags, stored in link[KIND]. A value below FIRST_TAG is not a tag: the node is then in a tree, and the value is
  * the index of its left child. */
 #define FIRST_TAG 0xfffffff0u
-#define IS_SLOT 0xfffffff0u /* unused slot */
+#define IS_SLOT 0xfffffff0u /* the slot is unused and describes no extent */
 #define IS_USED 0xfffffff1u
 #define IS_TOP 0xfffffff2u
 #define IS_DV 0xfffffff3u
 #define IN_BIN 0xfffffff4u
 #define IN_RING 0xfffffff5u
 
-#define ANCHOR 0u /* head of the address list; tagged as used; its UP and NEXT links may hold garbage */
+/* Dummy node that heads the address-ordered list; tagged IS_USED; its UP and NEXT links may hold garbage. */
+#define ANCHOR 0u
 #define TOP 1u
 
-#define MAX_SMALL (PM_HEAP_SMALL_BINS - 1u) /* largest size, in granules, that may contain no whole page */
-#define MIN_KEY 128u                        /* smallest key of an extent that contains a whole page */
+#define MAX_SMALL (PM_HEAP_SMALL_BINS - 1u) /* in granules; every larger extent contains a whole page */
+#define MIN_KEY 128u                        /* smallest sort key (key_of) of an extent that contains a whole page */
 #define MAX_KEY 0x1ffffffffull
 
 static inline uint32_t pages_in(const pm_extent *extent) {
@@ -51,7 +52,8 @@ static inline uint32_t octave_of(uint64_t key) {
 	return 63u - (uint32_t)__builtin_clzll(key);
 }
 
-/* Returns how many whole pages an extent needs in order to fit the request regardless of its start offset. */
+/* Returns `size` (in granules) as a number of pages, rounded up. An extent with that many whole pages always fits
+ * it. */
 static inline uint32_t pages_for(uint32_t size) {
 	return (uint32_t)(((uint64_t)size + PM_HEAP_PAGE - 1) / PM_HEAP_PAGE);
 }
@@ -89,7 +91,7 @@ static inline void verify_neighbours(const pm_heap *heap, const pm_extent *nodes
 	PM_VERIFY(next->prev == node && extent->start + extent->size == next->start);
 }
 
-/* ---- slots of the side table -------------------------------------------------------------------- */
+/* ---- slots of the node table -------------------------------------------------------------------- */
 
 static inline uint32_t slot_acquire(pm_heap *heap, pm_extent *nodes) {
 	uint32_t slot = heap->node_free;
@@ -145,7 +147,7 @@ static inline uint32_t split_back(pm_heap *heap, pm_extent *nodes, uint32_t node
 	return slot;
 }
 
-/* Merges the next extent into `node`, and releases its slot. */
+/* Merges the next extent into `node`, and releases the absorbed extent's slot. */
 static inline void merge_next(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	uint32_t next = valid_node(heap, nodes[node].next), after = valid_node(heap, nodes[next].next);
 	PM_VERIFY(next > TOP && nodes[next].prev == node && nodes[node].start + nodes[node].size == nodes[next].start);
@@ -155,7 +157,7 @@ static inline void merge_next(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	slot_release(heap, nodes, next);
 }
 
-/* Merges the previous extent into `node`, and releases its slot. */
+/* Merges the previous extent into `node`, and releases the absorbed extent's slot. */
 static inline void merge_previous(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	uint32_t previous = valid_node(heap, nodes[node].prev), before = valid_node(heap, nodes[previous].prev);
 	PM_VERIFY(previous > TOP && nodes[previous].next == node &&

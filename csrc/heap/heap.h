@@ -30,7 +30,8 @@
 
 #define PM_HEAP_NEEDS_NODES UINT32_MAX
 
-/* A used extent as recorded in the primary data. pm_heap_rebuild sets `node`. */
+/* A used extent, as passed to pm_heap_rebuild. The caller sets the first three fields, and pm_heap_rebuild sets
+ * `node`. */
 typedef struct pm_used {
 	uint32_t start, size, owner, node;
 } pm_used;
@@ -38,18 +39,19 @@ typedef struct pm_used {
 /* Creates an empty heap of `limit` granules. node_reserved is at least PM_HEAP_MIN_NODES. */
 void pm_heap_init(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved, uint32_t limit, uint32_t maximum);
 
-/* Extends the top to new_limit (limit <= new_limit <= maximum). The caller must have committed the memory. */
+/* Grows the heap to `new_limit` granules, which must be between its current limit and its maximum. The caller must have
+ * committed the memory. */
 void pm_heap_grow(pm_heap *heap, pm_extent *nodes, uint32_t new_limit);
 
-/* Returns the limit to which the heap must grow for the request to fit in the top extent, or 0 if that exceeds the
- * maximum. If the request already fits, the result is at most the current limit. */
+/* Returns the heap size, in granules, at which the request would fit in the free extent at the heap's end. Returns 0 if
+ * that size exceeds the maximum. If the request already fits there, the result is at most the current size. */
 uint32_t pm_heap_wanted_limit(const pm_heap *heap, const pm_extent *nodes, uint32_t size, uint32_t align);
 
 /* Shrinks the heap so that `keep` free granules remain after the last used extent, rounded up to a page. Returns the
  * number of granules released. The caller may then decommit that many granules, starting at the new limit. */
 uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep);
 
-/* Makes more slots of the side table available. */
+/* Raises the number of usable slots in the node table to `node_reserved`. */
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved);
 
 /* Allocates `size` granules (> 0) at a multiple of `align`. `align` is 1 or a power-of-two multiple of PM_HEAP_PAGE,
@@ -60,22 +62,23 @@ uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32
 /* Frees a used extent and merges it with its free neighbours. */
 void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
-/* Shrinks a used extent to its first `size` granules; `size` must be less than its current size. Needs one spare
- * slot. */
+/* Shrinks a used extent to its first `size` granules; `size` must be less than its current size. The node table must
+ * have one spare slot. */
 void pm_heap_shrink(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size);
 
 int pm_heap_is_used(const pm_extent *nodes, uint32_t node);
 
-/* Grows a used extent to absorb its free neighbours, so that it covers the whole free extent it was split from. */
+/* Grows a used extent so that it also covers the free extents directly before and after it. */
 void pm_heap_widen(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
-/* Shrinks a used extent to the non-empty range [from, to) and frees the rest. Needs two spare slots. */
+/* Shrinks a used extent to the non-empty range [from, to) and frees the rest. The node table must have two spare
+ * slots. */
 void pm_heap_cut(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t from, uint32_t to);
 
 /* Returns the size in granules of the top, the free extent at the end of the heap. */
 uint32_t pm_heap_top(const pm_extent *nodes);
 
-/* Returns the size of the largest free extent in granules, including the committed part of the top. */
+/* Returns the size of the largest free extent in granules. Space that the heap could gain by growing does not count. */
 uint32_t pm_heap_largest(const pm_heap *heap, const pm_extent *nodes);
 
 /* Rebuilds the heap from the used extents, which must be sorted by start and disjoint. The previous contents of `heap`

@@ -1,4 +1,4 @@
-/* limit.c - growing and trimming the heap and its side table, and size queries. */
+/* limit.c - growing and trimming the heap and its node table, and size queries. */
 #include "heap/bins.h"
 
 void pm_heap_grow(pm_heap *heap, pm_extent *nodes, uint32_t new_limit) {

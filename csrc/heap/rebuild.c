@@ -42,7 +42,8 @@ uint32_t pm_heap_rebuild(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved
 		return PM_HEAP_NEEDS_NODES;
 	pm_heap_init(heap, nodes, node_reserved, limit, maximum);
 	for (uint32_t i = 0; i < count; i++) {
-		/* Everything below the top is already built. Split off the gap before this extent, then the extent itself. */
+		/* The top is the free space after the extents built so far. Split off the gap before this extent, then the extent
+		 * itself. */
 		uint32_t gap = used[i].start - nodes[TOP].start;
 		if (gap)
 			free_insert(heap, nodes, split_front(heap, nodes, TOP, gap));

@@ -16,7 +16,7 @@ static inline uint32_t root_of(const pm_heap *heap, const pm_extent *nodes, uint
 	return root;
 }
 
-/* Returns the root of a tree bin whose bit is set in tree_map. */
+/* Returns the root of a bin's trie. According to tree_map, that bin must be non-empty. */
 static inline uint32_t tree_bin_root(const pm_heap *heap, const pm_extent *nodes, uint32_t bin) {
 	PM_VERIFY(bin < PM_HEAP_TREE_BINS && heap->tree[bin] != 0);
 	return root_of(heap, nodes, bin);
@@ -154,7 +154,7 @@ uint32_t pm_trie_at_least(const pm_heap *heap, const pm_extent *nodes, uint64_t 
 	return above ? trie_min(heap, nodes, tree_bin_root(heap, nodes, (uint32_t)__builtin_ctzll(above))) : 0;
 }
 
-/* Mirrors pm_trie_at_least. */
+/* The mirror image of pm_trie_at_least: finds the largest key that is at most `bound`. */
 uint32_t pm_trie_at_most(const pm_heap *heap, const pm_extent *nodes, uint64_t bound) {
 	if (bound < MIN_KEY)
 		return 0;

@@ -14,7 +14,7 @@ static inline uint32_t tree_bin_of(uint64_t key) {
 	return (octave - 7) * 2 + (uint32_t)(key >> (octave - 1) & 1);
 }
 
-/* Upper bound on trie depth: a key has at most 33 path bits. */
+/* Upper bound on the depth of a trie, used to detect cycles. A key has at most 33 bits, and each level consumes one. */
 #define MAX_DEPTH 34u
 
 /* Returns a child of the node, or 0. */
@@ -24,7 +24,7 @@ static inline uint32_t child_of(const pm_heap *heap, const pm_extent *nodes, uin
 	return child;
 }
 
-/* Returns the key's path bits, left-aligned so that the first is bit 63. */
+/* Returns the bits of the key that choose its path through the trie (all but the two highest), shifted up to bit 63. */
 static inline uint64_t path_bits_of(uint64_t key) {
 	return key << (65 - octave_of(key));
 }
@@ -38,7 +38,8 @@ static inline void ring_remove(const pm_heap *heap, pm_extent *nodes, uint32_t n
 
 void pm_trie_insert(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
-/* Removes a tree node (not a ring member). If the node has a ring, the ring's head replaces it. */
+/* Removes a node from its trie. If other extents with the same key are listed under the node (in its ring), the first
+ * of them takes its place. Use ring_remove for those extents. */
 void pm_trie_remove(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
 /* Returns the node with the smallest key >= wanted, or 0. */

@@ -6,15 +6,15 @@
 #include "base/error.h"
 #include "platform/socket.h"
 
-#define LINE_BYTES 64u   /* read size for the framing lines of a chunked body */
-#define BATCH_MS 50u     /* receive timeout while batching; a longer one would delay detecting a stalled sender */
+#define LINE_BYTES 64u   /* bytes to receive at a time when reading the size lines of a chunked body */
+#define BATCH_MS 50u     /* receive timeout while batching; short, so that a stalled sender is detected soon */
 #define MAX_TRAILERS 64u /* maximum number of trailer fields after a chunked body */
 
 static int32_t malformed(const char *what) {
 	return pm_fail(PLASMID_E_TRANSFER, "the response has %s", what);
 }
 
-/* Maps a receive that returned no data to an error. */
+/* Returns the error for a pm_socket_receive call whose result, `received`, was 0 or -1. */
 static int32_t receive_error(int64_t received) {
 	if (received == 0)
 		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "connection closed before the response was complete");
@@ -109,7 +109,8 @@ static int32_t begin_chunk(pm_reader *reader) {
 	return malformed("too many trailers");
 }
 
-/* Returns how many bytes to read ahead into the buffer after a read of `bytes`. */
+/* Returns how many extra bytes to receive into the reader's buffer, in the system call that reads the caller's
+ * `bytes`. */
 static uint64_t read_ahead_bytes(const pm_reader *reader, uint64_t bytes, uint64_t read_ahead) {
 	uint64_t extra = reader->left - bytes;
 	if (extra == 0 && reader->response.chunked)

@@ -17,17 +17,18 @@ typedef struct pm_reader {
 	uint32_t chunks;   /* number of HTTP chunks started */
 	bool begun;        /* at least one byte has been received */
 	bool ended;        /* the whole body was read */
-	bool batches;      /* see pm_reader_begin_batches */
+	bool batches;      /* true while reads wait for PM_BATCH_BYTES to arrive, to save wake-ups */
 	uint32_t idle_ms;  /* socket timeout to restore when batching ends */
-	uint32_t from, to; /* buffer[from, to) is received but not yet consumed */
+	uint32_t from, to; /* buffer[from, to) holds bytes that were received but not yet consumed */
 	char buffer[PM_HEAD_BYTES];
 } pm_reader;
 
 /* Reads the head of the next response on the socket. Returns 0 or an error. */
 int32_t pm_reader_begin(pm_reader *reader, int socket);
 
-/* Reads up to `bytes` (>= 1) bytes of the body. Returns the number read, 0 at the end of the body, or an error.
- * `read_ahead` is the size of the caller's next small read; those bytes are buffered by the same system call. */
+/* Reads up to `bytes` (>= 1) bytes of the body. Returns the number read, 0 at the end of the body, or an error. If the
+ * caller will do a small read next, it passes that size as `read_ahead`, and the same system call buffers those
+ * bytes. */
 int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t read_ahead);
 
 /* Starts batching: the thread is only woken once PM_BATCH_BYTES have arrived, since a wake-up costs as much as copying

@@ -12,8 +12,8 @@
 #include "platform/thread.h"
 
 #define MAX_REQUEST_BYTES 65536u
-#define MAX_DESTINATIONS (1u << 20) /* per download */
-#define CONNECT_MS 3000u            /* default timeout, as is IDLE_MS */
+#define MAX_DESTINATIONS (1u << 20) /* maximum number of memory ranges that one download fills */
+#define CONNECT_MS 3000u            /* default connect timeout; IDLE_MS is the default timeout for a stalled download */
 #define IDLE_MS 5000u
 #define MAX_TIMEOUT_MS 3600000u
 #define MAX_THREADS_PER_HOST 6u /* so that one unresponsive host cannot block all others */
@@ -33,7 +33,7 @@ typedef struct order {
 	pm_receive_user *user;
 	uint64_t number;       /* sequence number; the oldest order runs first */
 	void *memory;          /* one allocation: the destinations, followed by the request */
-	bool wake_on_progress; /* wake the store that ordered the download after each chunk */
+	bool wake_on_progress; /* wake the requesting store after each chunk, not only when the download ends */
 	uint16_t port;
 	char host[PM_HOST_BYTES];
 	char detail[512];
@@ -44,11 +44,11 @@ typedef struct worker {
 	pm_thread thread;
 	bool active;
 	bool resolving;
-	bool detached; /* will never be joined */
+	bool detached; /* the thread was detached, so it must not be joined */
 } worker;
 
-/* The download threads and their queue. The mutex protects all fields. It is held during the `notify` call for a
- * finished download, so that the notified store cannot leave the pool during the call. */
+/* The download threads and their queue. The mutex protects all fields. A thread holds it while notifying a store of a
+ * finished download, so that the store cannot unregister from the pool during that call. */
 static struct {
 	pm_mutex mutex;
 	pm_condition work, ended;
@@ -253,7 +253,7 @@ static void stop(void) {
 	pm_condition_broadcast(&pool.ended);
 }
 
-/* ---- orders ---------------------------------------------------------------------------------------- */
+/* ---- download requests (orders) -------------------------------------------------------------------- */
 
 /* Validates a download request and stores the total size of its destinations in *bytes. Returns 0 or INVALID. */
 static int32_t check(const plasmid_receive *spec, uint64_t *bytes) {

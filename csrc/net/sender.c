@@ -12,11 +12,11 @@
 #include "platform/socket.h"
 #include "platform/thread.h"
 
-#define MAX_PARTS (1u << 20)    /* per payload */
+#define MAX_PARTS (1u << 20)    /* maximum number of memory ranges in one payload */
 #define IDLE_MS 10000u          /* default timeout for a connection that makes no progress */
 #define MIN_SPLICE_BYTES 65536u /* shorter byte ranges are copied to the socket rather than spliced */
 #define SUM_BYTES sizeof(uint64_t)
-#define SUM_PENDING 1u /* placeholder for a checksum that a thread is computing */
+#define SUM_PENDING 1u /* marks a cached checksum that a thread is still computing */
 
 enum order_state {
 	FREE,
@@ -32,13 +32,13 @@ typedef struct order {
 	int socket; /* a duplicate of the caller's descriptor */
 	uint32_t idle_ms;
 	plasmid_span *parts; /* a copy of the caller's array */
-	uint64_t *sums;      /* one checksum per chunk; 0 = not computed yet */
+	uint64_t *sums;      /* the caller's checksum cache, one entry per chunk; 0 = not computed yet */
 	uint64_t bytes, sent;
 	char detail[256];
 } order;
 
-/* The payloads being sent. The mutex protects their states. It is held during the `notify` call for a finished send, so
- * that the notified store cannot leave during the call. */
+/* The sends in progress. The mutex protects their states. A thread holds it while notifying a store of a finished send,
+ * so that the store cannot finish closing during that call. */
 static struct {
 	pm_mutex mutex;
 	order orders[PM_SEND_ORDERS];
@@ -99,7 +99,7 @@ static const uint8_t *address_of(plasmid_span run) {
 static uint64_t sum_of(cursor from, uint64_t bytes) {
 	pm_checksum sum;
 	uint8_t step[PM_CHECKSUM_STEP];
-	uint32_t filled = 0; /* bytes gathered in `step`, for a checksum step that spans two payload parts */
+	uint32_t filled = 0; /* bytes in `step`, which collects a checksum block that spans two payload parts */
 	pm_checksum_begin(&sum);
 	while (bytes > 0) {
 		plasmid_span run =
@@ -126,8 +126,8 @@ static int32_t send_failed(void) {
 	return pm_fail_errno("sending a payload");
 }
 
-/* Returns a chunk's checksum. It is cached in *cached, which all sends of this payload share. Returns 0 if another
- * thread is still computing it. */
+/* Returns a chunk's checksum, computing it only if *cached is still 0. All sends of this payload share *cached. Returns
+ * 0 if another thread is still computing the checksum. */
 static uint64_t cached_sum(uint64_t *cached, cursor at, uint64_t bytes) {
 	uint64_t sum = 0;
 	if (!pm_cas(cached, &sum, SUM_PENDING))
@@ -194,7 +194,7 @@ static void *run(void *argument) {
 	return NULL;
 }
 
-/* ---- orders ---------------------------------------------------------------------------------------- */
+/* ---- send requests (orders) ------------------------------------------------------------------------ */
 
 /* Validates a send request and stores the total size of its parts in *bytes. Returns 0 or INVALID. */
 static int32_t check(const plasmid_send *spec, uint64_t *bytes) {
@@ -221,7 +221,7 @@ static int find_socket(const plasmid_send *spec) {
 	return pm_socket_find(&peer, (uint16_t)spec->own_port);
 }
 
-/* Sets up `it` for a send request and starts its thread. The caller holds the mutex. */
+/* Initializes `it` from the request `spec` and starts its thread. The caller holds the mutex. */
 static int32_t begin(order *it, pm_send_user *user, const plasmid_send *spec, uint64_t bytes) {
 	size_t part_bytes = spec->part_count * sizeof(plasmid_span);
 	*it = (order){.user = user, .socket = find_socket(spec), .bytes = bytes, .sent = spec->offset};

@@ -15,26 +15,26 @@
 
 #define PM_SEND_ORDERS 16u
 
-/* A user of the sender, i.e. a store. */
+/* A store that sends payloads. */
 typedef struct pm_send_user {
-	/* Called from sender threads before each chunk's checksum is sent, and with `wake` set when an order has finished.
-	 * Returns false if the payload memory may no longer be valid. Must not call back into the sender. */
+	/* A sender thread calls this before sending each chunk's checksum, and with `wake` set when a send has finished. Must
+	 * return false if the payload's memory may no longer be valid, and must not call back into the sender. */
 	bool (*notify)(struct pm_send_user *user, bool wake);
 } pm_send_user;
 
-/* Starts sending a payload. Returns the order's number (>= 1), or 0 if all slots are in use or the connection was not
- * found. Errors: INVALID, NO_MEMORY, SYSTEM. */
+/* Starts sending a payload. Returns the send's number (>= 1), or 0 if too many sends are running or this process has no
+ * connection that matches `what`. Errors: INVALID, NO_MEMORY, SYSTEM. */
 int32_t pm_sender_order(pm_send_user *user, const plasmid_send *what);
 
-/* Returns 1 while the order is in progress and 0 once everything is sent. Stores the payload bytes sent so far in
- * *sent. Errors: NODE_UNAVAILABLE, TIMED_OUT, ABORTED, SYSTEM. */
+/* Returns 1 while the send is in progress and 0 once it is complete. Sets *sent to the number of payload bytes sent so
+ * far. Errors: NODE_UNAVAILABLE, TIMED_OUT, ABORTED, SYSTEM. */
 int32_t pm_sender_poll(const pm_send_user *user, uint32_t number, uint64_t *sent);
 
-/* Frees an order. If it is still running, this shuts down the connection. On return, no thread reads the payload any
+/* Frees a send. If it is still running, this shuts down its connection. On return, no thread reads the payload any
  * more. */
 void pm_sender_end_order(const pm_send_user *user, uint32_t number);
 
-/* Frees all of a user's orders. */
+/* Frees all sends that `user` started. */
 void pm_sender_leave(const pm_send_user *user);
 
 #endif

@@ -8,7 +8,8 @@
 #include "platform/atomic.h"
 #include "platform/file.h"
 
-/* Bytes per read. Small enough that the data and its source are still in the L2 cache when it is checksummed. */
+/* Maximum bytes per socket read. Small enough that the received data is still in the L2 cache when it is
+ * checksummed. */
 #define PIECE_BYTES (128u << 10)
 #define SUM_BYTES sizeof(uint64_t)
 
@@ -29,8 +30,8 @@ void pm_transfer_interrupt(pm_transfer *transfer) {
 		pm_socket_interrupt(transfer->socket);
 }
 
-/* Starts connecting unless the transfer was interrupted. The socket is published under the mutex, so that a later
- * interrupt finds it. */
+/* Starts connecting unless the transfer was interrupted. Sets `transfer->socket` under the mutex, so that a later
+ * pm_transfer_interrupt sees the socket and shuts it down. */
 static int32_t begin_connect(pm_transfer *transfer, const pm_address *address) {
 	pm_mutex_lock(transfer->mutex);
 	bool interrupted = transfer->interrupted;
@@ -72,7 +73,7 @@ static int32_t send_request(const pm_transfer *transfer) {
 
 /* ---- the payload ----------------------------------------------------------------------------------- */
 
-/* A position in the destinations. */
+/* A position in the list of memory ranges that receive the payload. */
 typedef struct cursor {
 	const plasmid_span *span;
 	uint64_t at;
@@ -108,7 +109,7 @@ static void add(pm_checksum *sum, cursor *from, uint64_t bytes) {
 			bytes -= run;
 			continue;
 		}
-		/* This checksum step spans two destinations, so gather it first. */
+		/* The next checksum block spans two destination ranges, so copy it into one buffer first. */
 		uint8_t step[PM_CHECKSUM_STEP];
 		uint32_t count = 0;
 		for (; count < PM_CHECKSUM_STEP && bytes > 0; count++, bytes--, from->at++) {
@@ -158,7 +159,8 @@ static int32_t receive_chunk(pm_reader *reader, cursor *at, uint64_t bytes) {
 	return sent == pm_checksum_end(&sum) ? 0 : pm_fail(PLASMID_E_TRANSFER, "checksum mismatch in a chunk");
 }
 
-/* Fails if the response has data after the payload. Losing the connection at this point is harmless. */
+/* Fails if the response has data after the payload. A lost connection is not an error here, since the whole payload has
+ * arrived. */
 static int32_t check_end(pm_reader *reader) {
 	uint8_t more;
 	int64_t r = pm_reader_read(reader, &more, 1, 0);
@@ -177,7 +179,8 @@ static int32_t receive_payload(pm_transfer *transfer, pm_reader *reader) {
 	cursor at = cursor_at(transfer->destinations, from);
 	while (rest > 0) {
 		uint64_t bytes = rest < PLASMID_CHUNK_BYTES ? rest : PLASMID_CHUNK_BYTES;
-		/* Batching delays wake-ups until a full batch has arrived, so turn it off near the end of the payload. */
+		/* While batching, a read blocks until a full batch of bytes has arrived. Turn it off near the end of the payload,
+		 * where less than a batch may remain. */
 		if (response->has_length && rest > 2 * PLASMID_CHUNK_BYTES)
 			pm_reader_begin_batches(reader, transfer->idle_ms);
 		else
@@ -220,13 +223,13 @@ static int32_t exchange(pm_transfer *transfer, pm_reader *reader) {
 int32_t pm_transfer_run(pm_transfer *transfer) {
 	pm_reader reader;
 	reader.begun = reader.ended = false;
-	/* A large payload is sent zero-copy, and its sender retains the object until the connection closes. Such a connection
-	 * must not be reused. */
+	/* The peer sends a large payload without copying it, and keeps the object in memory until the connection closes. So
+	 * the connection must be closed afterwards rather than reused. */
 	bool is_zero_copy = transfer->bytes - transfer->received >= PLASMID_LENT_BYTES;
 	int32_t r = PLASMID_E_NODE_UNAVAILABLE;
 	if (transfer->socket >= 0)
 		r = exchange(transfer, &reader);
-	/* There was no pooled connection, or the peer had closed it. */
+	/* Open a new connection if there was no pooled one, or if the peer had already closed it. */
 	if (r == PLASMID_E_NODE_UNAVAILABLE && !reader.begun) {
 		disconnect(transfer);
 		r = connect_to_host(transfer);

@@ -13,10 +13,10 @@
 #define PM_MAX_ADDRESSES 4u /* maximum addresses per host; they are tried in order */
 
 typedef struct pm_transfer {
-	/* set by the caller */
+	/* Inputs, set by the caller. */
 	const char *request;
 	const plasmid_span *destinations;
-	uint64_t bytes; /* total size of the destinations */
+	uint64_t bytes; /* total size of the `destinations` ranges */
 	uint32_t request_bytes, address_count;
 	uint32_t connect_ms, idle_ms;
 	pm_address addresses[PM_MAX_ADDRESSES];

@@ -16,8 +16,8 @@
 #define pm_and(p, v) __atomic_fetch_and((p), (v), __ATOMIC_SEQ_CST)
 #define pm_add(p, v) __atomic_fetch_add((p), (v), __ATOMIC_SEQ_CST)
 #define pm_fence() __atomic_thread_fence(__ATOMIC_SEQ_CST)
-/* A full fence for use right after pm_exchange, pm_add, pm_or or pm_and. On x64 those operations are already full
- * fences, so only the compiler needs one. */
+/* A full fence for use right after pm_exchange, pm_add, pm_or or pm_and. On x64 those operations already act as full
+ * CPU fences, so a compiler barrier is enough. */
 #ifdef __x86_64__
 #define pm_fence_after_update() __atomic_signal_fence(__ATOMIC_SEQ_CST)
 #else

@@ -1,4 +1,5 @@
-/* barrier.h - a process-wide memory barrier. The caller bears the whole cost, so hot paths need no fence. */
+/* barrier.h - a memory barrier that one thread forces on all threads of the process, so that their hot paths need no
+ * fence of their own. */
 #ifndef PM_PLATFORM_BARRIER_H
 #define PM_PLATFORM_BARRIER_H
 

@@ -15,7 +15,7 @@ void pm_bytelock_drop(int fd, uint64_t byte);
 /* Acquires a shared lock. */
 int pm_bytelock_share(int fd, uint64_t byte);
 
-/* Acquires or releases the locks on `count` bytes atomically. */
+/* These acquire and release an exclusive lock on `count` consecutive bytes, each in one atomic operation. */
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count);
 void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count);
 

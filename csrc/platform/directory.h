@@ -6,7 +6,7 @@
 
 typedef struct pm_directory pm_directory;
 
-/* With `follow`, the path may be a symbolic link. */
+/* Opens a directory for listing. If `path` is a symbolic link, this fails unless `follow` is set. */
 pm_directory *pm_directory_open(const char *path, bool follow);
 void pm_directory_close(pm_directory *directory);
 

@@ -73,7 +73,7 @@ int pm_file_identify(int fd, pm_file_id *id) {
 bool pm_file_is(int fd, pm_file_id id) {
 	struct stat now;
 	if (fstat(fd, &now) != 0)
-		return errno != EBADF; /* a transient fstat failure does not mean that the file changed */
+		return errno != EBADF; /* assume that the file is unchanged unless the descriptor was closed */
 	return now.st_dev == id.device && now.st_ino == id.inode;
 }
 
@@ -106,7 +106,7 @@ int pm_file_open(int dir_fd, const char *path, int flags) {
 	while (fd < 0 && errno == EINTR);
 	fd = pm_file_above_standard(fd);
 	if (fd >= 0 && (flags & PM_OPEN_CREATE) != 0)
-		(void)pm_file_make_private(fd); /* only needed with an unusual umask */
+		(void)pm_file_make_private(fd); /* the umask may have removed the owner's permissions */
 	return fd;
 }
 
@@ -198,8 +198,9 @@ int pm_file_directory(const char *directory, bool create) {
 	return fd;
 }
 
-/* Returns the descriptor to flock in order to lock the directory. Any user who can read a directory can flock it, which
- * would stop stores from opening. So if others can read it, a private file inside it is locked instead. */
+/* Returns the descriptor to flock in order to lock the directory. Any user who can read a directory can flock it, and
+ * could thereby block every store in it from opening. So if other users can read the directory, this returns a private
+ * lock file inside it instead. */
 static int lock_file_of(int dir_fd) {
 	struct stat info;
 	if (fstat(dir_fd, &info) != 0)
@@ -213,7 +214,7 @@ int pm_file_lock(int dir_fd, uint64_t timeout_ns) {
 	int fd = lock_file_of(dir_fd);
 	if (fd < 0)
 		return -1;
-	/* flock has no timeout, and the lock's owner may be a stopped process. */
+	/* Poll instead of blocking: flock has no timeout, and a stopped process could hold the lock forever. */
 	for (uint64_t deadline = pm_monotonic_ns() + timeout_ns; flock(fd, LOCK_EX | LOCK_NB) != 0;) {
 		if (errno == EWOULDBLOCK && pm_monotonic_ns() < deadline) {
 			nanosleep(&pause, NULL);
@@ -242,8 +243,8 @@ int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	return id.inode == named.st_ino && id.device == named.st_dev;
 }
 
-/* Allocates a range without changing the file's length. gVisor does not support FALLOC_FL_KEEP_SIZE, so there this
- * falls back to a plain fallocate, provided that the range is already inside the file. */
+/* Allocates a range without changing the file's length. gVisor does not support FALLOC_FL_KEEP_SIZE. On gVisor, a plain
+ * fallocate is used instead, provided that the range is already inside the file. */
 static int allocate_once(int fd, uint64_t from, uint64_t bytes) {
 	struct stat info;
 	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes) == 0)
@@ -279,7 +280,8 @@ int pm_file_allocate(int fd, uint64_t from, uint64_t to) {
 	return in_steps(allocate_once, fd, from, to);
 }
 
-/* Populates the pages without changing their bytes, so other processes may use them meanwhile. */
+/* Allocates the range's pages by faulting them in. Their bytes do not change, so other processes may use them
+ * meanwhile. */
 static int populate(int fd, uint64_t from, uint64_t to) {
 	for (from &= ~(pm_page_bytes() - 1); from < to;) {
 		uint64_t bytes = to - from < PM_RESERVE_STEP ? to - from : PM_RESERVE_STEP;
@@ -300,7 +302,7 @@ static int populate(int fd, uint64_t from, uint64_t to) {
 
 int pm_file_claim(int fd) {
 	/* When another process opens the file, the kernel signals the lease holder. The default signal, SIGIO, would
-	 * terminate the process; SIGURG is ignored. */
+	 * terminate this process, so request SIGURG, which is ignored by default. */
 	if (fcntl(fd, F_SETSIG, SIGURG) != 0)
 		return -1;
 	return fcntl(fd, F_SETLEASE, F_WRLCK);

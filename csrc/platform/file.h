@@ -13,10 +13,10 @@ enum pm_open {
 	PM_OPEN_WRITE = 1,      /* for reading and writing */
 	PM_OPEN_CREATE = 2,     /* creates the file if it does not exist */
 	PM_OPEN_EXCLUSIVE = 4,  /* with CREATE: fails with EEXIST if the file exists */
-	PM_OPEN_TEMPORARY = 8,  /* an unnamed file in that directory; EOPNOTSUPP, EISDIR or EINVAL if unsupported */
+	PM_OPEN_TEMPORARY = 8,  /* creates an unnamed file in directory `path`; may fail with EOPNOTSUPP, EISDIR or EINVAL */
 	PM_OPEN_DIRECTORY = 16, /* fails with ENOTDIR unless the path is a directory */
 	PM_OPEN_NOFOLLOW = 32,  /* fails with ELOOP if the path is a symbolic link */
-	PM_OPEN_NONBLOCK = 64   /* does not block on a FIFO or on a claimed file (pm_file_claim) */
+	PM_OPEN_NONBLOCK = 64   /* does not block on a FIFO, or on a file held with pm_file_claim */
 };
 
 enum pm_file_type {
@@ -25,8 +25,8 @@ enum pm_file_type {
 	PM_TYPE_OTHER
 };
 
-/* A file's identity. Used to detect that other code in the process closed a descriptor by mistake and its number was
- * reused. */
+/* A file's identity. Comparing it detects a descriptor that other code in the process closed by mistake, and whose
+ * number now refers to another file. */
 typedef struct pm_file_id {
 	uint64_t device, inode;
 } pm_file_id;
@@ -35,7 +35,7 @@ typedef struct pm_file_info {
 	pm_file_id id;
 	uint64_t bytes;
 	uint32_t links; /* number of hard links */
-	uint32_t user;  /* owner, as in pm_user_id */
+	uint32_t user;  /* the owner's user ID */
 	uint32_t mode;  /* permissions: 9 bits, as in chmod */
 	enum pm_file_type type;
 } pm_file_info;
@@ -63,10 +63,11 @@ int pm_file_open(int dir_fd, const char *path, int flags);
 /* Reopens a file for reading and writing, with a new open file description. Works for unlinked files too. */
 int pm_file_reopen(int fd);
 
-/* Closes the descriptor without checking its identity. */
+/* Closes the descriptor. Unlike pm_file_close, does not check which file it refers to. */
 void pm_fd_close(int fd);
 
-/* Moves `fd` to a descriptor above 2 if necessary. If `fd` is -1, returns -1 and preserves errno. */
+/* If `fd` is 0, 1 or 2 (a standard stream's number), moves it to a higher number. Returns the resulting descriptor. If
+ * `fd` is -1, returns -1 and preserves errno. */
 int pm_file_above_standard(int fd);
 
 /* Sets the file's mode to 0600. */
@@ -112,8 +113,8 @@ int pm_file_is_at(pm_file_id id, int dir_fd, const char *path);
 int pm_file_claim(int fd);
 void pm_file_unclaim(int fd);
 
-/* Allocates space for the range [from, to), so that later writes to it cannot fail, in steps of at most
- * PM_RESERVE_STEP. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if the file system has no fallocate. */
+/* Allocates space for the range [from, to), so that later writes to it cannot fail. Each system call allocates at most
+ * PM_RESERVE_STEP bytes. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if the file system has no fallocate. */
 int pm_file_allocate(int fd, uint64_t from, uint64_t to);
 
 /* Like pm_file_allocate, but works on any file system: without fallocate, it reserves the space by faulting pages

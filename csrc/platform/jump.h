@@ -6,7 +6,7 @@
 
 #ifdef __wasm__
 
-/* There is no longjmp here: pm_jump_to traps, which the host sees as an exception. */
+/* The WebAssembly build has no longjmp, so pm_jump_to traps. The JavaScript host sees the trap as an exception. */
 typedef struct pm_jump {
 	uint8_t unused;
 } pm_jump;

@@ -82,8 +82,8 @@ static int prefault_windows(uint8_t *from, uint64_t bytes, uint64_t page) {
 	return 0;
 }
 
-/* Populating pages that are already mapped also takes time, so probe the last page of each step and skip the step if it
- * did not fault. */
+/* Prefaults the range in steps of PREFAULT_STEP bytes. Populating pages takes time even if they are already mapped. So
+ * populate the last page of each step first; if that causes no page fault, assume that the whole step is mapped. */
 int pm_memory_prefault(const void *at, uint64_t bytes) {
 	uint8_t *from = (uint8_t *)(uintptr_t)at;
 	uint64_t page = pm_page_bytes();

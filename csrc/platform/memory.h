@@ -22,8 +22,8 @@ void *pm_memory_map(int fd, uint64_t offset, uint64_t bytes, enum pm_access acce
 /* Like pm_memory_map, but atomically replaces the pages at `at`: other threads see either the old or the new pages. */
 int pm_memory_map_at(void *at, int fd, uint64_t offset, uint64_t bytes, enum pm_access access, enum pm_sharing sharing);
 
-/* Allocates zeroed read-write pages. With `commit`, they are all populated now or the call fails; otherwise each is
- * populated on first use. */
+/* Allocates zeroed read-write pages. With `commit`, the kernel reserves and populates all of them now; otherwise it
+ * populates each on first use. */
 void *pm_memory_alloc(uint64_t bytes, bool commit);
 
 /* Atomically replaces the pages at `at` with zeroed ones. */
@@ -35,7 +35,7 @@ int pm_memory_move(void *to, void *from, uint64_t bytes);
 /* Returns whether this process has an address space limit (`ulimit -v`). */
 bool pm_memory_limited(void);
 
-/* Unmaps pages of any kind. */
+/* Unmaps a file mapping or anonymous memory. */
 void pm_memory_free(void *at, uint64_t bytes);
 
 int pm_memory_protect(void *at, uint64_t bytes, enum pm_access access);

@@ -5,8 +5,8 @@
 
 #include "platform/processor.h"
 
-#define STEP 128u               /* bytes: two cache lines */
-#define PREFETCH_DISTANCE 1024u /* bytes; 10% faster than hardware prefetching alone */
+#define STEP 128u               /* bytes copied per loop iteration: two cache lines */
+#define PREFETCH_DISTANCE 1024u /* bytes to prefetch ahead; 10% faster than hardware prefetching alone */
 #define ALIGNED 64u             /* destination alignment: one cache line */
 
 static inline void prefetch_ahead(const uint8_t *from) {
@@ -53,7 +53,7 @@ void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 		stream32(to + head, from + head, steps);
 	else
 		stream16(to + head, from + head, steps);
-	_mm_sfence(); /* the stores must be visible before the caller publishes SEALED */
+	_mm_sfence(); /* other processes must see these stores before the caller marks the object as sealed */
 	head += steps * STEP;
 	memcpy(to + head, from + head, bytes - head);
 }

@@ -5,10 +5,10 @@
 #include <stdint.h>
 #include <string.h>
 
-#define PM_NONTEMPORAL_BYTES (4u << 20) /* from this size on, a copy would evict everything else from the caches */
+#define PM_NONTEMPORAL_BYTES (4u << 20) /* pm_copy bypasses the caches from this size on, to avoid flushing them */
 
-/* Copies with non-temporal stores, so the CPU need not read a cache line before overwriting it. memcpy only does this
- * for sizes far above the reported size of the last-level cache. */
+/* Copies with non-temporal stores, so the CPU need not read a cache line before overwriting it. memcpy uses such stores
+ * too, but only for copies much larger than the last-level cache. */
 void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes);
 
 /* Copies any amount of data, choosing the faster method for its size. */

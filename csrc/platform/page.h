@@ -4,7 +4,7 @@
 
 #include "platform/platform.h"
 
-/* Mappings and faults have this granularity. */
+/* Returns the system's page size, which is the granularity of mappings and page faults. */
 uint64_t pm_page_bytes(void);
 
 #endif

@@ -12,7 +12,8 @@ static inline void pm_prefetch_read(const void *address) {
 
 static inline void pm_prefetch_write(const void *address) {
 #ifdef __x86_64__
-	/* Compilers emit prefetchw only with a special flag. CPUs that lack the instruction ignore it. */
+	/* Use assembly, because compilers emit prefetchw only with a special flag. CPUs that lack the instruction ignore
+	 * it. */
 	__asm__ volatile("prefetchw (%0)" : : "r"(address));
 #else
 	__builtin_prefetch(address, 1);

@@ -38,9 +38,9 @@ void pm_process_die_with_parent(uint32_t parent) {
 
 #ifdef __GLIBC__
 
-/* The packaged core is built against glibc but must also run on musl. In each pair below, only glibc exports the first
- * function and only musl exports the second. The references are weak because the linker would otherwise link in glibc's
- * static wrapper for the second function, which calls the first. */
+/* The packaged core is built against glibc but must also run on musl. glibc exports only __register_atfork and
+ * __cxa_at_quick_exit; musl exports only pthread_atfork and at_quick_exit. The references are weak because the linker
+ * would otherwise link in glibc's static wrappers for the latter two, and those call the glibc-only functions. */
 extern int __register_atfork(void (*)(void), void (*)(void), void (*)(void), void *library) __attribute__((weak));
 extern __typeof__(pthread_atfork) pthread_atfork __attribute__((weak));
 extern int __cxa_at_quick_exit(void (*)(void *), void *library) __attribute__((weak));
@@ -73,7 +73,7 @@ void pm_process_at_fork(void (*before)(void), void (*parent)(void), void (*child
 
 void pm_process_at_exit(void (*end)(void)) {
 	atexit(end);
-	at_quick(end); /* Bun uses quick_exit */
+	at_quick(end); /* Bun exits through quick_exit, which skips atexit handlers */
 }
 
 static uint32_t pid_namespace(void) {
@@ -90,7 +90,8 @@ static uint64_t started(uint32_t pid) {
 	ssize_t length = read(fd, text, sizeof text - 1);
 	close(fd);
 	text[length > 0 ? length : 0] = 0;
-	/* The second field is the command name in parentheses, and may contain any character. */
+	/* Skip to the end of the second field, the command name in parentheses, because the name may contain spaces or
+	 * ')'. */
 	const char *at = strrchr(text, ')');
 	for (int field = 2; at != NULL && field < STARTED_FIELD; field++)
 		at = strchr(at + 1, ' ');
@@ -102,7 +103,7 @@ void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = started(pid), .pid = pid, .space = pid_namespace()};
 }
 
-/* Searches /proc/PID/maps for the file. A process that has exited or called exec no longer maps it. */
+/* Returns whether /proc/PID/maps lists the file. It does not once the process has exited or called exec. */
 static bool maps_file(uint32_t pid, pm_file_id file) {
 	char path[32], wanted[64], text[CHUNK];
 	size_t carried = 0;

@@ -25,7 +25,8 @@ void pm_process_stop(void);
  * its parent. */
 void pm_process_die_with_parent(uint32_t parent);
 
-/* `before` runs before each fork; `parent` and `child` run after it. */
+/* Registers fork handlers, like pthread_atfork: `before` runs before each fork, and `parent` and `child` run after
+ * it. */
 void pm_process_at_fork(void (*before)(void), void (*parent)(void), void (*child)(void));
 
 /* Registers `callback` to run on both exit and quick_exit. */

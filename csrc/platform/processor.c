@@ -14,8 +14,8 @@ static bool find_avx2(void) {
 	return (enabled & registers) == registers && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_AVX2) != 0;
 }
 
-/* Avoids __builtin_cpu_supports, whose data symbol is missing from shared libraries linked by zig. The result is cached
- * because cpuid takes microseconds in a virtual machine. */
+/* Does not use __builtin_cpu_supports, because that needs a symbol that is missing from shared libraries linked by zig.
+ * The result is cached because cpuid takes microseconds in a virtual machine. */
 bool pm_has_avx2(void) {
 	static uint8_t known; /* 0 = not checked yet, 1 = no, 2 = yes */
 	if (pm_load_relaxed(&known) == 0)

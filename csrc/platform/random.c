@@ -7,7 +7,7 @@
 int pm_random(void *bytes, size_t count) {
 	unsigned char *at = bytes;
 	while (count > 0) {
-		/* glibc has a getrandom wrapper only since 2.25. */
+		/* Use the raw system call, because glibc before 2.25 has no getrandom function. */
 		long got = syscall(SYS_getrandom, at, count, 0);
 		if (got < 0 && errno == EINTR)
 			continue;

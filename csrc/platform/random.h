@@ -4,7 +4,7 @@
 
 #include "platform/platform.h"
 
-/* Returns 0, or -1 with errno. */
+/* Fills the buffer with random bytes. Returns 0, or -1 with errno. */
 int pm_random(void *bytes, size_t count);
 
 #endif

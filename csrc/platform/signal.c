@@ -7,19 +7,20 @@
 #include "platform/atomic.h"
 
 #define SIGNALS 2u
-#define MAX_OTHERS 16u    /* foreign handlers tracked per signal; beyond this we stop reinstalling our own */
-#define MAX_FORWARDED 32u /* signals being forwarded concurrently */
+#define MAX_OTHERS 16u    /* we reinstall our handler over at most this many other handlers per signal */
+#define MAX_FORWARDED 32u /* maximum number of signals being forwarded to other handlers at one time */
 
-/* A signal that the core handles. One thread writes this; handlers may read it at any time. */
+/* The state of a signal that the core handles. Only one thread at a time writes it, but signal handlers may read it at
+ * any time. */
 static struct handled_signal {
 	int number;
 	pm_fault_handler *handler;
 	uint32_t count;                           /* entries in `others` */
-	struct sigaction others[MAX_OTHERS + 1u]; /* foreign handlers: [0] was installed before ours, the rest after */
+	struct sigaction others[MAX_OTHERS + 1u]; /* other code's handlers: [0] was installed before ours, the rest after */
 } signals[SIGNALS];
 
-static uint32_t terminating;                 /* a signal is about to terminate the process */
-static const void *forwarded[MAX_FORWARDED]; /* contexts of the signals currently being forwarded */
+static uint32_t terminating;                 /* nonzero once a signal is about to terminate the process */
+static const void *forwarded[MAX_FORWARDED]; /* ucontext pointers of the signals being forwarded to other handlers */
 
 static struct handled_signal *signal_of(int number) {
 	return &signals[signals[0].number == number ? 0 : 1];
@@ -46,7 +47,7 @@ static void handle(int number, siginfo_t *info, void *context) {
 	struct sigaction current;
 	if (sigaction(number, NULL, &current) == 0 && lacks_info(&current)) {
 		install(number);
-		return; /* `info` is invalid; return so that the instruction faults again */
+		return; /* without SA_SIGINFO, `info` is invalid; returning makes the instruction fault again */
 	}
 	const pm_fault fault = {.kind = number == SIGSEGV && info->si_code == SEGV_ACCERR ? PM_FAULT_ACCESS
 	                                : number == SIGBUS && info->si_code == BUS_ADRERR ? PM_FAULT_MISSING
@@ -62,7 +63,7 @@ static void handle(int number, siginfo_t *info, void *context) {
 static void set_up(struct handled_signal *entry, int number, pm_fault_handler *handler) {
 	entry->number = number;
 	entry->handler = handler;
-	/* Save the previous handler before ours can run. */
+	/* Save the previous handler before installing ours, which may need to forward a signal to it immediately. */
 	sigaction(number, NULL, &entry->others[0]);
 	pm_store(&entry->count, 1);
 	install(number);
@@ -78,7 +79,7 @@ static void reinstall(struct handled_signal *entry) {
 	if (entry->number == 0 || entry->count > MAX_OTHERS || sigaction(entry->number, NULL, &current) != 0 ||
 	    current.sa_sigaction == handle)
 		return;
-	/* Don't add a duplicate if the same handler has replaced ours again. */
+	/* Remember the handler that replaced ours, unless it is the same one as last time. */
 	if (entry->others[entry->count - 1].sa_sigaction != current.sa_sigaction) {
 		entry->others[entry->count] = current;
 		pm_store(&entry->count, entry->count + 1);
@@ -149,7 +150,8 @@ void pm_signal_forward(const pm_fault *fault) {
 	void *context = (void *)(uintptr_t)fault->context;
 	const struct handled_signal *entry = signal_of(number);
 	uint32_t last = pm_load(&entry->count) - 1;
-	/* If the other handler chained back to ours, forward to the handler that was installed before ours. */
+	/* Forward to the most recently installed other handler. If this signal is already being forwarded, that handler has
+	 * called ours in turn, so forward to the handler that was installed before ours. */
 	uint32_t at = last == 0 || find_forwarded(context) < MAX_FORWARDED ? MAX_FORWARDED : begin_forwarding(context);
 	const struct sigaction *other = &entry->others[at == MAX_FORWARDED ? 0 : last];
 	bool ignored = other->sa_handler == SIG_IGN && info->si_code <= 0; /* SIG_IGN does not apply to real faults */

@@ -22,7 +22,7 @@ typedef struct pm_fault {
 	uintptr_t address;
 	int number; /* `number`, `info` and `context` are the raw sigaction arguments */
 	void *info;
-	const void *context; /* of the interrupted code */
+	const void *context; /* the ucontext of the interrupted code */
 } pm_fault;
 
 typedef void pm_fault_handler(const pm_fault *fault);

@@ -114,7 +114,7 @@ int pm_socket_connect(const pm_address *address) {
 		return -1;
 	/* A request may span several TCP segments; don't let Nagle's algorithm delay the last one. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-	/* After EINTR the connect continues in the background. */
+	/* EINTR is not a failure, because the connection attempt continues in the background. */
 	if (connect(fd, (const struct sockaddr *)&to, address->length) == 0 || errno == EINPROGRESS || errno == EINTR)
 		return fd;
 	pm_fd_close(fd);
@@ -213,7 +213,7 @@ pm_page_pipe pm_page_pipe_open(void) {
 	if (pipe.ends[0] <= STDERR_FILENO)
 		pm_page_pipe_close(&pipe);
 	else
-		fcntl(pipe.ends[0], F_SETPIPE_SZ, PAGE_PIPE_BYTES); /* a smaller pipe works, too */
+		fcntl(pipe.ends[0], F_SETPIPE_SZ, PAGE_PIPE_BYTES); /* failure is harmless: a smaller pipe works too */
 	return pipe;
 }
 

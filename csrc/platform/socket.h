@@ -51,13 +51,13 @@ typedef struct pm_page_pipe {
 
 #define PM_NO_PAGE_PIPE ((pm_page_pipe){{-1, -1}})
 
-/* Returns PM_NO_PAGE_PIPE on failure. */
+/* Opens a pipe for pm_socket_splice. Returns PM_NO_PAGE_PIPE on failure. */
 pm_page_pipe pm_page_pipe_open(void);
 void pm_page_pipe_close(pm_page_pipe *pipe);
 
-/* Zero-copy version of pm_socket_send_more with `more` set. The kernel may read the bytes as late as when the peer
- * receives them, so they must not change until then. If splicing fails, closes the pipe and falls back to copying.
- * SIGPIPE must be blocked. */
+/* Like pm_socket_send_more with `more` set, but without copying the bytes. The kernel may still read them after this
+ * call returns, so they must not change until the peer has received them. If splicing fails, closes the pipe and falls
+ * back to copying. The calling thread must have SIGPIPE blocked. */
 int pm_socket_splice(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms);
 
 /* Receives up to `count` bytes into `bytes` and up to `extra_bytes` more into `extra`, in one system call. Returns the

@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <time.h>
 
-#define STACK_BYTES (1u << 20) /* the default is 8 MiB of address space per thread */
+#define STACK_BYTES (1u << 20) /* smaller than the default, which takes 8 MiB of address space per thread */
 
 int pm_thread_start(pm_thread *thread, const char *name, void *(*run)(void *), void *argument) {
 	sigset_t all, before;

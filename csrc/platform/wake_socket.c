@@ -14,8 +14,8 @@
 static socklen_t address_of(uint64_t name, struct sockaddr_un *address) {
 	memset(address, 0, sizeof *address);
 	address->sun_family = AF_UNIX;
-	/* The leading NUL selects the abstract namespace. Format the name by hand: snprintf takes microseconds when its code
-	 * is not cached. */
+	/* The leading NUL selects the abstract namespace. Format the name by hand, because snprintf takes microseconds when
+	 * its code is not in the CPU cache. */
 	char *path = address->sun_path + 1;
 	memcpy(path, PREFIX, sizeof PREFIX - 1);
 	path += sizeof PREFIX - 1;
@@ -24,14 +24,15 @@ static socklen_t address_of(uint64_t name, struct sockaddr_un *address) {
 	return (socklen_t)(path - (char *)address);
 }
 
-/* Writes the key big-endian, the byte order of BPF loads. */
+/* Writes the key in big-endian order, because that is how the socket's BPF filter reads it. */
 static void write_key(uint64_t key, uint8_t bytes[8]) {
 	for (int i = 0; i < 8; i++)
 		bytes[i] = (uint8_t)(key >> (56 - 8 * i));
 }
 
 static int filter(int fd, uint64_t key) {
-	/* Datagrams shorter than the key are dropped too, because an out-of-bounds load rejects the packet. */
+	/* This BPF program accepts only datagrams that start with the 8-byte key. It also drops shorter datagrams, because an
+	 * out-of-bounds load rejects the packet. */
 	struct sock_filter code[] = {
 			BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)(key >> 32), 0, 3),
 			BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 4), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)key, 0, 1),

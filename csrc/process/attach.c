@@ -35,7 +35,8 @@ static int32_t allocate_counts(pm_client *client) {
 	return 0;
 }
 
-/* Acquires the first free client slot. Returns 1 on success, 0 if all are in use, SYSTEM or NO_MEMORY. */
+/* Acquires the first free client slot. Returns 1 on success, 0 if all slots are in use, or an error: SYSTEM,
+ * NO_MEMORY. */
 static int32_t try_slots(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		if (pm_bytelock_take(client->file.lock_fd, PM_LOCK_BYTES_AT + i) == 0) {
@@ -49,8 +50,8 @@ static int32_t try_slots(pm_client *client) {
 	return 0;
 }
 
-/* Acquires a client slot. For a last-close store (one that is destroyed when its last client closes it), this retries
- * if all slots are taken: pm_segment_destroy_if_unused briefly holds them all. */
+/* Acquires a client slot. Some stores are destroyed when their last client closes them (PLASMID_OPEN_LAST_CLOSE). For
+ * those, this retries if all slots are taken, because pm_segment_destroy_if_unused briefly locks them all. */
 static int32_t acquire_slot(pm_client *client) {
 	uint32_t attempts = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? REMOVAL_ATTEMPTS : 1;
 	for (uint32_t attempt = 0; attempt < attempts; attempt++) {
@@ -81,14 +82,16 @@ static bool ever_had_clients(const pm_client *client) {
 	return false;
 }
 
-/* Returns whether this is a last-close store whose last client was killed before it could destroy the store. */
+/* Returns whether the store should have been destroyed when its last client closed it, but that client was killed
+ * first. */
 static bool is_abandoned(const pm_client *client) {
 	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && ever_had_clients(client) && !others_active(client);
 }
 
-/* Publishes the client record. Doing so under the lock prevents two races. First, a process that is reaping the slot's
- * previous owner has either finished, or sees the new epoch and stops. Second, a process that is destroying a
- * last-close store either sees this client, or has already marked the store as destroyed. */
+/* Fills in this client's record in shared memory and marks it active. Holding the lock prevents two races. First, a
+ * process that is cleaning up after the slot's previous owner has either finished, or sees the new epoch and stops.
+ * Second, a process that is destroying the store because it has no clients either sees this client, or has already
+ * marked the store as destroyed. */
 static int32_t register_client(pm_client *client, uint64_t key) {
 	pm_client_record *record = &client->records[client->slot];
 	int32_t r = pm_lock(client);
@@ -99,7 +102,8 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
 		r = pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
 	} else {
-		/* Threads that wake clients read these fields without the lock; `state` publishes them. */
+		/* Other processes read these fields without the lock when they wake this client. The release store to `state` below
+		 * makes the new values visible to them. */
 		pm_store_relaxed(&record->blocked, 0);
 		pm_store_relaxed(&record->loop_waiting, 0);
 		pm_store_relaxed(&record->wake_socket, 0);
@@ -112,7 +116,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->opened_ms = pm_unix_ms();
 		record->collect = pm_load(&client->super->collect);
 		record->quota = client->quota;
-		record->charge = (uint64_t)client->epoch << 32; /* resets the quota usage of the slot's previous owner */
+		record->charge = (uint64_t)client->epoch << 32; /* the low 32 bits count quota usage, which starts at 0 */
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
@@ -128,11 +132,12 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 	return r;
 }
 
-/* Repairs the file if no other client is active. Must run before anything follows a link in the tables. */
+/* If no other client is active, verifies the store's tables and repairs any damage. This must run before any other use
+ * of the tables, since a damaged index could point anywhere. */
 static int32_t repair(pm_client *client) {
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_CORRUPT)
-		r = pm_lock(client); /* the first attempt detected corruption; locking again repairs it */
+		r = pm_lock(client); /* the first call detected corruption; the second one repairs it */
 	if (r != 0)
 		return r;
 	if (!others_active(client))
@@ -141,8 +146,8 @@ static int32_t repair(pm_client *client) {
 	return r;
 }
 
-/* Returns whether this file is a copy that was made while clients were attached to the original. Such a copy may be
- * inconsistent. A client that was killed before the copy also counts as attached. */
+/* Returns whether this file was copied from a store that had clients attached at the time. Such a copy may be
+ * inconsistent. A client that had been killed, but not yet cleaned up, also counts as attached. */
 static bool was_copied_in_use(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		uint32_t file = pm_load_relaxed(&client->records[i].file);
@@ -176,7 +181,8 @@ int32_t pm_attach(pm_client *client) {
 	if (r == 0)
 		r = register_client(client, key);
 	if (r != 0) {
-		/* Leave the record as it is, so that the next client still sees that the previous owner needs reaping. */
+		/* Attaching failed. Don't mark the record as free, since the next client may still have to clean up after the
+		 * slot's previous owner. */
 		pm_lock_file_drop(client);
 		client->lock_word = 0;
 	}
@@ -187,7 +193,7 @@ void pm_detach(pm_client *client) {
 	uint64_t bytes = client->held.array_bytes;
 	bool reaped = pm_reaped_alive(client);
 	client->enlisted = false;
-	/* If this client was reaped, its record may belong to another client by now. */
+	/* If another process took this client for dead and cleaned up after it, the record may now belong to a new client. */
 	if (!reaped && client->lock_word != 0)
 		pm_store(&client->records[client->slot].state, PM_CLIENT_FREE);
 	pm_lock_file_drop(client);

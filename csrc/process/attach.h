@@ -4,19 +4,21 @@
 
 #include "segment/client.h"
 
-/* Attaches this process to a free client slot: acquires the slot's exclusive byte lock, increments its epoch, reaps its
- * dead previous owner if there is one, and publishes the client record. Errors: CLIENTS_FULL, LOCK_TIMEOUT, NO_MEMORY,
- * DESTROYED. */
+/* Attaches this process to the store as a client. Locks a free client slot, increments the slot's epoch, cleans up
+ * after the slot's previous owner if that process died, and fills in the client record. Errors: CLIENTS_FULL,
+ * LOCK_TIMEOUT, NO_MEMORY, DESTROYED. */
 int32_t pm_attach(pm_client *client);
 
-/* Releases the client slot. All tokens must have been released. */
+/* Releases the client slot. The caller must already have released all of the client's leases and handles. */
 void pm_detach(pm_client *client);
 
-/* Destroys a last-close store if no other client is active. Lingering clients do not count. */
+/* Destroys the store if it was created with PLASMID_OPEN_LAST_CLOSE and no other client is active. A client that has
+ * closed the store but still has views of its objects does not count as active. */
 void pm_last_close_end(pm_client *client);
 
-/* Marks a client as lingering: it has closed its stores but still has views. This may destroy a last-close store. Waits
- * at most `timeout_ns` for the lock. */
+/* Marks a client as lingering: it has closed the store but still has views of its objects. If the store was created
+ * with PLASMID_OPEN_LAST_CLOSE and no other client is active, also destroys it, waiting at most `timeout_ns` for the
+ * lock. */
 void pm_linger(pm_client *client, uint64_t timeout_ns);
 
 #endif

@@ -11,10 +11,10 @@
 static plasmid_store *dropped;
 
 static plasmid_store *closed; /* closed stores that the application still references */
-static pm_client *detached;   /* clients still referenced by a store or a pending token deallocator */
+static pm_client *detached;   /* detached clients that a store or a pending deallocator still refers to */
 static pm_client *spare;
 
-/* Queues a store for cleanup once the garbage collector has finalized it. May be called on any thread, at any time.
+/* The garbage collector's finalizer for a store; queues the store for cleanup. It may run on any thread, at any time.
  * Another thread may free the store as soon as it is on the `dropped` stack. */
 PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	(void)bytes;
@@ -26,8 +26,8 @@ PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	while (!pm_cas(&dropped, &head, store));
 	if (!open)
 		return;
-	/* The store is still open, so ask the notifier thread to close it. That thread polls this flag every 250 ms. It
-	 * cannot be woken from here, because the client may already be detached and its record unmapped. */
+	/* The store is still open, so set `late` to ask the notifier thread to close it. That thread polls the flag every 250
+	 * ms. Waking it would write to shared memory, which may already be unmapped. */
 	pm_store(&client->late, 1);
 }
 
@@ -53,8 +53,8 @@ void pm_store_release(plasmid_store *store) {
 		free_store(store);
 }
 
-/* Returns whether a detached client can be reused. Its tokens are released, but their deallocators may not have run
- * yet. Reads only process-local memory. */
+/* Returns whether a detached client's struct can be reused. It cannot while a store refers to it, or while the
+ * deallocator of one of its tokens has yet to run. Reads only process-local memory. */
 static bool is_unused(pm_client *client) {
 	if (client->tokens.high > 1)
 		pm_drain_released(client, UINT32_MAX);

@@ -11,16 +11,16 @@
 
 static bool exiting;
 
-/* Marks the client as cleanly closed, so that other processes don't report it as dead. This may destroy a last-close
- * store. */
+/* Marks the client as cleanly closed, so that other processes don't report it as dead. If this was the last client of a
+ * store created with PLASMID_OPEN_LAST_CLOSE, also destroys the store. */
 static void close_client(pm_client *client) {
 	if (pm_load(&client->refused) != 0 || pm_load(&client->stores.count) == 0 || pm_lock_held_here(client))
 		return;
 	pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 }
 
-/* Marks all of this process's clients as closed. Gives up if the registry mutex stays locked, as when exit is called
- * from a signal handler that interrupted its holder. Other processes then treat this one as a dead client. */
+/* Marks all of this process's clients as closed. Gives up if the registry mutex stays locked, which happens if a signal
+ * handler calls exit while the interrupted code holds it. Other processes then treat this process as a dead client. */
 static void close_all(void) {
 	if (!pm_mutex_lock_within(&pm_registry_mutex, EXIT_TIMEOUT_MS * 1000000ull))
 		return;

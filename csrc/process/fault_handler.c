@@ -59,10 +59,11 @@ static bool covers(const pm_client *client, uint32_t slot, uint32_t granule) {
 	return !pm_oversize(client, entry) && granule >= start && granule - start < pm_load_relaxed(&entry->granules);
 }
 
-/* Returns the slot of the object that contains this granule, or 0. Only objects leased by this process are considered,
- * since those cannot move. */
+/* Returns the slot of the object that contains this heap granule, or 0. Searches only the objects that this process has
+ * leased, because other objects could move during the search. */
 static uint32_t leased_at(const pm_client *client, uint32_t granule) {
-	/* Don't use `entries_used`: it is briefly 0 while the tables are rebuilt. */
+	/* Bound the loop by `entries_reserved`, because `entries_used` is briefly 0 while another thread rebuilds the
+	 * tables. */
 	uint32_t last = pm_load_relaxed(&client->super->entries_reserved);
 	for (uint32_t slot = 1; slot <= last && slot <= client->plan.max_objects; slot++)
 		if (pm_load_relaxed(&client->held.leases[slot]) != 0 && covers(client, slot, granule))
@@ -80,7 +81,7 @@ static uint32_t written_slot(const pm_mapping *mapping, uintptr_t address) {
 }
 
 /* Handles a write to a read-only view. Returns true if the instruction can be retried or the process is about to
- * terminate, and false if the fault is not ours. */
+ * terminate, and false if the write did not go through a view. */
 static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 	pm_client *client = mapping->client;
 	if (mapping->kind == PM_MAPPING_FILE || mapping->kind == PM_MAPPING_PEEK || client->held.leases == NULL)
@@ -121,8 +122,8 @@ static void on_fault(const pm_fault *fault) {
 	pm_mapping mapping;
 	bool found = fault->kind == PM_FAULT_ACCESS && pm_mapping_find(fault->address, &mapping);
 	bool done = found && (mapping.kind == PM_MAPPING_FORKED ? on_forked(fault) : on_write(&mapping, fault));
-	/* A fault while holding the lock means that a corrupt index pointed outside its table, so unwind. This does not apply
-	 * to a signal sent by a process. */
+	/* If this thread faulted while holding the lock, a corrupt index must have pointed outside its table. Jump back to
+	 * the call that acquired the lock, which reports the damage. A signal that a process sent is not such a fault. */
 	pm_unwind *unwind = done || fault->sent ? NULL : pm_unwind_find();
 	errno = error;
 	if (unwind != NULL)
@@ -133,8 +134,8 @@ static void on_fault(const pm_fault *fault) {
 
 /* ---- a truncated file -------------------------------------------------------------------------- */
 
-/* A store's mappings extend past the end of its file to leave room for growth. An access there is a wild access, not a
- * sign of truncation. */
+/* Returns whether the address lies beyond the file's expected length. The mapping extends that far to leave room for
+ * growth, so a fault there means a bad pointer, not a truncated file. */
 static bool is_past_end_of_file(const pm_mapping *mapping, uintptr_t address) {
 	return mapping->kind == PM_MAPPING_FILE &&
 	       mapping->at + (address - mapping->address) >= pm_file_length(mapping->client);

@@ -20,10 +20,10 @@
 #include "object/holders/token.h"
 #include "segment/waiters.h"
 
-#define IDLE_NS 250000000ull /* interval for checking the file and signal handlers while no event loop waits */
+#define IDLE_NS 250000000ull /* how often an idle notifier thread checks the store's file and the signal handlers */
 #define PREFAULT_STEP (16u << 20)
 #define LINGER_NS 500000000ull
-#define COMPACT_DELAY_NS 500000000ull /* delay before a compaction, during which unused spill files can be reused */
+#define COMPACT_DELAY_NS 500000000ull /* compaction waits this long, so that dead spill files can be reused first */
 
 static void notify_store(plasmid_store *store, uint32_t events) {
 	__atomic_fetch_or(&store->events, events, __ATOMIC_SEQ_CST);
@@ -40,8 +40,8 @@ static bool loop_waits(const pm_client *client) {
 	return false;
 }
 
-/* Non-blocking check that no event loop is waiting. Also returns true if the mutex is busy, which is safe because
- * stop_waiting checks again. */
+/* Returns whether no event loop is waiting, without blocking. If the mutex is busy, guesses true. A wrong guess is
+ * safe, because the caller then runs stop_waiting, which checks again under the mutex. */
 static bool seems_idle(const pm_client *client) {
 	if (!pm_mutex_try_lock(&pm_registry_mutex))
 		return true;
@@ -50,7 +50,8 @@ static bool seems_idle(const pm_client *client) {
 	return idle;
 }
 
-/* Delivers pending events to the event loops. Set `woken` if an awaited object may have arrived. */
+/* Delivers pending events to this process's event loops. The caller passes `woken` = true if an object that a loop is
+ * waiting for may have arrived. */
 static void notify_stores(pm_client *client, bool woken) {
 	pm_superblock *super = client->super;
 	pm_client_record *record = &client->records[client->slot];
@@ -61,7 +62,8 @@ static void notify_stores(pm_client *client, bool woken) {
 	pm_mutex_lock(&pm_registry_mutex);
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		uint32_t events = collect_requested ? PLASMID_EVENT_COLLECT : 0;
-		/* Set the event before clearing `armed`. In the other order, the store would briefly appear not to be waiting. */
+		/* Set the WAKE event before clearing `armed` (the loop's waiting flag). In the other order, the event loop could
+		 * see neither and conclude that no wake-up is coming. */
 		if (woken && pm_load(&store->armed) != 0) {
 			__atomic_fetch_or(&store->events, PLASMID_EVENT_WAKE, __ATOMIC_SEQ_CST);
 			if (pm_exchange(&store->armed, 0) != 0)
@@ -80,8 +82,8 @@ static void notify_stores(pm_client *client, bool woken) {
 
 static void drain(pm_client *client) {
 	uint32_t drained;
-	/* This client is disabled and can never acquire the lock again, so release its remaining tokens without touching
-	 * shared memory. */
+	/* The client is closing and may no longer use the store (`refused`), so it can never acquire the lock again. Process
+	 * its released tokens without touching shared memory. */
 	if (pm_load(&client->refused) != 0 && pm_load(&client->closing) != 0) {
 		pm_drain_released(client, UINT32_MAX);
 		return;
@@ -90,8 +92,8 @@ static void drain(pm_client *client) {
 		if ((pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0) || pm_lock(client) != 0)
 			return;
 		drained = pm_drain_released(client, PM_DRAIN_BATCH);
-		/* The released tokens may have included the last view of an object on disk. Request compaction here, because there
-		 * may be no later API call to do it. */
+		/* Releasing these tokens may have freed a spilled object and left dead space in its file. Request a compaction
+		 * here, because the application may make no further call that would trigger one. */
 		if (client->spill != NULL && pm_load_relaxed(&client->spill->needs_compaction) != 0)
 			pm_store(&client->notifier.compaction_requested, 1);
 		pm_unlock(client);
@@ -115,8 +117,8 @@ static void stop_waiting(pm_client *client) {
 	notify_stores(client, true);
 }
 
-/* Hands a requested compaction to the I/O thread after a delay, so that threads that free or evict objects never wait
- * for it. Returns true while the delay is running. */
+/* Passes a requested compaction to the I/O thread once COMPACT_DELAY_NS has elapsed. It runs there so that threads that
+ * free or evict objects never wait for it. Returns true while the delay has not yet elapsed. */
 static bool compact(pm_client *client, uint64_t *since) {
 	if (pm_load(&client->notifier.compaction_requested) == 0 || pm_load(&client->refused) != 0 ||
 	    pm_load(&client->closing) != 0)
@@ -136,9 +138,9 @@ typedef struct range {
 	const uint8_t *heap; /* base address of the mapping */
 } range;
 
-/* Prefaults one bounded step, so as not to delay notifications or mmap calls. Returns true if more remains. Only
- * committed pages are touched: a trim may free the object's pages at any time, and touching them would allocate them
- * again. */
+/* Prefaults at most PREFAULT_STEP bytes of the range, so that notifications and other threads' mmap calls are not
+ * delayed. Returns true if more remains. Stops at the end of the committed heap: the heap may shrink at any time, and
+ * touching the freed pages would allocate them again. */
 static bool prefault_step(pm_client *client, range *ahead) {
 	if (ahead->from >= ahead->to) {
 		uint64_t bytes = pm_exchange(&client->prefault.bytes, 0);
@@ -153,7 +155,7 @@ static bool prefault_step(pm_client *client, range *ahead) {
 	to = from < to && to - from > PREFAULT_STEP ? from + PREFAULT_STEP : to;
 	ahead->from = to;
 	if (from >= to || pm_memory_prefault(ahead->heap + from, to - from) != 0) {
-		ahead->to = 0; /* pages freed, old kernel or out of memory; leave the rest to ordinary faults */
+		ahead->to = 0; /* give up (pages freed, old kernel or no memory); the rest faults in on first use */
 		return false;
 	}
 	if (pm_load(&client->super->committed) < to / PM_GRANULE)
@@ -168,9 +170,10 @@ void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t
 	pm_notifier_wake(client);
 }
 
-/* Checks ten times per second for dead clients, and for clients that were stopped before they could wake their waiters.
- * Returns how many nanoseconds the thread may sleep. The caller runs this while `loop_waiting` is set. Testing `armed`
- * would not work, because a busy event loop could be between two waits at every check. */
+/* Periodically cleans up after dead clients. After each such check, also delivers wake-ups that another client owed but
+ * did not send because it was stopped. Returns how many nanoseconds the thread may sleep. The caller runs this while
+ * `loop_waiting` is set, rather than testing `armed`, because a busy event loop could be between two waits at every
+ * check. */
 static uint64_t check_other_clients(pm_client *client) {
 	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
 	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
@@ -194,7 +197,8 @@ static void *run(void *argument) {
 		drain(client);
 		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
-		/* A server always reaps here, because its other threads may be busy with requests or disk I/O. */
+		/* In a server process, this thread always checks for dead clients, even if no event loop is waiting. The server's
+		 * other threads may be too busy with requests or disk I/O to do it. */
 		bool serves = !finished && pm_load_relaxed(&record->serves) != 0;
 		uint64_t sleep_ns = loop_waiting || serves ? check_other_clients(client) : IDLE_NS;
 		if (prefault_step(client, &ahead))
@@ -218,7 +222,8 @@ static void *run(void *argument) {
 }
 
 int32_t pm_notifier_start(pm_client *client) {
-	/* Reset this here rather than in the thread, which may start only after the first wake-up. */
+	/* Reset the wake-up counter before starting the thread. If the thread reset it, a wake-up sent before the thread
+	 * first runs would be lost. */
 	pm_store(&client->records[client->slot].wake_seq, 0);
 	if (pm_thread_start(&client->notifier.thread, "plasmid", run, client) != 0)
 		return pm_fail_errno("starting the notifier thread");
@@ -255,8 +260,8 @@ void pm_notify_arm(plasmid_store *store) {
 	if (pm_load_relaxed(&record->wake_socket) != wake_socket)
 		pm_store(&record->wake_socket, wake_socket);
 	pm_fence();
-	/* If another thread has just opened the store, withdraw the socket. A wake-up meant for that thread may already have
-	 * gone to this socket, so wake all of this process's waiters. */
+	/* If another thread has just opened the store, this is no longer the only event loop, so unpublish the socket. A
+	 * wake-up meant for that thread may already have gone to this socket, so wake all of this process's waiters. */
 	if (wake_socket != 0 && pm_load(&client->stores.only_socket) != wake_socket) {
 		pm_store(&record->wake_socket, 0);
 		pm_wake_own(client);

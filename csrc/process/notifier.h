@@ -8,7 +8,7 @@
 
 #include "segment/client.h"
 
-/* Starts the thread. Returns 0 or SYSTEM. The caller holds the registry mutex. */
+/* Starts the notifier thread. Returns 0 or SYSTEM. The caller holds the registry mutex. */
 int32_t pm_notifier_start(pm_client *client);
 
 /* Selects which heap mapping to prefault. */
@@ -17,20 +17,21 @@ enum pm_ahead {
 	PM_AHEAD_WRITE /* the writable mapping used by the core */
 };
 
-/* Asks the thread to prefault a large object's pages while the caller starts reading or writing it. Without this, page
- * faults make reads 1.5 times and writes 2 times slower. Takes constant time. */
+/* Asks the notifier thread to prefault a large object's pages while the caller starts reading or writing it. Without
+ * prefaulting, reads take 1.5 times as long and writes twice as long. Returns without waiting. */
 void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes);
 
-/* Call after a store or its wake socket was added or removed. The caller holds the registry mutex. */
+/* Recomputes `stores.only_socket`: the wake socket that all of this client's stores share, or 0 if they differ. Call
+ * after adding or removing a store or its wake socket. The caller holds the registry mutex. */
 void pm_notify_sockets_changed(pm_client *client);
 
-/* Marks the store's event loop as waiting, until it is woken. */
+/* Marks the store's event loop as waiting for a wake-up. The next wake-up clears the mark. */
 void pm_notify_arm(plasmid_store *store);
 
-/* Wakes the thread. */
+/* Wakes the notifier thread. */
 void pm_notifier_wake(pm_client *client);
 
-/* Stops and joins the thread. Must not be called from that thread or with the registry mutex held. */
+/* Stops and joins the notifier thread. Must not be called from that thread or with the registry mutex held. */
 void pm_notifier_stop(pm_client *client);
 
 #endif

@@ -77,7 +77,8 @@ static int32_t map_for(pm_client *client, uint64_t capacity) {
 	return client->heap_peek != NULL ? 0 : pm_fail_errno("mapping the store's heap");
 }
 
-/* Maps the store. `capacity` is the current heap size, which may grow before the client attaches. */
+/* Maps the store's file. `capacity` is the heap size that the caller last read; another process may still grow the heap
+ * before this client attaches. */
 static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	client->plan = *plan;
 	client->records = NULL; /* stays NULL until everything is mapped */
@@ -110,7 +111,8 @@ bool pm_segment_destroy_if_unused(pm_client *client) {
 	if (client->base == NULL || client->records == NULL || (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 ||
 	    pm_bytelock_take_all(client->file.fd, PM_LOCK_BYTES_AT, count) != 0)
 		return false;
-	/* No process has the store open, and any that is opening it will find it destroyed. */
+	/* We hold the locks of all client slots, so no process has the store open. A process that is opening it right now
+	 * will find it destroyed. */
 	pm_segment_destroy(client);
 	pm_bytelock_drop_all(client->file.fd, PM_LOCK_BYTES_AT, count);
 	return true;
@@ -124,7 +126,7 @@ int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 	return pm_fail(error, "%s", detail);
 }
 
-/* Records the identity of the client's file, which was just opened or created. */
+/* Records the device and inode number of the store's file, which the caller has just opened or created. */
 static int32_t identify(pm_client *client) {
 	pm_file_id id;
 	client->file.fd = pm_file_identify(client->file.fd, &id);
@@ -142,7 +144,7 @@ static int32_t too_large(const pm_plan *plan, uint64_t total, const char *direct
 	               (unsigned long long)(total >> 20), (unsigned long long)(plan->capacity >> 20));
 }
 
-/* Initializes a new, empty store. The file is not linked into the directory yet. */
+/* Initializes a new, empty store. Other processes cannot open the file yet, because it does not have its final name. */
 static int32_t initialize(pm_client *client, const plasmid_options *options, const pm_plan *plan) {
 	if (pm_file_resize(client->file.fd, plan->file_bytes) != 0)
 		return pm_fail_errno("sizing the store's file");
@@ -150,7 +152,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	uint32_t nodes = pm_max_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_max_nodes(plan->max_objects) : PM_FIRST_SLOTS;
 	uint64_t end = pm_plan_tables_end(plan);
 	if (pm_file_reserve(client->file.fd, 0, plan->names_at) != 0 ||
-	    pm_file_reserve(client->file.fd, end - PM_PAGE, end) != 0 || /* pm_lock reads this page */
+	    pm_file_reserve(client->file.fd, end - PM_PAGE, end) != 0 || /* pm_lock reads the tables' last page */
 	    pm_file_write(client->file.fd, plan, sizeof *plan, 0) != 0)
 		return pm_fail_errno("reserving space for the store");
 	if (plan->spill_at != 0 && pm_file_reserve(client->file.fd, plan->spill_at, plan->locations_at) != 0)
@@ -174,8 +176,8 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	return 0;
 }
 
-/* Creates an unnamed file, which disappears if its creator dies. If the file system does not support that, uses a
- * temporary name and stores it in `temporary`. */
+/* Creates an unnamed file, which disappears if this process dies. If the file system does not support unnamed files,
+ * creates one with a temporary name and writes that name to `temporary`. */
 static int32_t create_file(int dir_fd, pm_client *client, char *temporary, size_t size) {
 	uint64_t nonce;
 	temporary[0] = 0;
@@ -212,8 +214,8 @@ void pm_segment_clean_spill(pm_client *client, bool recreate) {
 	pm_store_directory_unlock(&at);
 }
 
-/* Creates a new store's spill directories. Holds the directory lock, because another process may concurrently destroy
- * the store or create its replacement (pm_segment_destroy). */
+/* Creates a new store's spill directories. Locks the directory of the store's file meanwhile, because another process
+ * could concurrently destroy the store or create a new one with the same name. */
 static int32_t create_spill_directories(pm_client *client) {
 	if (client->spill == NULL)
 		return 0;
@@ -233,8 +235,8 @@ static int32_t create_spill_directories(pm_client *client) {
 	return r;
 }
 
-/* Creates the store. The file is linked only once it is complete, so no process sees a partial store. Sets *lost_race
- * if another process created it first. */
+/* Creates the store. The file gets its name only once it is fully initialized, so no process sees a partial store. Sets
+ * *lost_race if another process created the store first. */
 static int32_t create(const char *directory, int dir_fd, const plasmid_options *options, pm_client *client,
                       bool *lost_race) {
 	pm_plan plan;
@@ -288,7 +290,8 @@ static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
 	return r;
 }
 
-/* Validates and maps an existing store. Sets *retry if the store had been destroyed or was just converted. */
+/* Validates and maps an existing store. Sets *retry if the caller must open the file again, because the store had been
+ * destroyed or was just converted from an older layout. */
 static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *retry) {
 	pm_superblock super;
 	int32_t r = identify(client);
@@ -341,7 +344,8 @@ static int32_t open_once(const char *directory, int dir_fd, const plasmid_option
 	return create(directory, dir_fd, options, client, retry);
 }
 
-/* Opens two more descriptions of the file, for byte locks (see platform/bytelock.h). */
+/* Opens the store's file twice more: `lock_fd` to hold byte locks, and `probe_fd` to test for them. A lock is only
+ * visible through a different open file description (see platform/bytelock.h). */
 static int32_t open_lock_files(int dir_fd, pm_client *client) {
 	pm_file_id id = pm_client_file_id(client);
 	client->file.lock_fd = open_named(dir_fd, client);
@@ -350,7 +354,8 @@ static int32_t open_lock_files(int dir_fd, pm_client *client) {
 		return pm_fail_errno("opening the store's file for its locks");
 	if (pm_file_is(client->file.lock_fd, id) && pm_file_is(client->file.probe_fd, id))
 		return 0;
-	/* The name now refers to a different store, so pm_segment_close would not close these descriptors. */
+	/* The file was replaced, so these descriptors refer to a different store. Close them here, because pm_segment_close
+	 * only closes descriptors of this store's file. */
 	pm_fd_close(client->file.lock_fd);
 	pm_fd_close(client->file.probe_fd);
 	client->file.lock_fd = client->file.probe_fd = -1;
@@ -358,7 +363,7 @@ static int32_t open_lock_files(int dir_fd, pm_client *client) {
 	return pm_fail_errno("opening the store, which was replaced at the same time,");
 }
 
-/* Turns errno from opening the store directory into an error. EPERM means a wrong owner or mode. */
+/* Builds the error for a store directory that could not be opened, from errno. EPERM means a wrong owner or mode. */
 static int32_t cannot_use(const char *directory) {
 	int error = errno;
 	pm_file_info info;
@@ -411,7 +416,7 @@ int32_t pm_segment_open(const char *directory, const char *name, const plasmid_o
 
 int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options) {
 	uint64_t capacity = pm_capacity(client), requested = pm_align(options->capacity, PM_PAGE);
-	/* Keep accepting the initial capacity after the store has grown. */
+	/* The requested capacity may match either the current capacity or, if the store has grown, its initial one. */
 	if (options->capacity == 0 || requested == capacity || requested == client->plan.capacity)
 		return pm_directories_match(client, options);
 	return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu", (unsigned long long)capacity,
@@ -458,7 +463,7 @@ int32_t pm_segment_destroy(pm_client *client) {
 	pm_store_directory at;
 	int32_t r = pm_store_directory_lock(client, &at);
 	if (r != 0)
-		return r; /* the store is marked as destroyed, so the next process that opens it removes the file */
+		return r; /* the next process to open the store sees the `destroyed` mark and removes the file */
 	if (pm_store_is_linked(client, at.dir_fd))
 		pm_file_remove(at.dir_fd, pm_store_file_name(client));
 	pm_directories_remove(client);

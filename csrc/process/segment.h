@@ -7,8 +7,8 @@
 
 #include "segment/client.h"
 
-/* Stores the path of a store's file in *path, which the caller must free. On BAD_NAME or NO_MEMORY, *path is
- * unchanged. */
+/* Builds the path of a store's file and sets *path to it; the caller must free it. On error (BAD_NAME, NO_MEMORY),
+ * *path is unchanged. */
 int32_t pm_segment_path(const char *directory, const char *name, char **path);
 
 /* Opens or creates the store's file and sets up the client's descriptors, mappings and pointers, without attaching the
@@ -16,29 +16,30 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path);
 int32_t pm_segment_open(const char *directory, const char *name, const plasmid_options *options, pm_client *client);
 
 /* Checks that the store was created with these options. Returns 0, CAPACITY or SPILL_OPTIONS. Call this only after
- * attaching: attaching may find the store abandoned, and then its old options don't matter. */
+ * pm_attach, which may destroy an abandoned store; the options of such a store need not match. */
 int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options);
 
-/* Destroys a last-close store if no process has it open, and returns whether it did. `client` must not be attached. */
+/* Destroys the store if it was created with PLASMID_OPEN_LAST_CLOSE and no process has it open. Returns whether it did.
+ * `client` must not be attached. */
 bool pm_segment_destroy_if_unused(pm_client *client);
 
-/* Cleans up after an open that failed with `error`, and returns that error. Also destroys an unused last-close store,
- * so that a newly created one is not left behind. */
+/* Cleans up after an open that failed with `error`, and returns that error. Also calls pm_segment_destroy_if_unused, so
+ * that a temporary store that this open created is not left behind. */
 int32_t pm_segment_abort_open(pm_client *client, int32_t error);
 
 /* Unmaps and closes the file. */
 void pm_segment_close(pm_client *client);
 
-/* Removes spill files left by earlier stores with this name, unless another process is creating or destroying a store.
- * With `recreate`, also recreates this store's missing spill directories. */
+/* Removes spill files left by earlier stores with this name. With `recreate`, also recreates this store's missing spill
+ * directories. Does nothing while another process is creating or destroying a store in the same directory. */
 void pm_segment_clean_spill(pm_client *client, bool recreate);
 
 /* Marks the store as destroyed and unlinks its file. Returns 0, LOCK_TIMEOUT or SYSTEM; after an error, the next
  * process to open the store removes the file. */
 int32_t pm_segment_destroy(pm_client *client);
 
-/* Removes a file owned by this user that is not a valid store for this build. Returns 0, BAD_SEGMENT (owned by another
- * user), LOCK_TIMEOUT or SYSTEM. */
+/* Removes the store's file when this build cannot open it, because it is damaged or has another layout. Returns 0,
+ * BAD_SEGMENT (not a file owned by this user), LOCK_TIMEOUT or SYSTEM. */
 int32_t pm_segment_remove(pm_client *client);
 
 #endif

@@ -19,8 +19,8 @@ static bool name_allowed(const char *name) {
 	return true;
 }
 
-/* Percent-encodes all bytes except letters, digits, '-', '_' and '.'. With `raw`, non-ASCII bytes are left as they are
- * too. */
+/* Builds a file name by percent-encoding all bytes of `name` except letters, digits, '-', '_' and '.'. With `raw`,
+ * non-ASCII bytes are not encoded either. */
 static void encode_name(const char *name, bool raw, char *to) {
 	for (const unsigned char *c = (const unsigned char *)name; *c != 0; c++) {
 		bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') || (*c >= '0' && *c <= '9') ||
@@ -30,7 +30,8 @@ static void encode_name(const char *name, bool raw, char *to) {
 	strcpy(to, SUFFIX);
 }
 
-/* Each store name maps to exactly one file name: the raw form is used only if the fully encoded one is too long. */
+/* Non-ASCII bytes in the name are percent-encoded unless that makes the file name too long. The choice depends only on
+ * the name, so each store name maps to exactly one file name. */
 int32_t pm_segment_path(const char *directory, const char *name, char **path) {
 	if (!name_allowed(name))
 		return pm_fail(PLASMID_E_BAD_NAME,

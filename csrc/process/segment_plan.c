@@ -15,11 +15,12 @@
 
 #define MAX_OBJECTS (1u << 30)
 
-/* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. A process maps
- * that range three times per store. At 8 GiB, 1,365 open stores fit in a quarter of its 128 TiB address space. */
+/* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. A process
+ * reserves that much address space three times per store. With a limit of 8 GiB, 1,365 open stores use a quarter of a
+ * 128 TiB address space. */
 #define GROWTH 16u
 #define MIN_CAPACITY_LIMIT (8ull << 30)
-#define TABLE_GROWTH 4u /* table slots, as a multiple of the initial object limit */
+#define TABLE_GROWTH 4u /* the tables have room for this many times the initial object limit */
 
 int32_t pm_pages_too_large(uint32_t page) {
 	return pm_fail(
@@ -31,7 +32,7 @@ int32_t pm_pages_too_large(uint32_t page) {
 
 static uint64_t capacity_limit(uint64_t capacity) {
 	if (sizeof(void *) < 8)
-		return capacity; /* a 32-bit address space has no room to reserve */
+		return capacity; /* too little address space to reserve any for growth */
 	uint64_t limit = capacity * GROWTH < MIN_CAPACITY_LIMIT ? MIN_CAPACITY_LIMIT : capacity * GROWTH;
 	return limit < PM_MAX_CAPACITY ? limit : PM_MAX_CAPACITY;
 }
@@ -46,8 +47,8 @@ void pm_plan_fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
 	if (plan->file_bytes <= pm_file_max_bytes())
 		return;
-	/* The file is too long, so drop the room for growth. That shrinks the tables, which in a growable store can be longer
-	 * than the heap. */
+	/* The file would exceed the file size limit, so make the store non-growable. This also shrinks the tables, which are
+	 * sized for growth and can be larger than the heap. */
 	bool converted = !pm_heap_is_last(plan);
 	plan->capacity_limit = plan->capacity;
 	plan->max_objects = plan->first_objects;
@@ -95,8 +96,8 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	return 0;
 }
 
-/* Validates the counts that bound memory accesses. The lock holder may be changing them, so they are compared only with
- * the immutable plan. */
+/* Validates the sizes and counts that are used as bounds for memory accesses. Another process may be changing the
+ * counts, so this compares them only with the fixed limits in `plan`, not with each other. */
 static bool counts_in_bounds(const pm_superblock *super) {
 	const pm_plan *plan = &super->plan;
 	return (plan->page & (plan->page - 1)) == 0 && plan->page <= PM_HEAP_ALIGNMENT &&
@@ -118,7 +119,8 @@ static uint64_t expected_length(const pm_superblock *super) {
 	       (pm_heap_is_last(&super->plan) && capacity != 0 ? capacity - super->plan.capacity : 0);
 }
 
-/* A crash while growing the store can leave the file longer than expected. */
+/* Returns whether `bytes` is a valid length for the store's file. It may exceed the expected length if a process
+ * crashed while growing the store. */
 static bool is_valid_length(const pm_superblock *super, uint64_t bytes) {
 	const pm_plan *plan = &super->plan;
 	uint64_t max = pm_heap_is_last(plan) ? plan->heap_at + plan->capacity_limit : plan->file_bytes;
@@ -150,7 +152,7 @@ int32_t pm_superblock_read(int fd, pm_superblock *super) {
 		return pm_pages_too_large(plan->page);
 	pm_plan expected = *plan;
 	pm_plan_compute_offsets(&expected);
-	/* The file may have grown since the first stat. */
+	/* Stat the file again, because another process may have grown it before the superblock was read. */
 	if (pm_file_stat(fd, &info) != 0)
 		return pm_fail_errno("checking the store's file");
 	if (memcmp(&expected, plan, offsetof(pm_plan, seal)) != 0 || !is_valid_length(super, info.bytes))

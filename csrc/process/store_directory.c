@@ -28,7 +28,7 @@ static int open_directory(const pm_client *client) {
 bool pm_store_directory_try_lock(pm_client *client, uint64_t timeout_ns, pm_store_directory *at) {
 	at->dir_fd = open_directory(client);
 	if (at->dir_fd < 0 && (errno == EMFILE || errno == ENFILE)) {
-		/* A store must be removable even if the process has no free descriptor. */
+		/* Out of descriptors: close the client's spare ones and retry, so that the store can still be destroyed. */
 		pm_descriptors_release_spare(client);
 		at->dir_fd = open_directory(client);
 	}

@@ -16,7 +16,7 @@
 
 #define SUFFIX ".plasmid"
 #define INTERVAL_NS 60000000000ull
-#define MAX_ENTRIES 512u /* directory entries checked per sweep; each store takes about 10 µs */
+#define MAX_ENTRIES 512u /* directory entries checked per sweep; checking a store takes about 10 µs */
 #define RECENT_SWEEPS 16u
 
 /* ---- one store ------------------------------------------------------------------------------------ */
@@ -24,11 +24,12 @@
 enum condition {
 	LIVE,
 	ENDED,
-	ENDED_OLD_LAYOUT /* like ENDED, but the store has an older layout */
+	ENDED_OLD_LAYOUT /* abandoned, and created with an older file layout */
 };
 
-/* A cheap check (four system calls) for whether a store is abandoned or destroyed. The caller confirms a positive
- * result with other processes locked out. Reads only fields that are common to all layouts. */
+/* Checks cheaply (four system calls) whether a store is abandoned or destroyed, which counts as ENDED. The answer may
+ * be stale, so the caller checks again under a lock before it removes the store. Reads only fields that all layouts
+ * share. */
 static enum condition check_store(int dir_fd, const char *file) {
 	pm_file_info info;
 	pm_superblock super;
@@ -64,8 +65,9 @@ static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
 	return removed;
 }
 
-/* Removes the store if it has ended, and otherwise its orphaned spill directories. In the result, bit 0 is set if the
- * store was removed, and the higher bits count the directories removed. */
+/* Removes the store if it is abandoned or destroyed. Otherwise removes the subdirectories that dead stores left in its
+ * spill directories. Bit 0 of the result is set if the store was removed; the higher bits count the subdirectories
+ * removed. */
 static int32_t sweep_store(const char *directory, const char *name, enum condition condition) {
 	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS};
 	pm_client *client = calloc(1, sizeof *client);
@@ -79,7 +81,7 @@ static int32_t sweep_store(const char *directory, const char *name, enum conditi
 		             : 2 * (int32_t)remove_orphans(client, UINT32_MAX);
 		pm_segment_close(client);
 	} else if (condition == ENDED) {
-		result = r == PLASMID_E_NO_STORE; /* the open itself removes a destroyed store */
+		result = r == PLASMID_E_NO_STORE; /* pm_segment_open has already removed a store marked as destroyed */
 	} else if (condition == ENDED_OLD_LAYOUT && r == PLASMID_E_VERSION) {
 		result = remove_old_layout(client);
 	}

@@ -8,12 +8,14 @@
 
 #include "segment/client.h"
 
-/* Removes the named store if it is abandoned or destroyed, and otherwise the orphans in its spill directories. In the
- * result, bit 0 is set if the store was removed, and the higher bits count the orphans removed. */
+/* Removes the named store if it is abandoned or destroyed. Otherwise removes the subdirectories that dead stores left
+ * in its spill directories. Bit 0 of the result is set if the store was removed; the higher bits count the
+ * subdirectories removed. */
 int32_t pm_sweep_store(const char *directory, const char *name);
 
-/* Sweeps a bounded part of the directory, and removes orphans in the spill directories of `client`. Every open calls
- * this, so it runs at most once per minute per directory and process. */
+/* Removes abandoned stores from `directory`, and the leftovers of dead stores from the spill directories of `client`.
+ * Every open calls this, so it limits the work: a process checks each directory at most once per minute, and only a
+ * bounded number of its entries. */
 void pm_sweep_if_due(const char *directory, const pm_client *client);
 
 #endif

@@ -16,14 +16,14 @@
 #include "object/table/object_table.h"
 #include "segment/waiters.h"
 
-#define SLOTS_PER_SECTION 2048u /* slots per critical section */
+#define SLOTS_PER_SECTION 2048u /* slots scanned before the lock is released and reacquired */
 #define INTERVAL_NS 100000000ull
 #define SERVER_INTERVAL_NS 50000000ull
-#define CLAIM_INTERVAL_NS 10000000ull /* reap interval while waiting for a claim, whose owner may die */
-#define PREFETCH_DISTANCE 32u         /* in slots; the table is usually not in the CPU cache */
+#define CLAIM_INTERVAL_NS 10000000ull /* check more often while waiting for another client's claim */
+#define PREFETCH_DISTANCE 32u         /* slots to prefetch ahead; the table is rarely in the CPU cache */
 
-/* If `slot` holds a pin owned by the client in `record`, releases the pin or turns it into a weak pin. Returns whether
- * the slot held a pin. */
+/* Returns whether `slot` holds a pin. If the client with index `record` owns that pin, also releases it or turns it
+ * into a weak pin. */
 static bool release_pin(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t word = pm_load(&pm_entry_at(client, slot)->word);
 	if (pm_word_state(word) != PM_PIN)
@@ -66,12 +66,14 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		/* Stop if a new client has taken the slot, another reaper has finished, or the client closed cleanly after all. */
+		/* Stop if a new client has taken over the record, or if the record is already free because another process finished
+		 * this cleanup or the client closed normally. */
 		if (pm_load(&dead->epoch) != epoch || pm_load(&dead->state) == PM_CLIENT_FREE) {
 			pm_unlock(client);
 			return 0;
 		}
-		/* Notify now, so that waiters for the dead client's claims don't have to wait for the whole scan. */
+		/* Wake all waiters before the first batch, so that those waiting for work that the dead client had claimed can take
+		 * it over without waiting for the whole scan. */
 		if (from == 1)
 			pm_notify_all(client);
 		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
@@ -88,13 +90,13 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 				pm_event_death(client, record);
 			if (client->spill != NULL)
 				pm_store(&client->spill->needs_compaction, 1); /* the dead client may have left a partial spill file */
-			pm_store(&dead->preallocated, 0);                /* reset outright: the client may have died while updating it */
+			pm_store(&dead->preallocated, 0);                /* the count may be wrong if the client died while updating it */
 			pm_queue_drop(client, record);
 			pm_store(&dead->awaited_groups, 0);
 			super->servers += dead->serves != 0;
 			pm_store_relaxed(&dead->serves, 0);
 			pm_store(&dead->state, PM_CLIENT_FREE);
-			/* Wake threads that wait for space or for one of the dead client's drafts. */
+			/* Wake threads that wait for space, or for an object that the dead client had not finished writing. */
 			pm_notify_all(client);
 		}
 		pm_unlock(client);
@@ -154,7 +156,7 @@ uint64_t pm_reap_when_due(pm_client *client) {
 		interval = CLAIM_INTERVAL_NS;
 	if (now - last < interval)
 		return interval - (now - last);
-	/* One thread checks for the whole process. */
+	/* The compare-and-swap lets only one thread of this process run the check. */
 	if (pm_cas(&client->reaped_ns, &last, now))
 		pm_reap_dead(client);
 	return interval;

@@ -8,20 +8,21 @@
 
 #include "segment/client.h"
 
-/* Releases all leases, handles, drafts and owned pins of the client in `record`, stopping if its epoch is no longer
- * `epoch`. Call without the lock. Returns 0 or LOCK_TIMEOUT. */
+/* Releases all leases, handles, unsealed objects and pins of the dead client with index `record`. Stops if the record's
+ * epoch is no longer `epoch`, which means that a new client has taken it over. Call without the lock. Returns 0 or
+ * LOCK_TIMEOUT. */
 int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch);
 
-/* Reaps all dead clients. Call without the lock. Returns the number reaped, or LOCK_TIMEOUT. */
+/* Cleans up after all dead clients. Call without the lock. Returns the number of dead clients, or LOCK_TIMEOUT. */
 int32_t pm_reap_dead(pm_client *client);
 
-/* Reaps dead clients unless a thread of this process has checked within the last 100 ms (50 ms in a server). Every wait
- * calls this before sleeping. Returns the nanoseconds until the next check, which is the longest the caller may sleep.
- * Earlier wake-ups do not postpone the check. */
+/* Cleans up after dead clients, unless a thread of this process has checked for them recently (normally within 100 ms;
+ * 50 ms in a server). Every blocking wait calls this before sleeping. Returns the nanoseconds until the next check is
+ * due, which is the longest that the caller may sleep. */
 uint64_t pm_reap_when_due(pm_client *client);
 
-/* Releases this process's pins and retires the objects it had promised to create. Called, without the lock, when the
- * process closes its last store. */
+/* Releases this process's pins, and marks the objects that it had promised to create as lost. Called, without the lock,
+ * when the process closes its last store. */
 int32_t pm_end_own_pins(pm_client *client);
 
 #endif

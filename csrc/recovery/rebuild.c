@@ -54,7 +54,7 @@ static bool alive(const pm_client *client, uint32_t record, const uint8_t *livin
 	return record < client->plan.max_clients && living[record] != 0;
 }
 
-/* Sets living[i] for each live client. The rebuild clears the holder bits of all other clients. */
+/* Sets living[i] to 1 if client i is alive. The rebuild later drops the leases and handles of all other clients. */
 static void find_living(const pm_client *client, uint8_t *living) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -66,7 +66,7 @@ static void find_living(const pm_client *client, uint8_t *living) {
 static void clear_dead_bits(pm_client *client, uint32_t slot, const uint64_t *mask) {
 	uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
-		/* Clear atomically: a lock-free put from a reservation may be setting its own bit. */
+		/* Clear the dead clients' bits atomically, because a live client may be setting its own bit without the lock. */
 		if ((pm_load_relaxed(&leases[i]) & ~mask[i]) != 0)
 			pm_and(&leases[i], mask[i]);
 		if ((pm_load_relaxed(&handles[i]) & ~mask[i]) != 0)
@@ -96,22 +96,23 @@ static bool needs_file(const pm_client *client, uint32_t slot, uint32_t state) {
 	return pm_state_sealed(state) && pm_disk_location_intact(client, slot);
 }
 
-/* Adjusts the disk location of a slot to its new state. */
+/* Updates a slot's record of where its object is on disk, to match the state that the rebuild gave the slot. */
 static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 	pm_disk_location *location = &client->locations[slot];
 	uint32_t state = pm_state_of(pm_entry_at(client, slot));
 	uint64_t file_offset = location->file_offset;
 	bool valid = needs_file(client, slot, state);
 	location->target_node = 0;
-	/* Never clear a valid location temporarily, so that a crash during this rebuild loses nothing. */
+	/* Overwrite a valid location directly instead of clearing it first. Otherwise a crash in between would lose the
+	 * object. */
 	if (valid)
 		pm_disk_location_set(client, slot, file_offset);
 	else
 		pm_store(&location->file_offset, 0);
 	if (state != PLASMID_SPILLED && (state != PLASMID_CREATED || !valid))
 		pm_store(&location->trailer, 0);
-	/* Keep the extent that a restore is reading into (`target`) only while that restore is in progress. Once the object
-	 * is SEALED, the extent is recorded in its entry instead. */
+	/* `target` is the heap extent that a client is reading the spilled object into. Keep it only while that client is
+	 * alive and still reading. Once the object is SEALED, its entry records the extent instead. */
 	bool reader = state != PLASMID_ABSENT && state != PLASMID_SEALED && pm_word_alive(client, location->restorer) &&
 	              is_committed(client, location->target);
 	if (!reader) {
@@ -133,15 +134,15 @@ static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t
 		set_state(client, record, PLASMID_ABSENT);
 }
 
-/* Relinks the pins whose objects still exist, and removes the others. */
+/* Links each pin into its object's list of pins again, or removes the pin if the object no longer exists. */
 static void link_pins(pm_client *client) {
 	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++)
 		if (pm_state_of(pm_entry_at(client, slot)) == PM_PIN && !pm_pin_relink(client, slot))
 			set_state(client, pm_entry_at(client, slot), PLASMID_ABSENT);
 }
 
-/* Resets the object to PROMISED. Returns true if it keeps an extent because an aborted draft's view is still leased.
- * Whether the object is still referenced is decided later. */
+/* Resets the object to PROMISED (announced but not yet written). Returns true if it keeps its heap extent, because a
+ * client still has a view from an aborted attempt to write it. A later step frees the object if it is unreferenced. */
 static bool rebuild_promised(const pm_client *client, pm_entry *entry, bool leased) {
 	uint64_t word = pm_load(&entry->word);
 	entry->linked = 0;
@@ -152,7 +153,7 @@ static bool rebuild_promised(const pm_client *client, pm_entry *entry, bool leas
 	return false;
 }
 
-/* Decides the new state of a slot. Returns true if it has an extent. */
+/* Decides and sets the state of a slot after recovery. Returns true if the slot keeps its heap extent. */
 static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living) {
 	pm_superblock *super = client->super;
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -164,12 +165,13 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	}
 	bool leased = pm_leased(client, slot), handled = pm_handled(client, slot);
 	bool promised = pm_promise_intact(client, slot);
-	/* Only drafts depend on the creator field, so in other states an invalid value is simply cleared. */
+	/* The word's creator and `preallocated` fields matter only for unsealed (CREATED) objects. In other states, clear
+	 * invalid values instead of treating the object as damaged. */
 	if (state != PLASMID_CREATED && (pm_word_creator(word) > client->plan.max_clients || pm_word_preallocated(word))) {
 		word = pm_word(pm_word_version(word), 0, state);
 		pm_store(&entry->word, word);
 	}
-	/* `name_bytes` must be either 0 (the name is unbound) or equal to `name_capacity`. */
+	/* `name_bytes` must be 0 (the object no longer has its name) or equal to `name_capacity`. Repair any other value. */
 	if (entry->name_bytes != 0 && entry->name_bytes != entry->name_capacity)
 		pm_store(&entry->name_bytes, entry->name_capacity);
 	if (state == PLASMID_CREATED) {
@@ -178,11 +180,12 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		if (kept && pm_oversize(client, entry) && pm_disk_location_reserved(client, slot) &&
 		    pm_trailer_in_heap(client, slot))
 			return false;
-		if (pm_word_preallocated(word)) /* the entry's owner may be reading `linked` without the lock */
+		if (pm_word_preallocated(word)) /* atomic store: the entry's creator may be reading `linked` without the lock */
 			pm_store_relaxed(&entry->linked, 0);
 		if (kept && (pm_word_preallocated(word) ? pm_entry_in_heap(client, entry) : pm_entry_in_bounds(client, entry)))
 			return true;
-		/* A reserved entry was counted in advance, both in sealed_total and in its client's record. Undo that. */
+		/* This preallocated entry is being discarded. It was already counted in `sealed_total` and in its client's
+		 * `preallocated` count, so subtract it from both. */
 		if (pm_word_preallocated(word))
 			super->sealed_total--;
 		if (pm_word_preallocated(word) && alive(client, record, living))
@@ -190,7 +193,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		state = promised ? PLASMID_PROMISED : PLASMID_GONE;
 		pm_store_relaxed(&entry->linked, 0);
 	} else if (state == PLASMID_SPILLED && is_spilled_intact(client, slot)) {
-		if (leased && !pm_oversize(client, entry)) /* a spilled object cannot have views */
+		if (leased && !pm_oversize(client, entry)) /* a spilled object has no views, so its lease bits are stale */
 			memset(pm_leases_at(client, slot), 0, client->plan.holder_words * sizeof(uint64_t));
 		return false;
 	} else if (pm_state_sealed(state)) {
@@ -227,8 +230,8 @@ static int by_start(const void *a, const void *b) {
 	return x->start < y->start ? -1 : x->start > y->start;
 }
 
-/* Returns which of two overlapping extents to drop: `at` or its predecessor. The less recently used one is dropped,
- * because it probably belongs to a freed object whose state word was corrupted. */
+/* Returns which of two overlapping extents to drop: index `at` or `at - 1`. Chooses the less recently used one, because
+ * it probably belongs to a freed object that only looks alive because its state was corrupted. */
 static uint32_t stale_of(const pm_client *client, const list *extents, uint32_t at) {
 	const pm_used *used = extents->used;
 	if (at == 0 || pm_entry_at(client, used[at].owner & ~RESTORE_TARGET)->stamp <
@@ -237,7 +240,8 @@ static uint32_t stale_of(const pm_client *client, const list *extents, uint32_t 
 	return at - 1;
 }
 
-/* Quarantines an object whose extent overlaps another one. */
+/* Discards an object as damaged, because its heap extent overlaps another one. If the extent was only the destination
+ * of a restore from disk, cancels that restore instead. */
 static void quarantine(pm_client *client, uint32_t owner) {
 	uint32_t slot = owner & ~RESTORE_TARGET;
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -265,7 +269,8 @@ static void quarantine(pm_client *client, uint32_t owner) {
 	pm_disk_location_clear(client, slot);
 }
 
-/* Rebuilds the heap from the extents, and sets the nodes of their owners. */
+/* Rebuilds the allocator's state from the used extents, and records each extent's new heap node in the object that owns
+ * it. */
 static int32_t rebuild_heap(pm_client *client, list *extents) {
 	pm_superblock *super = client->super;
 	qsort(extents->used, extents->count, sizeof *extents->used, by_start);
@@ -306,8 +311,8 @@ static void count_references(pm_client *client, uint32_t slot) {
 	}
 }
 
-/* Binds an object's name. If two objects have the same name, the one with the higher name_order wins and the other
- * loses it permanently. */
+/* Adds an object to the name index. If two objects have the same name, the one with the higher `name_order` (the newer
+ * one) keeps it, and the other loses it permanently. */
 static void bind_name(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -354,7 +359,7 @@ static void rebuild_evictable(pm_client *client, stamped_slot *order) {
 		pm_eviction_append(client, order[i].slot);
 }
 
-/* Resets all derived data that is not per slot, as in an empty store. */
+/* Resets the superblock's counters and list heads, which the rebuild then recomputes from the slots. */
 static void clear_derived(pm_superblock *super) {
 	super->free_slot = super->objects = super->entries_used = 0;
 	super->drop_head = super->drop_tail = 0;
@@ -364,7 +369,7 @@ static void clear_derived(pm_superblock *super) {
 	pm_store_relaxed(&super->clock, 0);
 	super->order = 0;
 	super->queue.ticket = 0;
-	super->expiring = super->expiry_cursor = 1; /* assume that some objects expire; the next expiry scan corrects this */
+	super->expiring = super->expiry_cursor = 1; /* assume that some objects have an expiry time; the next scan recounts */
 }
 
 static void clear_charges(pm_client *client) {
@@ -374,8 +379,8 @@ static void clear_charges(pm_client *client) {
 	}
 }
 
-/* Adds the heap extents of a spilled object to `extents`: the one holding its references and name (the trailer), and
- * the one that a restore is reading into. */
+/* Adds the heap extents of a spilled object to `extents`. It has up to two: `trailer` holds its references and name,
+ * and `target` is the destination of a restore from disk that is in progress. */
 static void add_spilled(pm_client *client, uint32_t slot, list *extents) {
 	rebuild_disk_location(client, slot);
 	const uint64_t spans[] = {client->locations[slot].trailer, client->locations[slot].target};
@@ -386,9 +391,9 @@ static void add_spilled(pm_client *client, uint32_t slot, list *extents) {
 			                                            .owner = slot | (i == 1 ? RESTORE_TARGET : 0)};
 }
 
-/* Repairs a file table row with a bad checksum; otherwise every object in that file would be lost. A single flipped bit
- * is found by brute force. Failing that, the row's writer is assumed to have died mid-update. No object refers to the
- * file in that case, so the row is accepted as it is. */
+/* Repairs a row of the spill file table if its checksum is wrong, since all objects in that file would otherwise be
+ * lost. Tries flipping each bit to find a single-bit error. If that fails, assumes that a process died while writing
+ * the row. No object refers to the file in that case, so the checksum is simply recomputed. */
 static void repair_file(pm_spill_file *file) {
 	if (file->number == 0 && file->check == 0) {
 		pm_store(&file->state, PM_FILE_FREE); /* the row has never been used */
@@ -432,8 +437,8 @@ static void clear_files(pm_client *client) {
 	pm_store(&spill->needs_compaction, 1);
 }
 
-/* Clears a slot's promise row unless the object is promised. A lost (GONE) object has no row, so that it can be
- * promised again. */
+/* Recomputes the entry's `promised` flag, and clears the slot's row in the promise table if the flag is false. A lost
+ * (GONE) object must have no row, so that a client can promise to create it again. */
 static void rebuild_promise(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -443,7 +448,7 @@ static void rebuild_promise(pm_client *client, uint32_t slot) {
 		pm_store(&client->promises[slot].check, 0);
 }
 
-/* Decides the state of every slot, and collects the extents. */
+/* Decides the state of every slot after recovery, and adds the heap extents that stay in use to `extents`. */
 static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64_t *mask, list *extents) {
 	pm_superblock *super = client->super;
 	for (uint32_t slot = 1; slot <= super->entries_reserved; slot++) {
@@ -489,7 +494,8 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	pm_superblock *super = client->super;
 	uint64_t mask[PM_MAX_CLIENTS / 64] = {0};
 	find_living(client, living);
-	/* Must run first: the last event is validated against its object's state, which the rebuild changes. */
+	/* Recover the event log first. It checks the last event against the state of that event's object, and the steps below
+	 * change those states. */
 	pm_events_recover(client, living);
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (living[i])
@@ -518,7 +524,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 			pm_promise_relink(client, slot);
 	}
 	rebuild_evictable(client, order);
-	/* A dead client may have held the last handle to a spilled or promised object. */
+	/* Free spilled and promised objects that are no longer referenced, because a dead client held their last handle. */
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
 		uint32_t state = pm_state_of(pm_entry_at(client, slot));
 		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED)
@@ -528,13 +534,13 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	return 0;
 }
 
-/* Returns `count` if it is in range, otherwise the initial size of a new store's table. */
+/* Returns `count` if it is a plausible table size. Otherwise returns the size that the table has in a new store. */
 static uint32_t valid_count(uint32_t count, uint32_t max) {
 	uint32_t min = max < PM_FIRST_SLOTS ? max : PM_FIRST_SLOTS;
 	return count < min || count > max ? min : count;
 }
 
-/* Repairs a magic word that must be either 0 or `magic`, tolerating a few flipped bits. */
+/* Repairs a word that must be either 0 or `magic`: it becomes `magic` if fewer than 8 bits differ, and otherwise 0. */
 static void repair_magic(uint32_t *word, uint32_t magic) {
 	uint32_t repaired = __builtin_popcount(pm_load_relaxed(word) ^ magic) < 8 ? magic : 0;
 	if (pm_load_relaxed(word) != repaired)

@@ -4,15 +4,16 @@
 
 #include "segment/client.h"
 
-/* Removes dead clients' unsealed objects, quarantines damaged objects and rebuilds all derived data. Requires the lock.
- * Idempotent: after a crash, the next lock holder starts over. Returns 0, NO_MEMORY or CORRUPT. */
+/* Removes dead clients' unsealed objects, discards damaged objects, and rebuilds the indexes, lists and allocator state
+ * from the object entries. Requires the lock. Idempotent: after a crash, the next lock holder starts over. Returns 0,
+ * NO_MEMORY or CORRUPT. */
 int32_t pm_rebuild(pm_client *client);
 
 /* Clamps the counts of reserved table slots and committed heap to valid values, since the rebuild uses them as loop
  * bounds. */
 void pm_clamp_counts(pm_client *client);
 
-/* Rebuilds, counts the recovery, and notifies all clients. */
+/* Runs pm_rebuild, increments the store's `recovered` counter, and wakes all clients. */
 int32_t pm_recover(pm_client *client);
 
 #endif

@@ -32,7 +32,7 @@ static uint32_t end_of_objects(const pm_client *client) {
 	for (uint32_t slot = 1; slot <= super->entries_reserved; slot++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
 		uint64_t to = (uint64_t)entry->start + entry->granules;
-		uint32_t state = pm_state_of(entry); /* read once, because a put from a reservation may seal it at any time */
+		uint32_t state = pm_state_of(entry); /* read once: its creator may seal the entry without the lock */
 		if (client->locations != NULL && state == PLASMID_SPILLED)
 			to = pm_packed_extent_start(client->locations[slot].trailer) +
 			     (uint64_t)pm_packed_extent_granules(client->locations[slot].trailer);
@@ -64,7 +64,7 @@ int32_t pm_repair(pm_client *client) {
 }
 
 int32_t pm_repair_file(pm_client *client) {
-	pm_store(&client->super->pins_due_ms, 0); /* it may be a monotonic time from before a reboot */
+	pm_store(&client->super->pins_due_ms, 0); /* this deadline uses the monotonic clock, which a reboot resets */
 	int32_t r = pm_verify(client);
 	if (r != PLASMID_E_CORRUPT)
 		return r;

@@ -12,8 +12,9 @@
  * in which case the store must not be used. */
 int32_t pm_repair_file(pm_client *client);
 
-/* Raises reserved sizes that are too low, then rebuilds all derived data. pm_lock calls this when the previous holder
- * died or unwound mid-update. Requires the lock; other clients may be active. */
+/* Repairs the recorded table and heap sizes, then rebuilds the indexes, lists and allocator state. pm_lock calls this
+ * when the previous lock holder died or gave up in the middle of an update. Requires the lock; other clients may be
+ * active. */
 int32_t pm_repair(pm_client *client);
 
 #endif

@@ -16,8 +16,8 @@
 #define MAX_PAUSES 2000u
 #define MAX_STAT_ATTEMPTS 8u
 
-/* Stats the store's file. Retries if the result describes a different file, because another thread may have closed and
- * reused the descriptor just before the stat. */
+/* Stats the store's file. Retries if the result describes a different file, which happens if another thread closed the
+ * descriptor and its number was reused just before the stat. */
 static bool stat_file(const pm_client *client, pm_file_info *info) {
 	for (uint32_t i = 0; i < MAX_STAT_ATTEMPTS; i++) {
 		if (pm_file_stat(pm_store_fd(client), info) != 0)
@@ -28,8 +28,8 @@ static bool stat_file(const pm_client *client, pm_file_info *info) {
 	return false;
 }
 
-/* Waits until no thread of this process holds the lock; it can no longer be acquired at this point. Returns false on
- * timeout. */
+/* Waits until no thread of this process holds the store's lock. The caller has already disabled the client, so no
+ * thread can acquire the lock again. Returns false on timeout. */
 static bool wait_for_release(const pm_client *client) {
 	for (uint32_t i = 0; i < MAX_PAUSES; i++) {
 		if (pm_load(&client->lock_thread) == 0)
@@ -39,9 +39,9 @@ static bool wait_for_release(const pm_client *client) {
 	return false;
 }
 
-/* Maps zeros over a page that was just trimmed from the heap while a lock-free reader was accessing it. Returns whether
- * it did. The zeros cannot hide a leased object. Either the leasing thread waits for `hole_faults` to reach 0, or the
- * object's pages were committed before this function read `committed`. */
+/* Handles a lock-free read of a page that was freed when the heap shrank, by mapping zeros over the page. Returns false
+ * if it mapped nothing. This never hides an object that another thread is leasing at the same time: either that thread
+ * waits for `hole_faults` to reach 0, or the object's pages were committed before this function read `committed`. */
 static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_client *client = mapping->client;
 	pm_store(&client->truncation.hole_seen, 1);
@@ -55,7 +55,8 @@ static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	return hole;
 }
 
-/* Maps zero pages over the truncated range. Only the thread that lowers `truncation.at` does the mapping. */
+/* Maps zero pages over the part of the file that was cut off, from offset `from`. `truncation.at` is the offset at
+ * which zero pages already begin; the thread that lowers it maps the new part. */
 static bool map_truncated(pm_client *client, uint64_t from, uint64_t tables_end) {
 	if (from < tables_end && !wait_for_release(client))
 		return false;
@@ -63,7 +64,7 @@ static bool map_truncated(pm_client *client, uint64_t from, uint64_t tables_end)
 	while (from < to)
 		if (pm_cas(&client->truncation.at, &to, from))
 			return pm_mappings_zero(client, from, to < pm_file_length(client) ? to : pm_file_length(client));
-	return true; /* another thread is mapping them */
+	return true; /* another thread has mapped this range, or is doing so */
 }
 
 bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
@@ -78,7 +79,8 @@ bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
 	bool truncated = info.bytes < length;
 	if (!truncated && (mapping->kind == PM_MAPPING_HEAP || mapping->kind == PM_MAPPING_PEEK) && map_hole(mapping, at))
 		return true;
-	/* Retry if the page exists again or soon will: the file may have grown, or another thread is mapping zeros there. */
+	/* Retry the access if the page exists again or soon will: the file may have grown, or another thread may be mapping
+	 * zeros there. */
 	bool transient = !truncated || page >= pm_load(&client->truncation.at);
 	if (transient && pm_add(&client->truncation.faults, 1) < MAX_FAULTS) {
 		pm_thread_yield();

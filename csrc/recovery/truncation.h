@@ -17,11 +17,12 @@
 
 #include "segment/mapping_table.h"
 
-/* Handles a SIGBUS at `address` within the mapping. Returns true if the instruction can be retried; false if this
- * thread holds the lock, or its holder did not release it within a few seconds. */
+/* Handles a SIGBUS at `address` within the mapping. Returns true if the instruction can be retried. Returns false if
+ * this thread holds the store's lock, or if another thread holds it and does not release it within a few seconds. */
 bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address);
 
-/* Checks that the file has not been truncated, moved or removed. Costs two system calls. */
+/* Disables this client if the store's file was truncated, and marks the store as destroyed if the file was moved or
+ * removed. Costs two system calls. */
 void pm_truncation_check(pm_client *client);
 
 #endif

@@ -24,8 +24,8 @@
 typedef struct totals {
 	uint32_t objects, extents, evictable, names, free_slots, dropping;
 	uint64_t granules;
-	uint32_t *contained; /* per slot: number of containers that reference it */
-	uint32_t *charged;   /* per client record: granules charged */
+	uint32_t *contained; /* per slot: number of references to it from other objects */
+	uint32_t *charged;   /* per client: granules that count against its quota */
 	uint32_t spilled;
 	uint32_t *live; /* per spill file: number of objects in it */
 	uint64_t spilled_bytes;
@@ -40,7 +40,8 @@ static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t sta
 	bool needed = state == PLASMID_CREATED || state == PLASMID_SEALED || entry->in_drop ||
 	              (state == PLASMID_FREED && leased && entry->granules != 0) || (state == PLASMID_SPILLED && oversize) ||
 	              (state == PLASMID_SPILLED && pm_trailer_granules(entry) > 0 && client->locations[slot].trailer != 0);
-	/* An aborted draft keeps its extent while its view is leased; a quarantined object has none. */
+	/* An object that was aborted before sealing keeps its extent while a client still has a view of it. An object that
+	 * was discarded as damaged has no extent even then. */
 	bool allowed = needed || ((state == PLASMID_GONE || state == PLASMID_PROMISED) && leased);
 	if (entry->node == 0 ? needed : !allowed)
 		FAULT("slot %u: state %u, %s extent", slot, state, needed ? "but no" : "and still an");
@@ -73,7 +74,7 @@ static int32_t check_pin(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Checks that a slot has a promise row if and only if it is promised. */
+/* Checks that a slot has a valid row in the promise table if and only if its `promised` flag is set. */
 static int32_t check_promise(const pm_client *client, uint32_t slot, uint32_t state) {
 	bool promised = pm_entry_at(client, slot)->promised;
 	if (promised != pm_promise_intact(client, slot))
@@ -83,7 +84,7 @@ static int32_t check_promise(const pm_client *client, uint32_t slot, uint32_t st
 	return 0;
 }
 
-/* Checks an entry's own fields, before any of its links are followed. */
+/* Checks the fields of one entry. This must run before any check that uses those fields as indexes. */
 static int32_t check_entry(const pm_client *client, uint32_t slot) {
 	const pm_superblock *super = client->super;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -100,7 +101,8 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 		FAULT("slot %u: wrong checksum", slot);
 	if (state != PLASMID_ABSENT && check_promise(client, slot, state) != 0)
 		return PLASMID_E_CORRUPT;
-	/* A spilled object's references are in a separate extent, which check_disk_location checks. */
+	/* A spilled object keeps only its references and name in the heap, in a separate extent, so it needs different
+	 * checks. */
 	bool on_disk = state == PLASMID_SPILLED || (spills && client->locations[slot].trailer != 0);
 	bool extent = !on_disk &&
 	              (state == PLASMID_CREATED || state == PLASMID_SEALED || (state != PLASMID_ABSENT && entry->node != 0));
@@ -117,7 +119,7 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Only existing clients can have leases and handles. */
+/* Checks that every lease and handle on the slot belongs to an existing client. */
 static int32_t check_holders(const pm_client *client, uint32_t slot) {
 	const uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++)
@@ -129,7 +131,7 @@ static int32_t check_holders(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Checks the disk location of a slot, in a store that spills. */
+/* Checks the record of where a slot's object is on disk. Called only for stores with spill directories. */
 static int32_t check_disk_location(const pm_client *client, uint32_t slot, uint32_t state, totals *sums) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	const pm_disk_location *location = &client->locations[slot];
@@ -242,7 +244,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	return check_extent(client, slot, state, sums);
 }
 
-/* Recounts how many containers reference each object. */
+/* Sets contained[slot] to the number of references to that slot from other objects. */
 static int32_t count_contained(const pm_client *client, uint32_t *contained) {
 	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
@@ -250,7 +252,8 @@ static int32_t count_contained(const pm_client *client, uint32_t *contained) {
 			continue;
 		const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
 		for (uint32_t i = 0; i < entry->linked; i++)
-			contained[pm_reference_slot(client, &references[i])]++; /* [0] counts refs to objects that no longer exist */
+			/* Index 0 collects references to objects that no longer exist. */
+			contained[pm_reference_slot(client, &references[i])]++;
 	}
 	return 0;
 }
@@ -296,7 +299,8 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 	return check_drops(client, sums);
 }
 
-/* Checks each client's `oldest` hint: no older evictable object may be charged to that client. */
+/* Checks each client's quota usage and its `oldest` field. That field names a slot in the eviction list, and none of
+ * the client's objects in that list may be older than that slot. */
 static int32_t check_oldest(const pm_client *client, totals *sums) {
 	uint32_t *passed = sums->charged; /* reuses the array: passed[i] is set once the walk reaches client i's `oldest` */
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
@@ -342,7 +346,7 @@ static int32_t check_sums(const pm_client *client, const totals *sums) {
 	return 0;
 }
 
-/* A free client slot must have no reserved entries. */
+/* Checks that no unused client record still has preallocated entries. */
 static int32_t check_records(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (pm_load(&client->records[i].state) == PM_CLIENT_FREE && pm_load(&client->records[i].preallocated) != 0)

@@ -14,16 +14,17 @@
 #include "spill/directories.h"
 #include "spill/file_writer.h"
 
-#define SCAN_BATCH 1024u /* slots per critical section */
-#define MOVE_BATCH 256u  /* objects per critical section */
+#define SCAN_BATCH 1024u /* slots scanned before the lock is released and reacquired */
+#define MOVE_BATCH 256u  /* objects moved before the lock is released and reacquired */
 #define CROWDED_ROWS (PM_SPILL_FILES / 4 * 3)
 
-/* The fraction of a file, in eighths, that must be dead for it to be rewritten. */
+/* A spill file is rewritten once more than this fraction of its bytes, in eighths, belongs to freed objects (is
+ * dead). */
 enum dead_fraction {
 	ONE_EIGHTH = 1,
 	ONE_QUARTER = 2,
 	HALF = 4,
-	SEVEN_EIGHTHS = 7, /* used only for background compaction, when no caller is waiting */
+	SEVEN_EIGHTHS = 7, /* for background compaction, when no caller is waiting for space */
 	NEVER = 8
 };
 
@@ -87,13 +88,14 @@ static void mark(pm_client *client, batch *group, uint32_t file) {
 	group->files++;
 }
 
-/* Selects a batch of files, starting at row *from, and takes ownership of them for the rewrite. Requires the lock. */
+/* Selects a batch of files to merge, starting at row *from of the file table. Marks this client as their owner, so that
+ * no other process rewrites them. Requires the lock. */
 static void claim(pm_client *client, uint32_t *from, enum dead_fraction threshold, batch *group) {
-	uint64_t max_bytes = pm_file_table_max_bytes(client) / 4 * 3; /* leave a quarter for padding */
+	uint64_t max_bytes = pm_file_table_max_bytes(client) / 4 * 3; /* leave a quarter of the new file for padding */
 	file_totals all = sum_files(client);
 	*group = (batch){.crowded = all.rows >= CROWDED_ROWS};
-	/* Unless space is needed, rewrite half-dead files only once more than half of all spilled bytes are dead. Old objects
-	 * tend to be freed first, so such a file often dies soon anyway and a rewrite would be wasted. */
+	/* Background compaction normally skips a file that is only half dead: old objects tend to be freed first, so the rest
+	 * of the file often dies soon anyway. But if more than half of all spilled bytes are dead, rewrite such files too. */
 	if (threshold > HALF && all.live_bytes < all.bytes / 2)
 		threshold = HALF;
 	if (threshold == NEVER && !group->crowded)
@@ -110,7 +112,7 @@ static void claim(pm_client *client, uint32_t *from, enum dead_fraction threshol
 
 static void finish(pm_client *client, const batch *group) {
 	if (pm_lock(client) != 0)
-		return; /* ownership lapses when this process exits */
+		return; /* the files stay owned by this process until it exits */
 	for (uint32_t word = 0; word < PM_SPILL_FILES / 64; word++)
 		for (uint64_t left = group->marked[word]; left != 0; left &= left - 1)
 			pm_file_table_finish(client, word * 64 + (uint32_t)__builtin_ctzll(left));
@@ -169,8 +171,9 @@ static uint64_t compute_offsets(relocation *moves, uint32_t count) {
 
 /* ---- writing the new file ----------------------------------------------------------------------- */
 
-/* Copies an object's header and payload and verifies the checksum. A damaged or unreadable object is left in its old
- * file (its `word` is set to 0), and its next reader reports the damage. */
+/* Copies an object's header and payload to the new file and verifies the checksum. If the object is damaged or
+ * unreadable, sets `object->word` to 0 so that it stays in its old file; the next client to read it reports the
+ * damage. */
 static int32_t copy_one(const pm_client *client, int from, pm_file_writer *writer, relocation *object, uint8_t *chunk) {
 	pm_spill_header header;
 	uint64_t at = pm_file_offset_bytes(object->from), word = object->word;
@@ -276,7 +279,8 @@ static void rewrite(pm_client *client, relocation *moves, uint32_t count, uint64
 	pm_unlock(client);
 }
 
-/* Merges as many files as fit into one. Returns 1, 0 if no file qualifies, NO_MEMORY or LOCK_TIMEOUT. */
+/* Merges the next batch of partly dead files into one new file. Returns 1 if it found a batch, 0 if no file needs
+ * rewriting, or an error: NO_MEMORY, LOCK_TIMEOUT. */
 static int32_t rewrite_batch(pm_client *client, uint32_t *from, enum dead_fraction threshold) {
 	batch group;
 	int32_t r = pm_lock(client);
@@ -304,12 +308,13 @@ int32_t pm_spill_compact(pm_client *client, bool idle) {
 	uint32_t from = 1;
 	while (rewrite_batch(client, &from, idle ? SEVEN_EIGHTHS : NEVER) > 0)
 		;
-	/* The next object freed will request another compaction, which also retries files that could not be rewritten. */
+	/* Clear the request even if some files could not be rewritten. Freeing another object requests a new compaction,
+	 * which retries them. */
 	pm_store(&client->spill->needs_compaction, 0);
 	return pm_file_table_remove_dead(client);
 }
 
-/* Returns 1 if a file of `bytes` fits within the disk limit, 0 if not, or LOCK_TIMEOUT. */
+/* Returns 1 if a new spill file of `bytes` fits within the disk limit, 0 if not, or LOCK_TIMEOUT. */
 static int32_t has_space(pm_client *client, uint64_t bytes) {
 	int32_t r = pm_lock(client);
 	if (r != 0)

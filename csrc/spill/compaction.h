@@ -6,9 +6,9 @@
 
 #include "segment/client.h"
 
-/* Compacts and removes files. With `idle` (no caller is waiting), also rewrites files that are almost entirely dead.
- * Acquires the lock as needed. Returns the number of files removed, or LOCK_TIMEOUT. A file that cannot be rewritten is
- * left unchanged. */
+/* Removes spill files that hold no live objects, and merges small files if the file table is nearly full. With `idle`
+ * (no caller is waiting), also rewrites files that hold mostly freed objects. Acquires the lock as needed. Returns the
+ * number of files removed, or LOCK_TIMEOUT. A file that cannot be rewritten is left unchanged. */
 int32_t pm_spill_compact(pm_client *client, bool idle);
 
 /* Rewrites files, those with the most dead space first, until a new file of `bytes` fits within the disk limit or

@@ -12,9 +12,9 @@
 #define DEFAULT_FILE_BYTES (64ull << 20)
 #define MIN_FILE_BYTES (64ull << 10)
 #define MAX_FILE_BYTES (1ull << 40)
-#define MAX_NAME_BYTES 200 /* bytes of the store name used in its subdirectory's name */
+#define MAX_NAME_BYTES 200 /* a spill subdirectory's name includes at most this much of the store's name */
 #define PREFIX_BYTES (MAX_NAME_BYTES + 16)
-#define REMOVE_ATTEMPTS 16 /* a process that has not yet noticed the destroy may still create files */
+#define REMOVE_ATTEMPTS 16 /* tries to empty a directory in which other processes may still be creating files */
 
 static int32_t parse_paths(const char *at, uint32_t count, pm_spill *spill) {
 	for (uint32_t i = 0; i < count; i++, at += strlen(at) + 1) {
@@ -110,7 +110,8 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 /* Formats the subdirectory name prefix, "NAME.HASH-". */
 static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
 	const char *name = strrchr(client->file.path, '/') + 1;
-	/* This process's copy of the hash is 0 if the store was still being created when the process opened it. */
+	/* If this process opened the store while another was still creating it, the local copy of the hash is 0. Use the one
+	 * in shared memory then. */
 	uint32_t hash = client->spill_settings.path_hash;
 	snprintf(to, PREFIX_BYTES, "%.*s.%08x-", MAX_NAME_BYTES, name, hash != 0 ? hash : client->spill->path_hash);
 }
@@ -181,7 +182,8 @@ void pm_directories_remove_at(const char *path) {
 	}
 }
 
-/* Removes subdirectories left by earlier stores with this name whose file disappeared without Store.destroy. */
+/* Removes the spill subdirectories of earlier stores with this name. They remain if a store's file was deleted without
+ * Store.destroy. */
 static void remove_stale(const pm_client *client, uint32_t index) {
 	char prefix[PREFIX_BYTES], mine[PM_SPILL_PATH_MAX], path[PM_SPILL_PATH_MAX + 256];
 	prefix_of(client, prefix);
@@ -243,7 +245,8 @@ int pm_directories_create_file(const pm_client *client, const char *path) {
 	if (fd >= 0 || errno != ENOENT || pm_load(&client->super->destroyed) == PM_DESTROYED)
 		return fd;
 	pm_directories_recreate(client);
-	/* If the store was just destroyed, its directories may have been removed before we recreated them. */
+	/* If another process has just destroyed the store, we may have recreated directories that it removed. Remove them
+	 * again. */
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
 		pm_directories_remove(client);
 	return pm_file_open(PM_WORKING_DIRECTORY, path, flags);

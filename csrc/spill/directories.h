@@ -22,19 +22,21 @@ uint32_t pm_directories_checksum(const pm_spill *spill);
  * without spill directories match any store. */
 int32_t pm_directories_match(const pm_client *client, const plasmid_options *options);
 
-/* Recreates any of the store's subdirectories that are missing. They get no `.store` file, because other attached
- * processes would not hold locks on it. */
+/* Recreates any of the store's spill subdirectories that are missing. Does not recreate the `.store` file that marks a
+ * subdirectory as in use: processes that are already attached would not lock the new file, so it would wrongly show the
+ * subdirectory as unused. */
 void pm_directories_recreate(const pm_client *client);
 
 /* Creates a spill file at `path`, recreating the store's subdirectory if it was removed. Returns the descriptor, or -1
  * with errno. */
 int pm_directories_create_file(const pm_client *client, const char *path);
 
-/* Creates the store's subdirectories and removes those of earlier stores with its name. Errors: SPILL. */
+/* Creates the store's spill subdirectories, and removes those of earlier stores with the same name. Errors: SPILL. */
 int32_t pm_directories_create(const pm_client *client);
 
-/* Repairs the path hash that is part of the spill subdirectory's name. The stored hash has no checksum, so if no
- * subdirectory matches it, it is recovered from the names on disk. Called after opening a store. */
+/* Repairs `path_hash`, which is part of the spill subdirectory's name and is not covered by a checksum. If no
+ * subdirectory matches the stored hash, reads the correct one from the directory names on disk. Called after opening a
+ * store. */
 void pm_directories_repair_hash(pm_client *client);
 
 /* Formats the path of the store's subdirectory in spill directory `index`. */
@@ -43,14 +45,14 @@ void pm_directories_store_path(const pm_client *client, uint32_t index, char pat
 /* Removes the subdirectories of earlier stores with this name. The caller must hold the store directory lock. */
 void pm_directories_remove_stale(const pm_client *client);
 
-/* Removes a store's spill subdirectory and the files in it. */
+/* Removes the spill subdirectory at `path` and the files in it. */
 void pm_directories_remove_at(const char *path);
 
-/* Removes the store's subdirectories and all their files. */
+/* Removes all of this store's spill subdirectories and the files in them. */
 void pm_directories_remove(const pm_client *client);
 
-/* Reports that operation `what` failed on a file being written, with the cause in errno. Returns SPILL, or DESTROYED if
- * the store was destroyed. */
+/* Builds the error for a failed operation (`what`) on spill file `number`, with the cause taken from errno. Returns
+ * SPILL, or DESTROYED if the store was destroyed. */
 int32_t pm_directories_failed(const pm_client *client, uint64_t number, const char *what);
 
 /* Returns the index of the spill directory that holds file `number`. */

@@ -20,8 +20,8 @@ void *pm_directory_attach(const char *directory, const char *text) {
 	int fd = open_file(directory, text != NULL ? PM_OPEN_CREATE : 0);
 	if (fd < 0)
 		return NULL;
-	/* Lock the file before writing to it. Once it has content, other processes may remove the directory whenever the file
-	 * is unlocked. */
+	/* Lock the `.store` file before writing to it. Other processes treat a non-empty, unlocked file as a sign that the
+	 * directory is abandoned, and may remove the directory. */
 	void *attached = pm_bytelock_share(fd, 0) == 0 ? pm_bytelock_keep(fd) : NULL;
 	if (attached != NULL && text != NULL)
 		pm_file_write(fd, text, strlen(text), 0);

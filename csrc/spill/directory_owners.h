@@ -8,9 +8,9 @@
 
 #include <stdbool.h>
 
-/* Acquires a shared lock on the `.store` file, held until the returned mapping is released or the process exits. If
- * `text` is not NULL, first creates the file with that content. Returns NULL if the file is missing or cannot be
- * locked. */
+/* Marks the directory as in use by taking a shared lock on its `.store` file. Returns a handle that holds the lock
+ * until pm_directory_detach or process exit. If `text` is not NULL, creates the file with that content. Returns NULL if
+ * the file is missing or cannot be locked. */
 void *pm_directory_attach(const char *directory, const char *text);
 void pm_directory_detach(void *attached);
 

@@ -26,11 +26,12 @@
 #include "spill/victims.h"
 #include "spill/file_writer.h"
 
-#define PUBLISH_BATCH 64u         /* objects per critical section */
-#define NODES_PER_TRAILER 2u      /* heap nodes needed for a spilled object's references and name */
-#define MIN_SPARE_NODES 4u        /* spare heap nodes needed by any allocation or free */
+#define PUBLISH_BATCH 64u /* objects evicted before the lock is released and reacquired */
+/* Allocator nodes needed to keep a spilled object's references and name in the heap. */
+#define NODES_PER_TRAILER 2u
+#define MIN_SPARE_NODES 4u        /* allocator nodes that must be spare for any allocation or free */
 #define POLL_NS 10000000u         /* how often a waiter checks that the spilling process is alive */
-#define TAKEOVER_NS 1000000000ull /* after this wait, take over spilling; harmless if the old owner resumes */
+#define TAKEOVER_NS 1000000000ull /* stop waiting for another spiller after this long; safe even if it resumes */
 #define MIN_PASS_DIVISOR 16u      /* a spill pass frees at least 1/16 of the capacity, to amortize its scan */
 
 /* ---- one pass at a time ---------------------------------------------------------------------------- */
@@ -60,8 +61,8 @@ static void end_pass(pm_client *client) {
 
 /* ---- switching an object to SPILLED --------------------------------------------------------------- */
 
-/* Copies the object's trailer (its references and name) to a new extent. Returns that extent's node, or 0 if the heap
- * is full. */
+/* Copies the object's references and name (its trailer) to a new extent, because they stay in memory when the payload
+ * is spilled. Returns that extent's node, or 0 if the heap is full. */
 static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granules) {
 	uint32_t node = pm_heap_allocate(&client->super->heap, client->nodes, granules, 1);
 	if (node == 0 || node == PM_HEAP_NEEDS_NODES)
@@ -72,9 +73,9 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 	return node;
 }
 
-/* Fallback for a full heap: moves the trailer (references and name) to the front of the object's own extent and frees
- * the rest. The object is already SPILLED, and one atomic write switches it to the new position. pm_victim_can_spill
- * guarantees that the old and new positions do not overlap. */
+/* Used instead of move_trailer when the heap is full. Moves the object's references and name to the front of its own
+ * extent, and frees the rest of the extent. The object is already SPILLED, and one atomic write switches it to the new
+ * position. pm_victim_can_spill guarantees that the old and new positions do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
 	uint8_t *to = client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
@@ -101,7 +102,7 @@ static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 	pm_event_add(client, PLASMID_KIND_SPILL, slot);
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)) + 1, pm_word_creator(pm_load(&entry->word)),
 	                               PLASMID_SPILLED));
-	pm_fence_release(); /* SPILLED must be visible before another object overwrites the bytes */
+	pm_fence_release(); /* readers must see SPILLED before another object overwrites the bytes */
 	PM_FAILPOINT("spill:published");
 	if (within)
 		node = move_within(client, entry, rest);
@@ -115,8 +116,9 @@ static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 	client->spill->spilled_total++;
 }
 
-/* Publishes a victim as SPILLED, or quarantines it if its bytes were corrupted in memory; either frees its space.
- * Returns false if the object has changed or is in use. Requires the lock. */
+/* Marks an object that was chosen for eviction as SPILLED and frees its memory. If its bytes were corrupted in memory,
+ * discards it as damaged instead. Returns false, changing nothing, if the object has changed or is in use. Requires the
+ * lock. */
 static bool try_publish(pm_client *client, const pm_victim *victim, uint32_t file) {
 	pm_entry *entry = pm_entry_at(client, victim->slot);
 	pm_disk_location *location = &client->locations[victim->slot];
@@ -151,8 +153,8 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		/* Each spilled object needs heap nodes for its references and name. If reserving them fails, evict only as many
-		 * objects as the remaining nodes allow. */
+		/* Each spilled object needs allocator nodes for the extent that keeps its references and name in memory. If
+		 * reserving them fails, continue anyway and evict only as many objects as the existing nodes allow. */
 		r = pm_space_reserve_nodes(client, PUBLISH_BATCH * NODES_PER_TRAILER + MIN_SPARE_NODES, &locked);
 		if (!locked)
 			return r;
@@ -161,8 +163,8 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 				done += try_publish(client, &victims[i], file);
 				n++;
 			}
-		/* Wake the threads that wait for space, but only if something was freed. The thread running this pass is one of
-		 * them, and would otherwise spin. */
+		/* Wake the threads that wait for space, but only if something was freed. This thread is waiting for space too, so
+		 * waking it without progress would make it retry in a busy loop. */
 		if (done > before)
 			pm_space_released(client);
 		pm_unlock(client);
@@ -174,7 +176,8 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 
 static int32_t write_one(pm_client *client, pm_file_writer *writer, pm_victim *victim) {
 	const pm_entry *entry = pm_entry_at(client, victim->slot);
-	/* Read through the core's mapping: the application may have written to the view mapping's pages. */
+	/* Read through the core's own mapping of the heap. The mapping that the application sees may contain private copies
+	 * of pages that the application has modified. */
 	const uint8_t *payload = client->heap_writable + (uint64_t)victim->start * PM_GRANULE;
 	pm_spill_header header = {.magic = PM_SPILL_OBJECT_MAGIC,
 	                          .bytes = victim->bytes,
@@ -236,7 +239,8 @@ int32_t pm_spill_drop_copies(pm_client *client) {
 	return r < 0 ? r : pm_spill_compact_for_space(client, pm_load_relaxed(&client->shortage.file_bytes));
 }
 
-/* Writes the victims without a copy on disk to one file, and publishes them. */
+/* Writes one spill file with those objects in `victims` that have no disk copy yet, then marks them as SPILLED and
+ * frees their memory. Returns the number of objects evicted, or an error. */
 static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, uint64_t bytes) {
 	int32_t file = begin_file(client, bytes);
 	if (file == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(client) >= 0)
@@ -247,7 +251,7 @@ static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, 
 	int32_t r = write_file(client, (uint32_t)file, victims, count, bytes);
 	int32_t locked = pm_lock(client);
 	if (locked != 0)
-		return locked; /* the file is removed after this process exits */
+		return locked; /* another process removes the file after this one exits */
 	if (r == 0)
 		pm_file_table_complete(client, (uint32_t)file);
 	else
@@ -265,7 +269,8 @@ static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, 
 
 /* ---- a pass ---------------------------------------------------------------------------------------- */
 
-/* Returns how many of the victims to evict. Sets *bytes to the file size needed for those without a disk copy. */
+/* Returns how many objects, from the start of `victims`, to evict in order to free `wanted` bytes. Those that have no
+ * disk copy yet must be written to a file; sets *bytes to the size of that file. */
 static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t count, uint64_t wanted, uint64_t *bytes) {
 	uint64_t freed = 0, end = sizeof(pm_spill_header);
 	uint32_t chosen = 0, written = 0;
@@ -285,7 +290,7 @@ static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t cou
 	return chosen;
 }
 
-/* Tries each spill directory in turn until one succeeds. */
+/* Writes the spill file, trying each spill directory in turn until a write succeeds. */
 static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t count, uint64_t bytes) {
 	int32_t r = PLASMID_E_SPILL;
 	for (uint32_t i = 0; i < client->plan.spill_directories && r == PLASMID_E_SPILL; i++)
@@ -293,8 +298,8 @@ static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t co
 	return r;
 }
 
-/* Returns 1 if `bytes` more would exceed this client's quota, in which case only evicting its own objects helps.
- * Otherwise returns 0 or LOCK_TIMEOUT. */
+/* Returns 1 if allocating `bytes` more would exceed this client's quota; the caller must then evict the client's own
+ * objects. Otherwise returns 0, or LOCK_TIMEOUT. */
 static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	int32_t r = client->quota == 0 ? 0 : pm_lock(client);
 	if (r != 0 || client->quota == 0)
@@ -304,7 +309,8 @@ static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	return r;
 }
 
-/* Evicts victims in order until `wanted` bytes are freed. Returns the number evicted. */
+/* Evicts the objects in `victims`, in order, until `wanted` bytes are freed. Returns the number evicted, or an
+ * error. */
 static int32_t evict_victims(pm_client *client, pm_victim *victims, uint32_t found, uint64_t wanted) {
 	uint64_t bytes;
 	uint32_t count = choose(client, victims, found, wanted, &bytes);
@@ -315,8 +321,8 @@ static int32_t evict_victims(pm_client *client, pm_victim *victims, uint32_t fou
 	return dirty >= 0 ? clean + dirty : clean > 0 ? clean : dirty;
 }
 
-/* Drops replicas of objects that other stores also hold, since those need not be spilled. Returns the number
- * dropped. */
+/* Frees up to `wanted` bytes by dropping local replicas of other nodes' objects. A replica can be fetched again, so it
+ * need not be spilled. Returns the number dropped. */
 static int32_t drop_copies(pm_client *client, bool own, uint64_t wanted) {
 	const pm_heap *heap = &client->super->heap;
 	uint64_t freed = 0;
@@ -369,7 +375,8 @@ int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
 	return r;
 }
 
-/* Returns 1 and fills *victim, 0 if the object is already on disk, or an error. */
+/* Looks up an object that is to be spilled. Returns 1 after filling *victim, 0 if the object is already on disk, or an
+ * error. */
 static int32_t find_object(pm_client *client, uint32_t slot, const uint32_t id[4], pm_victim *victim) {
 	uint32_t found;
 	int32_t r = pm_lock(client);
@@ -390,7 +397,7 @@ static int32_t find_object(pm_client *client, uint32_t slot, const uint32_t id[4
 int32_t pm_spill_object(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	pm_victim victim;
 	int32_t r;
-	do /* Another process's pass may not have spilled this object, so wait for our own. */
+	do /* begin_pass returns 1 if another process ran a pass instead; retry until we may run one. */
 		r = begin_pass(client);
 	while (r == 1);
 	if (r != 0)

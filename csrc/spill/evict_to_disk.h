@@ -14,17 +14,17 @@
 
 #include "segment/client.h"
 
-/* Runs a pass that frees roughly `bytes` of the heap. Only one process runs a pass at a time; the others wait for it.
- * Returns the number of objects evicted (0 if there are no victims), or 1 after waiting for another process's pass.
- * Errors: SPILL_LIMIT, SPILL, NO_MEMORY, LOCK_TIMEOUT. */
+/* Frees roughly `bytes` of the heap by spilling objects to disk. Returns the number of objects evicted, which is 0 if
+ * none can be spilled. If another process is already spilling, only waits for it and returns 1. Errors: SPILL_LIMIT,
+ * SPILL, NO_MEMORY, LOCK_TIMEOUT. */
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes);
 
 /* Spills one object, unless it is already on disk. Errors: NOT_SEALED, FREED, LOST, INVALID (it must stay in memory),
  * SPILL_LIMIT, SPILL, NO_MEMORY, LOCK_TIMEOUT. */
 int32_t pm_spill_object(pm_client *client, uint32_t slot, const uint32_t id[4]);
 
-/* Frees disk space for the most recent file that did not fit: drops the disk copies of objects that are also in memory,
- * then compacts. Errors: LOCK_TIMEOUT. */
+/* Frees disk space after a spill file did not fit. Drops the disk copies of objects that are also in memory, then
+ * compacts files until one of that size fits. Errors: LOCK_TIMEOUT. */
 int32_t pm_spill_drop_copies(pm_client *client);
 
 #endif

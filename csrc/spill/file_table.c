@@ -10,10 +10,11 @@
 #include "platform/file.h"
 #include "spill/directories.h"
 
-#define SWEEP_BATCH 64u     /* files per critical section */
+#define SWEEP_BATCH 64u     /* files handled before the lock is released and reacquired */
 #define RESERVE_DIVISOR 16u /* 1/16 of the disk limit is reserved for compaction */
 
-/* Returns whether the file has no live owner and no object references it. */
+/* Returns whether the file can be removed: it holds no live object, and no running process is writing or compacting
+ * it. */
 static bool is_dead(const pm_client *client, const pm_spill_file *file) {
 	pm_file_verify(file);
 	if (file->state == PM_FILE_FREE || file->live > 0)
@@ -29,7 +30,8 @@ static bool is_reusable(const pm_client *client, const pm_spill_file *file) {
 	return file->state == PM_FILE_COMPLETE && is_dead(client, file) && !pm_file_table_is_mapped(client, file);
 }
 
-/* Returns the row for a new file, preferring that of a dead file, or 0 if the table is full. */
+/* Returns the table row to use for a new file, or 0 if the table is full. Prefers the row of a file that is no longer
+ * needed, so that the new file can overwrite it. */
 static uint32_t choose(const pm_client *client) {
 	uint32_t free = 0;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++) {
@@ -53,7 +55,7 @@ uint64_t pm_file_table_max_bytes(const pm_client *client) {
 	return heap < bytes ? heap : bytes;
 }
 
-/* Returns the total size of all files, excluding the dead file in row `index` that is about to be reused. */
+/* Returns the total size of all spill files except the one in row `index`, which is about to be overwritten. */
 static uint64_t bytes_of_others(const pm_client *client, uint32_t index) {
 	const pm_spill_file *file = &client->spill_files[index];
 	bool dead = index != 0 && file->state != PM_FILE_FREE;
@@ -129,7 +131,8 @@ static void remove_one(const pm_client *client, const pm_spill_file *file) {
 	}
 }
 
-/* Removes up to SWEEP_BATCH dead files, starting at row *from. Returns the number removed, or LOCK_TIMEOUT. */
+/* Removes up to SWEEP_BATCH files that are no longer needed, starting at table row *from. Returns the number removed,
+ * or LOCK_TIMEOUT. */
 static int32_t sweep_batch(pm_client *client, uint32_t *from) {
 	pm_spill_file rows[SWEEP_BATCH];
 	uint32_t indexes[SWEEP_BATCH], count = 0;

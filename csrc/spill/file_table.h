@@ -17,40 +17,40 @@
 
 #include "segment/client.h"
 
-/* Returns the maximum size of a multi-object file: the configured size, capped by the compaction reserve and the
- * initial capacity. */
+/* Returns the maximum size of a spill file that holds several objects. This is the smallest of the configured file
+ * size, the disk space reserved for compaction, and the store's initial capacity. */
 uint64_t pm_file_table_max_bytes(const pm_client *client);
 
 /* Returns whether a process might still have the file mapped. Only objects larger than the heap are mapped from their
  * files, and the heap never shrinks, so this is true for any file larger than the initial capacity. */
 bool pm_file_table_is_mapped(const pm_client *client, const pm_spill_file *file);
 
-/* Allocates a row for a file of `bytes`, reusing a dead file if possible. Requires the lock. Returns the row's index, 0
- * if the table is full, or SPILL_LIMIT. A sixteenth of the limit is reserved for compaction, so that dead space can
- * still be reclaimed when the rest is full. */
+/* Allocates a table row for a new file of `bytes`, reusing the row of a file that is no longer needed if possible.
+ * Requires the lock. Returns the row's index, 0 if the table is full, or SPILL_LIMIT. The last sixteenth of the disk
+ * limit is available only if `compacting` is set, so that compaction can still run when the rest is full. */
 int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting);
 
-/* Returns whether pm_file_table_begin would succeed without using the compaction reserve. Requires the lock. */
+/* Returns whether pm_file_table_begin would succeed with `compacting` false. Requires the lock. */
 bool pm_file_table_may_begin(const pm_client *client, uint64_t bytes);
 
-/* Marks the file as complete, once it has its final name. Requires the lock. */
+/* Marks the file as fully written. Call this after renaming it to its final name. Requires the lock. */
 void pm_file_table_complete(pm_client *client, uint32_t index);
 
-/* Gives up ownership of a file. Complete or not, it then lives as long as an object references it. Requires the
- * lock. */
+/* Clears the file's owner (the process that is writing it). From then on, the file is kept only while it holds a live
+ * object, even if it is incomplete. Requires the lock. */
 void pm_file_table_disown(pm_client *client, uint32_t index);
 
-/* Gives up ownership and requests a compaction. Call when writing the file has finished or failed. Requires the
- * lock. */
+/* Like pm_file_table_disown, but also requests a compaction. Call this when writing the file has finished or failed.
+ * Requires the lock. */
 void pm_file_table_finish(pm_client *client, uint32_t index);
 
-/* Removes files that have no owner and no references. Acquires the lock as needed. Returns the number removed, or
- * LOCK_TIMEOUT. */
+/* Removes the spill files that hold no live object and that no process is writing. Acquires the lock as needed. Returns
+ * the number removed, or LOCK_TIMEOUT. */
 int32_t pm_file_table_remove_dead(pm_client *client);
 
-/* Opens the file that `file_offset` points into, and stores its path in `path` for error messages. Returns the
- * descriptor, or -1 with errno. Runs without the lock, so the row may have been reused and the caller must verify the
- * contents. */
+/* Opens the spill file that `file_offset` points into, and writes its path to `path` for error messages. Returns the
+ * descriptor, or -1 with errno. This runs without the lock, so the file may have been replaced; the caller must verify
+ * what it reads. */
 int pm_file_table_open(const pm_client *client, uint64_t file_offset, char *path);
 
 #endif

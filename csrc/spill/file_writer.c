@@ -50,7 +50,8 @@ static int32_t flush(const pm_client *client, pm_file_writer *writer) {
 	return 0;
 }
 
-/* Writes the buffered bytes and the new data in one call, so that no page is written partially or twice. */
+/* Writes large data without copying it into the buffer. Any buffered bytes go out in the same system call, so that the
+ * page on which the two meet is not written twice. */
 static int32_t put_direct(const pm_client *client, pm_file_writer *writer, uint64_t at, const uint8_t *from,
                           uint64_t bytes) {
 	int failure = writer->count == 0
@@ -102,7 +103,7 @@ void pm_file_writer_abort(const pm_client *client, pm_file_writer *writer) {
 int32_t pm_file_writer_end(const pm_client *client, pm_file_writer *writer, uint64_t bytes) {
 	char from[PM_SPILL_PATH_MAX], to[PM_SPILL_PATH_MAX];
 	int32_t r = flush(client, writer);
-	/* The size in the file's row includes the padding of the last object. */
+	/* Set the length to `bytes`, which includes padding after the last object, so that it matches the file table. */
 	if (r == 0 && pm_file_resize(writer->fd, bytes) != 0)
 		r = failed(client, writer, "writing to");
 	PM_FAILPOINT("spill:written");

@@ -17,14 +17,16 @@ typedef struct pm_file_writer {
 	uint64_t generation;
 } pm_file_writer;
 
-/* Creates the file for a table row, or reuses the row's dead file. On SPILL or NO_MEMORY, nothing is left open. */
+/* Opens the spill file for row `file` of the file table, creating it or overwriting an unused one. On error (SPILL,
+ * NO_MEMORY), nothing is left open. */
 int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_writer *writer);
 
 /* Writes bytes at offset `at`, which must not precede the end of the previous write. Errors: SPILL. */
 int32_t pm_file_writer_put(const pm_client *client, pm_file_writer *writer, uint64_t at, const uint8_t *from,
                            uint64_t bytes);
 
-/* Finishes the file at length `bytes`, renames it and closes it. On failure (SPILL) it is closed and removed. */
+/* Sets the file's length to `bytes`, gives the file its final name and closes it. On error (SPILL), closes and removes
+ * the file. */
 int32_t pm_file_writer_end(const pm_client *client, pm_file_writer *writer, uint64_t bytes);
 
 /* Closes and removes the file. No-op if it is already closed. */

@@ -17,7 +17,7 @@
 #include "segment/view_mapping.h"
 
 #define RESTORE_TIMEOUT_NS 60000000000ull /* includes waiting for another process to restore the same object */
-#define MAX_ATTEMPTS 8u                   /* the object may be spilled again before we can lease it */
+#define MAX_ATTEMPTS 8u                   /* another process may spill a restored object again before we lease it */
 
 enum order_state {
 	FREE,
@@ -32,7 +32,7 @@ typedef struct order {
 	uint32_t store, slot, id[4];
 	uint64_t number; /* sequence number; the oldest order runs first */
 	int32_t code;
-	uint32_t token; /* lease token, set on success */
+	uint32_t token; /* identifies the lease on the restored object; 0 until the restore succeeds */
 	char detail[512];
 } order;
 
@@ -58,7 +58,7 @@ static int32_t lease_locked(pm_client *client, order *it, uint32_t slot, bool *l
 	return 0;
 }
 
-/* Leases the object of a restore request. Returns SPILLED if it must be restored first. */
+/* Takes a lease on the object that a restore request asks for. Returns SPILLED if the object is still on disk. */
 static int32_t lease(pm_client *client, order *it) {
 	uint32_t found;
 	bool locked = true;
@@ -184,7 +184,7 @@ static pm_io_thread *lock_running(pm_client *client, int32_t *code) {
 	return NULL;
 }
 
-/* ---- orders ---------------------------------------------------------------------------------------- */
+/* ---- restore requests (orders) --------------------------------------------------------------------- */
 
 int32_t pm_io_thread_order(pm_client *client, uint32_t store, uint32_t slot, const uint32_t id[4]) {
 	int32_t number = 0;

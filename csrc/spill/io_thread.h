@@ -14,26 +14,26 @@
 
 #define PM_IO_ORDERS 64u
 
-/* Queues a restore of a SPILLED object on behalf of the store with index `store`. Returns the order's number (>= 1), or
- * 0 if the queue is full. Errors: NO_MEMORY, SYSTEM. */
+/* Queues a request to read a spilled object back into memory, for the store with index `store`. Returns the request's
+ * number (>= 1), or 0 if the queue is full. Errors: NO_MEMORY, SYSTEM. */
 int32_t pm_io_thread_order(pm_client *client, uint32_t store, uint32_t slot, const uint32_t id[4]);
 
-/* Returns 1 while the order is in progress, 0 once the object is leased, or an error from restoring or leasing it. */
+/* Returns 1 while restore request `order` is in progress, 0 once its object is in memory and leased, or an error. */
 int32_t pm_io_thread_poll(pm_client *client, uint32_t store, uint32_t order);
 
-/* Frees an order, abandoning it if it is still running. */
+/* Frees a restore request and its lease. If the request is still running, the I/O thread frees it when it finishes. */
 void pm_io_thread_end_order(pm_client *client, uint32_t store, uint32_t order);
 
-/* Frees all of a store's orders, waiting for any that is running. */
+/* Frees all restore requests of a store, waiting for any that is running. */
 void pm_io_thread_end_orders(pm_client *client, uint32_t store);
 
-/* Requests a compaction (spill/compaction.h). */
+/* Asks the I/O thread to compact the spill files (spill/compaction.h). */
 void pm_io_thread_compact(pm_client *client);
 
 /* Returns whether a compaction, which may free disk space, is pending or running. */
 bool pm_io_thread_is_compacting(pm_client *client);
 
-/* Stops and joins the thread. */
+/* Stops and joins the I/O thread. */
 void pm_io_thread_stop(pm_client *client);
 
 #endif

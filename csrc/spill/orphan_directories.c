@@ -40,8 +40,9 @@ static bool is_spill_subdirectory(const char *name) {
 	return end[0] == '.' && strspn(end + 1, digits) == 8 && end[9] == '-' && strspn(end + 10, digits) == 16;
 }
 
-/* Removes the subdirectory if its store is gone. The exclusive lock keeps out a process that is just opening the store;
- * that process finds the store abandoned and creates a new one. */
+/* Removes the subdirectory if its store is gone. Holds an exclusive lock meanwhile, so that a process that is just
+ * opening the store cannot start using the subdirectory. That process finds the store abandoned and creates a new
+ * one. */
 static bool remove_orphan(const char *path) {
 	pm_file_info info;
 	if (pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) != 0 || info.type != PM_TYPE_DIRECTORY ||

@@ -8,12 +8,13 @@
 
 #include "segment/client.h"
 
-/* Marks the store's spill subdirectories as in use until pm_directories_detach. Set `created` if they are new. */
+/* Marks the store's spill subdirectories as in use until pm_directories_detach. Pass `created` = true if the caller has
+ * just created them. */
 void pm_directories_attach(pm_client *client, bool created);
 void pm_directories_detach(pm_client *client);
 
-/* Scans up to `max_entries` entries of a spill directory, removes the orphans among them, and returns the number
- * removed. */
+/* Scans up to `max_entries` entries of a spill directory, and removes the subdirectories whose store is gone. Returns
+ * the number removed. */
 uint32_t pm_orphan_directories_remove(const char *directory, uint32_t max_entries);
 
 #endif

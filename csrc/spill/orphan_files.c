@@ -13,7 +13,7 @@
 #include "spill/file_table.h"
 #include "spill/directories.h"
 
-#define MAX_LISTED 8192u /* exceeds the file table's size, so a full listing always contains orphans */
+#define MAX_LISTED 8192u /* more than the file table holds, so a truncated listing still includes files to remove */
 
 typedef struct listed_file {
 	uint64_t number;
@@ -47,7 +47,7 @@ static int by_number(const void *a, const void *b) {
 	return *x < *y ? -1 : *x > *y;
 }
 
-/* Lists the file numbers of all rows, sorted. Returns their count, or LOCK_TIMEOUT. */
+/* Fills `numbers` with the sorted numbers of all files in the file table. Returns their count, or LOCK_TIMEOUT. */
 static int32_t read_rows(pm_client *client, uint64_t *numbers) {
 	int32_t count = 0, r = pm_lock(client);
 	if (r != 0)

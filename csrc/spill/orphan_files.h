@@ -8,8 +8,8 @@
 
 #include "segment/client.h"
 
-/* Reaps dead clients and removes orphaned files. Acquires the lock as needed. Returns the number of files removed,
- * LOCK_TIMEOUT or NO_MEMORY. */
+/* Cleans up after dead clients, then removes the spill files that they left behind. Acquires the lock as needed.
+ * Returns the number of files removed, or an error: LOCK_TIMEOUT, NO_MEMORY. */
 int32_t pm_spill_remove_orphan_files(pm_client *client);
 
 #endif

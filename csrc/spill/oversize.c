@@ -24,7 +24,7 @@
 
 /* ---- begin ----------------------------------------------------------------------------------------- */
 
-/* pm_create_begin or pm_create_promised. */
+/* The common signature of pm_create_begin and pm_create_promised, either of which create_in_file can call. */
 typedef int32_t begin_function(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                uint64_t file_offset, uint32_t *slot, bool *locked);
 
@@ -62,8 +62,8 @@ int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, con
 
 /* ---- the file -------------------------------------------------------------------------------------- */
 
-/* Returns the file table row of the object's file. This runs without the lock, so it cannot report a corrupt index. It
- * wraps the index into range instead, and operations on the wrong file then fail. */
+/* Returns the file table row of the object's file. Only a lock holder can report corruption, and this runs without the
+ * lock. So a corrupt index is just wrapped into range, and the caller's operation then fails on the wrong file. */
 static const pm_spill_file *file_of(const pm_client *client, uint32_t slot) {
 	return &client->spill_files[pm_file_offset_file(client->locations[slot].file_offset) % PM_SPILL_FILES];
 }
@@ -79,12 +79,12 @@ static int open_file(const pm_client *client, uint32_t slot, bool temporary) {
 	return pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
 }
 
-/* Creates NUMBER.making with its final length, and reserves all of its space. */
+/* Creates the object's file under its temporary name and with its final length, and reserves all of its disk space. */
 static int32_t create_file(const pm_client *client, uint32_t slot, int *fd) {
 	const pm_spill_file *file = file_of(client, slot);
 	const pm_spill_header header = {
 			.magic = PM_SPILL_FILE_MAGIC, .bytes = file->number, .generation = client->plan.generation};
-	/* If this table row was reused, the unreferenced file that it described may still exist. */
+	/* A file that is no longer needed may still exist under this number, so remove it first. */
 	char path[PM_SPILL_PATH_MAX];
 	pm_directories_file_path(client, file->number, false, path);
 	pm_file_remove(PM_WORKING_DIRECTORY, path);
@@ -102,7 +102,7 @@ static int32_t create_file(const pm_client *client, uint32_t slot, int *fd) {
 	return 0;
 }
 
-/* Writes the object's header, and renames the file. */
+/* Writes the object's header, and renames the file from its temporary name to its final one. */
 static int32_t close_file(pm_client *client, uint32_t slot, int fd, uint64_t sum) {
 	char from[PM_SPILL_PATH_MAX], to[PM_SPILL_PATH_MAX];
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -121,7 +121,7 @@ static int32_t close_file(pm_client *client, uint32_t slot, int fd, uint64_t sum
 	PM_FAILPOINT("oversize:written");
 	pm_directories_file_path(client, file->number, true, from);
 	pm_directories_file_path(client, file->number, false, to);
-	/* An earlier seal attempt may already have renamed it. */
+	/* A missing temporary file is fine if the final one exists: an earlier attempt to seal the object has renamed it. */
 	if (pm_file_rename(from, to) != 0 && (errno != ENOENT || !pm_file_exists(to)))
 		return failed(client, slot, "renaming");
 	PM_FAILPOINT("oversize:renamed");
@@ -195,7 +195,7 @@ int32_t pm_oversize_close(pm_client *client, uint32_t slot) {
 		fd = open_file(client, slot, false);
 	if (fd < 0)
 		return failed(client, slot, "opening");
-	errno = EIO; /* a short read does not set errno */
+	errno = EIO; /* reported if the file is too short, since a short read does not set errno */
 	int32_t r = pm_payload_checksum(fd, pm_file_offset_bytes(client->locations[slot].file_offset), entry->bytes, &sum);
 	r = r != 0 ? failed(client, slot, "reading") : close_file(client, slot, fd, sum);
 	pm_fd_close(fd);
@@ -210,7 +210,7 @@ void pm_oversize_finish(pm_client *client, uint32_t slot) {
 
 /* ---- map ------------------------------------------------------------------------------------------- */
 
-/* What the object's file must contain. */
+/* The expected size, checksum, position and ID of an object in its file, for verifying the file before it is mapped. */
 typedef struct expected {
 	uint64_t bytes, sum, file_offset;
 	uint32_t id[4];
@@ -251,8 +251,8 @@ static int32_t map_file(const pm_client *client, const expected *want, void **at
 	return r;
 }
 
-/* Records the mapping, with the lock reacquired. The object may be gone by now, or another thread may have mapped it
- * too. */
+/* Registers a new mapping of the object's file. The lock was released while the file was mapped, so the object may be
+ * gone by now, or another thread may have mapped it too. In both cases the new mapping is unmapped again. */
 static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void *at, uint64_t bytes,
                            uint32_t *mapping) {
 	uint64_t now = pm_load(&pm_entry_at(client, slot)->word);
@@ -269,7 +269,8 @@ static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void
 	return r;
 }
 
-/* Maps the object for a lease token. Releases the lock during I/O, which is safe because the lease retains the file. */
+/* Maps the object's file for the lease `token`. Releases the lock during I/O, which is safe because the file cannot be
+ * removed while the object is leased. */
 static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool *locked) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t *mapping = &pm_token_at(client, token)->count;
@@ -292,8 +293,8 @@ static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool
 	if (r == 0)
 		pm_memory_free(at, pm_align(want.bytes, PM_PAGE));
 	else if (r == PLASMID_E_LOST && relocked == 0 && pm_load(&entry->word) == word) {
-		/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong
-		 * file. pm_file_of unwinds if the row is corrupt. */
+		/* Before declaring the object lost, check that we read the right file. If the file table row is corrupt, pm_file_of
+		 * does not return, and the call that acquired the lock reports the corruption. */
 		pm_file_of(client, client->locations[slot].file_offset);
 		pm_quarantine(client, slot);
 	}

@@ -22,7 +22,7 @@
 int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout, uint32_t *slot,
                        bool *locked);
 
-/* Like pm_create_promised, handling oversize objects as pm_create_item does. */
+/* Like pm_create_promised, but if the store spills, an object larger than the heap gets its own file. */
 int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                 uint32_t *slot, bool *locked);
 
@@ -30,25 +30,28 @@ int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, con
  * the object. */
 int32_t pm_oversize_write(pm_client *client, uint32_t slot, const plasmid_item *item);
 
-/* Writes the parts of a draft that have an address. If any buffer has none, maps the file so that the caller can fill
- * it: *view is then the first such buffer (the start of the object with PLASMID_ITEM_RAW) and *mapping holds one lease.
- * Otherwise *view is NULL. Call without the lock. Errors: SPILL, NO_VIEW. */
+/* Creates the file for an unsealed object, and writes the parts of `item` whose data the caller has supplied. If a
+ * buffer has no data (address 0), also maps the file so that the caller can fill it in. *view then points to the first
+ * such buffer, or to the start of the object with PLASMID_ITEM_RAW, and *mapping identifies the mapping, which holds
+ * one lease. Otherwise *view is NULL. Call without the lock. Errors: SPILL, NO_VIEW. */
 int32_t pm_oversize_draft(pm_client *client, uint32_t slot, const plasmid_item *item, uint8_t **view,
                           uint32_t *mapping);
 
-/* Closes a draft's file. Safe to call again after a failed seal. Call without the lock. Errors: SPILL. */
+/* Finishes a file that pm_oversize_draft created: checksums it, writes the header and gives it its final name. Safe to
+ * call again if sealing the object fails. Call without the lock. Errors: SPILL. */
 int32_t pm_oversize_close(pm_client *client, uint32_t slot);
 
-/* Marks the closed file as complete, so that the object can be committed. Requires the lock. */
+/* Marks the object's fully written file as complete in the file table, so that the object can be sealed. Requires the
+ * lock. */
 void pm_oversize_finish(pm_client *client, uint32_t slot);
 
-/* Leases a SPILLED oversize object for a store and maps it. Called with the lock held, but releases it during I/O;
- * *locked reports whether it was reacquired. Errors: FREED, LOST (the file is missing or damaged), SPILL, NO_MEMORY,
- * NO_VIEW. */
+/* Leases an object that is larger than the heap and maps it from its file. Called with the lock held, but releases it
+ * during I/O; *locked reports whether the lock was reacquired. Errors: FREED, LOST (the file is missing or damaged),
+ * SPILL, NO_MEMORY, NO_VIEW. */
 int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token, bool *locked);
 
-/* Returns whether another attempt might find space in a different spill directory. Attempts rotate through the
- * directories, but other processes advance the rotation too, so two rounds are allowed. */
+/* Returns whether to retry a failed write in another spill directory. New files go to the directories in turn, but
+ * other processes' files take turns too, so this allows two attempts per directory. */
 static inline bool pm_oversize_may_retry(const pm_client *client, uint32_t tried) {
 	return tried + 1 < 2 * client->plan.spill_directories;
 }

@@ -36,7 +36,8 @@ static int32_t lost(const char *path, const char *reason) {
 	return pm_fail(PLASMID_E_LOST, "the object was spilled to %s, %s", path, reason);
 }
 
-/* Reports a failed read. `short_file`: no system call failed, but the file ended too early. */
+/* Builds the error for a failed read. `short_file` means that the file ended too early; otherwise errno has the
+ * cause. */
 static int32_t failed(const char *path, bool short_file) {
 	if (short_file || errno == ENOENT || errno == ELOOP)
 		return lost(path, short_file ? "which has been truncated" : "which no longer exists");

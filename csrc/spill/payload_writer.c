@@ -20,8 +20,8 @@ static int32_t flush(pm_payload_writer *writer) {
 	return 0;
 }
 
-/* Appends bytes, or zeros if `from` is NULL. They are copied to the chunk first, because the caller's memory may change
- * concurrently and the checksum must match what is written. */
+/* Appends bytes to the file, or zeros if `from` is NULL. Copies them into the writer's buffer first, because the
+ * caller's memory may change concurrently and the checksum must match what is written. */
 static int32_t add(pm_payload_writer *writer, const uint8_t *from, uint64_t bytes) {
 	while (bytes > 0) {
 		uint32_t space = PM_SPILL_CHUNK - writer->count, length = bytes < space ? (uint32_t)bytes : space;

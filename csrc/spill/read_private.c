@@ -8,8 +8,8 @@
 #include "object/table/spill_location.h"
 #include "spill/payload_reader.h"
 
-/* Checks the result `r` of a read, with the lock reacquired. The object's bytes cannot have changed, but it may be
- * gone. */
+/* Returns the final result of a read that ran without the lock and returned `r`. The caller has reacquired the lock.
+ * The object's bytes cannot have changed meanwhile, but the object may have been freed. */
 static int32_t check_result(pm_client *client, const pm_payload_reader *reader, int32_t r) {
 	uint32_t found;
 	int32_t located = pm_locate_sealed(client, reader->slot, reader->id, &found);
@@ -18,9 +18,9 @@ static int32_t check_result(pm_client *client, const pm_payload_reader *reader, 
 	if (r != PLASMID_E_LOST)
 		return r;
 	if (pm_load(&pm_entry_at(client, found)->word) != reader->word)
-		return PLASMID_E_SPILLED; /* restored meanwhile, so its file may be gone */
-	/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong file.
-	 * pm_file_of unwinds if the row is corrupt. */
+		return PLASMID_E_SPILLED; /* another thread restored the object and its file may be gone; the caller retries */
+	/* Before declaring the object lost, check that we read the right file. If the file table row is corrupt, pm_file_of
+	 * does not return, and the call that acquired the lock reports the corruption. */
 	pm_file_of(client, client->locations[found].file_offset);
 	pm_quarantine(client, found);
 	return r;

@@ -9,9 +9,9 @@
 #include "segment/client.h"
 #include "object/space/private_copy.h"
 
-/* Copies the SPILLED object in `slot`; the copy starts with a view count of 1. Called with the lock held, but releases
- * it during I/O; *locked reports whether it was reacquired. Errors: SPILLED (the object changed; look it up again),
- * FREED, LOST (the file is missing or damaged), SPILL, NO_MEMORY. */
+/* Reads the spilled object in `slot` into private memory and sets *copy, whose reference count starts at 1. Called with
+ * the lock held, but releases it during I/O; *locked reports whether the lock was reacquired. Errors: SPILLED (the
+ * object changed; look it up again), FREED, LOST (the file is missing or damaged), SPILL, NO_MEMORY. */
 int32_t pm_spill_read_private(pm_client *client, uint32_t slot, pm_private_copy **copy, bool *locked);
 
 #endif

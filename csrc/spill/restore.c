@@ -24,7 +24,7 @@
 #include "segment/waiters.h"
 
 #define POLL_NS 10000000u /* how often a waiter checks that the restoring process is alive */
-#define WAIT 1            /* another thread is reading the object */
+#define WAIT 1            /* return value: another thread is restoring the object, so wait and retry */
 
 /* ---- claim ----------------------------------------------------------------------------------------- */
 
@@ -32,14 +32,15 @@
  * error. Sets *sealed if no restore is needed. Requires the lock. */
 static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found, bool *sealed) {
 	int32_t r = pm_locate_sealed(client, slot, id, found);
-	/* An oversize object needs no restore, because it is mapped from its file. */
+	/* An object larger than the heap is mapped from its file and never restored, so treat it as already in memory. */
 	*sealed = r == 0 && (pm_state_of(pm_entry_at(client, *found)) == PLASMID_SEALED ||
 	                     pm_oversize(client, pm_entry_at(client, *found)));
 	if (r != 0)
 		return pm_fail(r, "the object is not in the store any more");
 	if (*sealed)
 		return 0;
-	/* Verify the entry before reclaiming space, because it determines how much is needed. */
+	/* Check the entry for corruption now, because the caller will evict other objects to make room for the size it
+	 * records. */
 	PM_VERIFY(pm_disk_location_intact(client, *found) && pm_trailer_in_heap(client, *found));
 	uint32_t restorer = client->locations[*found].restorer;
 	if (restorer == 0)
@@ -50,7 +51,8 @@ static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4
 	return 0;
 }
 
-/* Records the target extent, and this process as the restorer, in the disk location. Requires the lock. */
+/* Records that this process is restoring the object into the heap extent `node`, and prepares *reader for the read.
+ * Requires the lock. */
 static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_reader *reader) {
 	pm_disk_location *location = &client->locations[slot];
 	const pm_extent *extent = &client->nodes[node];
@@ -79,8 +81,8 @@ static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4]
 		if (!locked)
 			return r;
 	}
-	/* Allocating may have released the lock, so the object may since have been restored, freed or claimed by another
-	 * reader. */
+	/* Check again: the allocation may have released the lock, and another thread may then have restored the object, freed
+	 * it or started restoring it. */
 	if (r == 0 && node != 0) {
 		r = check_claim(client, slot, id, &found, sealed);
 		if (r == 0 && !*sealed)
@@ -132,13 +134,14 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_update_retention(client, slot);
 }
 
-/* Releases the claim after a read with result `r`, publishing the object if the read succeeded. */
+/* Finishes this thread's restore of an object, given the result `r` of reading it from disk. If the read succeeded,
+ * marks the object as in memory (SEALED). Returns 0, WAIT to retry, or an error. */
 static int32_t release_claim(pm_client *client, const pm_payload_reader *reader, int32_t r) {
 	pm_disk_location *location = &client->locations[reader->slot];
 	pm_entry *entry = pm_entry_at(client, reader->slot);
 	int32_t locked = pm_lock(client);
 	if (locked != 0)
-		return locked; /* the claim lapses when this process exits */
+		return locked; /* other processes can take over the restore once this one exits */
 	uint32_t hash = entry->id[0];
 	bool ours = location->restorer == client->lock_word;
 	bool same = pm_load(&entry->word) == reader->word;
@@ -147,15 +150,15 @@ static int32_t release_claim(pm_client *client, const pm_payload_reader *reader,
 	} else if (ours) {
 		pm_disk_location_cancel_restore(client, reader->slot);
 		if (same && r == PLASMID_E_LOST) {
-			/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong
-			 * file. pm_file_of unwinds if the row is corrupt. */
+			/* Before declaring the object lost, check that we read the right file. If the file table row is corrupt,
+			 * pm_file_of does not return, and the call that acquired the lock reports the corruption. */
 			pm_file_of(client, location->file_offset);
 			pm_quarantine(client, reader->slot);
 		} else {
 			pm_update_retention(client, reader->slot);
 		}
-		/* Retry if a recovery reclaimed the extent, or if the object was freed meanwhile (its file may have been reused, so
-		 * a read error is meaningless). */
+		/* Report a read error only if the object is unchanged; if it was freed meanwhile, its file may have been reused. In
+		 * all other cases retry. A successful read ends up here if crash recovery reclaimed the destination extent. */
 		r = same && r != 0 ? r : WAIT;
 	} else {
 		r = WAIT;
@@ -180,7 +183,7 @@ static void wait_for_reader(pm_client *client, uint32_t hash) {
 /* Returns the error to report when spilling other objects made no room for a restore. */
 static int32_t no_space(int32_t evicted, uint64_t bytes) {
 	if (evicted == PLASMID_E_SPILL)
-		return PLASMID_E_SPILL_LIMIT; /* callers that need space treat a failing disk as a full one */
+		return PLASMID_E_SPILL_LIMIT; /* report a failing disk like a full one, so that callers handle both alike */
 	if (evicted < 0)
 		return evicted;
 	return pm_fail(PLASMID_E_STORE_FULL, "there is no space to restore a spilled object of %llu bytes",

@@ -12,7 +12,8 @@
 
 #include "segment/client.h"
 
-/* Returns 0 when the object is SEALED, or is oversize and read from its file. See plasmid_restore. */
+/* Reads a spilled object back into the heap. Returns 0 once it is in memory. Also returns 0 for an object larger than
+ * the heap, which is mapped from its file instead. See plasmid_restore for the errors. */
 int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4], uint64_t timeout_ns);
 
 #endif

@@ -14,17 +14,19 @@
 #include "platform/atomic.h"
 #include "object/space/quota.h"
 
-#define SCAN_BATCH 1024u /* slots per critical section */
+#define SCAN_BATCH 1024u /* slots scanned before the lock is released and reacquired */
 
 bool pm_victim_can_spill(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) != PLASMID_SEALED || pm_evictable(entry) || entry->node == 0 || pm_leased(client, slot) ||
 	    pm_promise_is_copy(client, slot))
 		return false;
-	/* Verify the entry first. Spilling computes a fresh checksum, which would make the wrong bytes appear valid. */
+	/* Check the entry for corruption first. Spilling computes a new checksum, which would make a corrupt entry look
+	 * valid. */
 	PM_VERIFY(pm_entry_intact(client, entry));
-	/* Spilling must free at least one granule. Also, the references and name must fit at the front of the extent without
-	 * overlapping their current position (see move_within in spill/evict_to_disk.c). */
+	/* The object's references and name (`rest` granules) stay in memory, so spilling helps only if the object is larger
+	 * than that. They must also fit at the front of the extent without overlapping their current position (see
+	 * move_within in spill/evict_to_disk.c). */
 	uint32_t rest = pm_trailer_granules(entry);
 	return rest < entry->granules && pm_references_at(entry->bytes) / PM_GRANULE >= rest;
 }
@@ -71,7 +73,7 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 		used = pm_slots_used(client);
 		for (uint32_t steps = 0; slot <= used && steps < SCAN_BATCH && count < 2 * PM_MAX_VICTIMS; slot++, steps++) {
 			const pm_entry *entry = pm_entry_at(client, slot);
-			/* A spilled object with no holders may have been kept only for a client that awaited its name. Recheck it. */
+			/* An unreferenced spilled object is kept while a client waits for its name. Free it if that wait has ended. */
 			if (pm_state_of(entry) == PLASMID_SPILLED)
 				pm_update_retention(client, slot);
 			if (pm_name_awaited(client, slot))

@@ -4,22 +4,23 @@
 
 #include "segment/client.h"
 
-#define PM_MAX_VICTIMS 16384u /* per pass */
+#define PM_MAX_VICTIMS 16384u /* maximum number of objects that one spill pass considers */
 
 typedef struct pm_victim {
-	uint64_t age; /* time of last use */
+	uint64_t age; /* value of the store's logical clock at the object's last use */
 	uint64_t word, bytes, sum;
-	uint64_t at;    /* offset of its payload in the file */
-	uint64_t known; /* its in-memory checksum word, or 0; see object/table/payload_sum.h */
+	uint64_t at;    /* offset of the object's payload in the new spill file */
+	uint64_t known; /* checksum recorded for the payload in memory, or 0; see object/table/payload_sum.h */
 	uint32_t slot, start, granules;
-	bool clean; /* its copy on disk still exists */
+	bool clean; /* the object already has a copy on disk, so it need not be written */
 } pm_victim;
 
-/* Fills `victims`, which must have room for 2 * PM_MAX_VICTIMS, least recently used first. With `own`, considers only
- * objects charged to this client's quota. Acquires the lock as needed. Returns the count, or LOCK_TIMEOUT. */
+/* Fills `victims` with the objects that can be spilled, least recently used first. The array must have room for 2 *
+ * PM_MAX_VICTIMS. With `own`, considers only objects that count against this client's quota. Acquires the lock as
+ * needed. Returns the count, or LOCK_TIMEOUT. */
 int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims);
 
-/* Builds the victim record for an object that can be spilled. Requires the lock. */
+/* Returns a snapshot of the object in `slot`, with the fields needed to spill it. Requires the lock. */
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot);
 
 /* Returns whether the object can be spilled now. Requires the lock. */

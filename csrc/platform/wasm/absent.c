@@ -42,7 +42,7 @@ int pm_datagram_send(const char *path, const char *text) {
 /* ---- processes ----------------------------------------------------------------------------------------- */
 
 uint32_t pm_user_id(void) {
-	return 0; /* matches the owner of every file in platform/wasm/file.c */
+	return 0; /* the in-memory file system (platform/wasm/file.c) reports user 0 as every file's owner */
 }
 
 void pm_stderr_write(const char *text, size_t bytes) {

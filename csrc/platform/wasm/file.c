@@ -181,7 +181,7 @@ int pm_file_make_private(int fd) {
 	return 0;
 }
 
-/* A file can be sized only once. */
+/* Only an empty file can be resized, so a file's size is set once and never changes. */
 int pm_file_resize(int fd, uint64_t bytes) {
 	file *entry = file_of(fd);
 	if (entry == NULL || entry->size != 0)
@@ -222,7 +222,7 @@ int pm_file_rename(const char *from, const char *to) {
 
 int pm_file_link(int dir_fd, const char *from, const char *to) {
 	(void)dir_fd, (void)from, (void)to;
-	return fail(ENOTSUP); /* not needed: PM_OPEN_TEMPORARY always works here */
+	return fail(ENOTSUP); /* never called: callers use it only if PM_OPEN_TEMPORARY fails as unsupported */
 }
 
 int pm_file_link_open(int fd, int dir_fd, const char *to) {
@@ -301,7 +301,7 @@ int pm_file_punch(int fd, uint64_t from, uint64_t to) {
 
 int pm_file_space(int fd, uint64_t *total, uint64_t *available) {
 	(void)fd;
-	*total = *available = 0; /* unknown */
+	*total = *available = 0; /* 0 tells the caller that the size is unknown */
 	return 0;
 }
 
@@ -396,7 +396,7 @@ int pm_bytelock_held(int fd, uint64_t byte, uint32_t count) {
 }
 
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count) {
-	/* The locks need not be recorded, because no other code runs until they are dropped. */
+	/* This need not record the locks, because no other code runs before the caller releases them. */
 	return pm_bytelock_held(fd, byte, count) == 0 ? 0 : fail(EAGAIN);
 }
 

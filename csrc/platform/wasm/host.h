@@ -15,13 +15,14 @@ void HOST(host_say)(const char *text, uint32_t bytes);
 /* Grows the memory by at least `bytes` and passes the new pages to host_give_pages. Returns 0 on failure. */
 int32_t HOST(host_grow)(uint32_t bytes);
 
-/* Blocks the only thread. */
+/* Blocks the host's only thread for `ms` milliseconds. */
 void HOST(host_sleep)(double ms);
 
-/* Schedules host_thread_run for every core thread on the next event loop iteration. */
+/* Asks the host to call host_thread_run for each of the core's emulated threads, on its next event loop iteration. */
 void HOST(host_run_threads)(void);
 
-/* Aborts the current host_thread_run call. The host unwinds the stack, so no frame on it returns. */
+/* Suspends the running emulated thread by aborting its host_thread_run call. The host discards the call stack, so none
+ * of the functions on it return. */
 _Noreturn void HOST(host_suspend)(void);
 
 /* Wakes the event loop, like a datagram sent to a native wake socket. */

@@ -9,7 +9,7 @@
 #include "platform/wasm/pages.h"
 
 #define MAX_BLOCKS 4096u
-#define DIRTY_BYTES 65536u /* granularity of dirty tracking */
+#define DIRTY_BYTES 65536u /* `dirty` has one flag per this many bytes, set if they may be nonzero */
 
 /* A run of pages. Blocks are sorted by address; gaps between them may belong to malloc. */
 typedef struct block {
@@ -40,7 +40,8 @@ static bool touches_next(uint32_t index) {
 	return index + 1 < count && blocks[index].at + blocks[index].bytes == blocks[index + 1].at;
 }
 
-/* Exported to the host: adds pages at a higher address than all existing blocks. */
+/* Exported to the host, which calls it after growing the memory. Adds the new pages to the free blocks; they must lie
+ * above all existing blocks. */
 __attribute__((visibility("default"))) void host_give_pages(uint32_t from, uint32_t bytes) {
 	if (count > 0 && !blocks[count - 1].used && blocks[count - 1].at + blocks[count - 1].bytes == from)
 		blocks[count - 1].bytes += bytes;
@@ -54,7 +55,8 @@ void pm_pages_mark_dirty(const void *at, uint64_t bytes) {
 		       (size_t)(((uintptr_t)at + bytes - 1) / DIRTY_BYTES - (uintptr_t)at / DIRTY_BYTES + 1));
 }
 
-/* Skips clean pages: they are already zero, and writing to them would make the OS commit memory. */
+/* Zeroes a range, skipping pages that were never marked as dirty. Those are already zero, and writing to them would
+ * make the OS commit memory. */
 void pm_pages_clear(void *at, uint64_t bytes) {
 	uint8_t *from = at, *end = from + bytes;
 	while (from < end) {
@@ -128,7 +130,7 @@ void *pm_memory_alloc(uint64_t bytes, bool commit) {
 	return at;
 }
 
-/* Exported to the host: allocates memory for call arguments. */
+/* Exported to the host, which uses it to allocate memory for the arguments of its calls into the core. */
 __attribute__((visibility("default"))) void *host_memory_take(uint32_t bytes) {
 	return pm_memory_alloc(bytes, false);
 }

@@ -10,7 +10,7 @@ void *pm_pages_alloc(uint64_t bytes);
 /* Frees an allocation from pm_pages_alloc. Ignores any other address. */
 void pm_pages_free(void *at);
 
-/* Marks a range as dirty. Call this before writing to it. */
+/* Records that a range may hold nonzero bytes, so that pm_pages_clear will zero it. Call this before writing to it. */
 void pm_pages_mark_dirty(const void *at, uint64_t bytes);
 
 /* Zeroes a range. */

@@ -12,7 +12,7 @@ typedef struct thread {
 
 static thread threads[MAX_THREADS];
 
-/* True while an emulated thread is running. Sleeping then suspends that thread instead of blocking. */
+/* True while an emulated thread is running. If that thread sleeps, it is suspended rather than blocking the host. */
 static bool suspendable;
 
 int pm_thread_start(pm_thread *started, const char *name, void *(*run)(void *), void *argument) {
@@ -21,7 +21,7 @@ int pm_thread_start(pm_thread *started, const char *name, void *(*run)(void *), 
 		if (threads[i].run != NULL)
 			continue;
 		threads[i] = (thread){.run = run, .argument = argument};
-		*started = i + 2; /* ID 1 is the application's thread */
+		*started = i + 2; /* IDs start at 2: 0 means no thread, and 1 is the application's thread */
 		host_run_threads();
 		return 0;
 	}
@@ -36,7 +36,7 @@ void pm_thread_join(pm_thread joined) {
 		entry.run(entry.argument);
 }
 
-/* Only called by a thread that is about to exit, so its slot can be freed now. */
+/* A thread only ever detaches itself, just before it exits, so its slot can be freed now. */
 void pm_thread_detach(pm_thread detached) {
 	threads[detached - 2].run = NULL;
 }

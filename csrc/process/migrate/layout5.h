@@ -30,9 +30,9 @@
 #define PM5_TOMBSTONES 1024u
 #define PM5_EVENT_CELLS 16384u
 #define PM5_WAIT_BUCKETS 64u
-#define PM5_LOCK_BYTES_AT (1ull << 40) /* an open client holds the OFD lock of its byte */
-#define PM5_STATE_FREE 0u              /* client state */
-#define PM5_STATE_SEALED 2u            /* entry state: the low byte of its word */
+#define PM5_LOCK_BYTES_AT (1ull << 40) /* client i locks the file byte at this offset + i while attached */
+#define PM5_STATE_FREE 0u              /* `state` of an unused client record */
+#define PM5_STATE_SEALED 2u            /* state of a sealed entry, stored in the low byte of its `word` */
 
 typedef struct pm5_plan {
 	uint64_t magic;
@@ -95,7 +95,7 @@ typedef struct pm5_client {
 } pm5_client;
 
 typedef struct pm5_entry {
-	uint64_t word; /* version:32, creator slot + 1:16, preallocated:8, state:8 */
+	uint64_t word; /* bit fields, high to low: version:32, creator slot + 1:16, preallocated:8, state:8 */
 	uint32_t id[4];
 	uint64_t bytes;
 	uint32_t start, granules;

@@ -15,12 +15,13 @@
 #include "platform/clock.h"
 #include "platform/file.h"
 
-/* Conversion steps, stored in the plan's `page` field. */
+/* While a store is being converted, the `page` field of its header holds one of these steps instead of the page
+ * size. */
 #define CONVERTING 1u
 #define MOVING 2u
 
 #define CLAIM_PAUSE_NS 1000000u
-#define CLAIM_NS 1000000000ull /* maximum wait for processes that opened the file only to inspect it */
+#define CLAIM_NS 1000000000ull /* maximum wait for other processes to close the file before converting it */
 
 bool pm_migrate_supports(const pm_plan *plan) {
 	return plan->magic == PM_MAGIC && (plan->version == PM5_VERSION || plan->page == CONVERTING || plan->page == MOVING);
@@ -28,7 +29,7 @@ bool pm_migrate_supports(const pm_plan *plan) {
 
 /* ---- excluding other processes ------------------------------------------------------------------ */
 
-/* Returns the pid of a client that holds its byte lock (UINT32_MAX if the pid is unknown), or 0 if there is none. */
+/* Returns the pid of any client that has the store open (UINT32_MAX if its pid is unknown), or 0 if there is none. */
 static uint32_t holder_of(int fd, const pm5_plan *plan) {
 	for (uint32_t i = 0; i < plan->max_clients; i++) {
 		pm5_client client;
@@ -50,9 +51,9 @@ static int32_t in_use(const char *path, uint32_t pid) {
 	               path, PM5_VERSION, who, PM_LAYOUT_VERSION);
 }
 
-/* Locks out clients of the old build by taking all their byte locks. The file lease additionally detects a process that
- * has opened the file but not yet locked its byte, and would go on to use the old tables. Where leases are unsupported,
- * only the byte locks are used. */
+/* Keeps processes of the older version out of the store by locking all client slots. Also takes a kernel file lease,
+ * which fails if a process has opened the file but not yet locked a slot; that process would go on to use the old
+ * tables. If the file system does not support leases, only the slot locks are used. */
 static int32_t exclude_others(int fd, const pm5_plan *plan, const char *path, uint64_t timeout_ns) {
 	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < CLAIM_NS ? timeout_ns : CLAIM_NS);
 	for (;;) {
@@ -72,7 +73,7 @@ static int32_t exclude_others(int fd, const pm5_plan *plan, const char *path, ui
 
 /* ---- the steps ---------------------------------------------------------------------------------- */
 
-/* Commits a step with a single aligned 8-byte write, which is atomic. */
+/* Records the conversion's progress in the header's `version` and `page` fields, with one atomic 8-byte write. */
 static int commit_step(int fd, uint32_t version, uint32_t page) {
 	const uint32_t both[2] = {version, page};
 	return pm_file_write(fd, both, sizeof both, offsetof(pm_plan, version));
@@ -111,8 +112,8 @@ static void undo(int fd, const pm5_plan *old) {
 	errno = error;
 }
 
-/* Copies the new superblock over the old one. The source is never modified, so this can safely be repeated after a
- * crash. */
+/* Copies the new superblock from the end of the file over the old one at the start. The source is never modified, so
+ * this can safely be repeated after a crash. */
 static int move(int fd) {
 	pm_file_info info;
 	uint8_t *bytes = malloc(PM_MOVE_BYTES);
@@ -128,12 +129,12 @@ static int move(int fd) {
 	if (r == 0)
 		r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
 	PM_FAILPOINT("migrate:moved");
-	/* Committing this step lets clients of the new layout attach, and they need these byte locks. Old clients are kept
-	 * out by the version number. */
+	/* Unlock the client slots first, because new clients may attach as soon as the step below is committed. The version
+	 * number already keeps clients of the older version out. */
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	if (r == 0)
 		r = commit_step(fd, plan->version, plan->page);
-	/* Free the staged copy of the new superblock. The file's last page must stay allocated, because pm_lock reads it. */
+	/* Free the temporary copy of the superblock at the end of the file, except for the last page, which pm_lock reads. */
 	if (r == 0)
 		pm_file_punch(fd, from, from + PM_MOVE_BYTES - PM_PAGE);
 	free(bytes);
@@ -160,8 +161,8 @@ static uint64_t bytes_of_tables(const pm5_superblock *old, const pm_plan *plan) 
 static int32_t convert(int fd, const char *path, const pm5_superblock *old) {
 	pm_plan plan;
 	pm_migrate_plan(&old->plan, &plan);
-	/* Some file systems cannot reserve space past the end of a file. For those, it is reserved below, after the
-	 * resize. */
+	/* Reserve the space before changing anything. Some file systems cannot reserve space past the end of a file
+	 * (EOPNOTSUPP); for those, a second call reserves it after the file is resized. */
 	if (reserve(fd, old, &plan, pm_file_allocate) != 0 && errno != EOPNOTSUPP) {
 		int32_t r = failed(path, "reserving space for the store's new tables", bytes_of_tables(old, &plan));
 		(void)!pm_file_resize(fd, old->plan.file_bytes);
@@ -215,8 +216,8 @@ static int32_t verify(int fd, const char *path, const pm5_superblock *old) {
 	return 0;
 }
 
-/* Reads the old superblock. If a conversion was interrupted, stores its step in *step and restores the original version
- * and page in the copy. */
+/* Reads the old superblock into *old. If an earlier conversion was interrupted, sets *step to the step that it had
+ * reached, and resets `version` and `page` in *old to their original values. Otherwise sets *step to 0. */
 static int32_t read_old(int fd, pm5_superblock *old, uint32_t *step) {
 	if (pm_file_read(fd, old, sizeof *old, 0) != 0)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store");
@@ -232,7 +233,7 @@ static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm5_superb
 	uint32_t step;
 	int32_t r = read_old(fd, old, &step);
 	if (r != 0 || (step == 0 && old->plan.version != PM5_VERSION))
-		return r; /* another process has converted it */
+		return r; /* the read failed, or another process has already converted the store */
 	if (step == MOVING)
 		return move(fd) == 0 ? 0 : failed(path, "replacing the store's superblock", 0);
 	r = verify(fd, path, old);

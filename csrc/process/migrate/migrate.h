@@ -23,7 +23,8 @@
 
 #include "segment/layout.h"
 
-/* Returns whether the store has a convertible layout or an interrupted conversion. `plan` is the start of the file. */
+/* Returns whether pm_migrate can convert the store: it has a supported older layout, or its conversion was interrupted.
+ * `plan` is the header read from the start of the file. */
 bool pm_migrate_supports(const pm_plan *plan);
 
 /* Converts the store in `fd`, which must be this process's only descriptor for the file. The caller holds the directory
@@ -31,8 +32,8 @@ bool pm_migrate_supports(const pm_plan *plan);
  * client of the older build has it open. BAD_SEGMENT, NO_SPACE, NO_MEMORY and SYSTEM leave the old store unchanged. */
 int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns);
 
-/* Marks a store with an older layout as destroyed, so that its clients notice. Returns whether it spills; if so, `plan`
- * and `spill` describe its spill directories. */
+/* Marks a store with an older layout as destroyed, so that its clients notice. Returns true if the store has spill
+ * directories, and then fills `plan` and `spill` so that the caller can locate them. */
 bool pm_migrate_destroy(int fd, pm_plan *plan, pm_spill *spill);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "process/migrate/layout5.h"
 
-/* Returns whether this is a valid layout 5 plan. Checks every field. */
+/* Returns whether `plan` (the header with a store's sizes and offsets) is valid for layout 5. Checks every field. */
 bool pm5_plan_is_valid(const pm5_plan *plan);
 
 /* Checksums of a sealed entry, of its disk location, and of a store's spill settings. */

@@ -29,8 +29,8 @@ void pm_migrate_plan(const pm5_plan *from, pm_plan *to) {
 	to->page = PM_PAGE;
 	to->fingerprint = pm_fingerprint();
 	to->capacity = from->capacity;
-	/* Limit growth to a multiple of the current capacity. The room for growth is a hole before the tables, and counts
-	 * towards the file's apparent size. */
+	/* Limit growth to a multiple of the current capacity, because the room for growth is a hole in the file (between the
+	 * heap and the tables) and adds to the file's apparent size. */
 	to->capacity_limit = from->capacity * GROWTH < PM_MAX_CAPACITY ? from->capacity * GROWTH : PM_MAX_CAPACITY;
 	to->first_objects = from->max_objects;
 	to->max_objects = pm_plan_slots(to, from->max_objects);
@@ -66,7 +66,7 @@ static void convert_entry(const pm5_plan *plan, const pm5_entry *from, pm_entry 
 	to->made_s = from->made_s;
 	to->reserves = from->reserves;
 	to->cold = from->cold;
-	/* Carry a bad checksum over as a bad checksum, so that the rebuild quarantines the entry. */
+	/* If the old checksum was wrong, write a wrong new one too, so that the damaged object is still detected later. */
 	uint32_t check = pm_entry_checksum(to);
 	to->check = from->check == pm5_entry_check(from) ? check : ~check;
 }
@@ -96,7 +96,7 @@ void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
 	to->path_hash = from->path_hash;
 }
 
-/* Epochs are preserved, so that a {slot, epoch} pair never identifies two processes. */
+/* Keeps only the epoch (the slot's reuse counter), so that a {slot, epoch} pair never identifies two processes. */
 static void convert_client(const pm5_client *from, pm_client_record *to) {
 	memset(to, 0, sizeof *to);
 	to->epoch = from->epoch;
@@ -198,7 +198,8 @@ static int convert_spill(int fd, const pm5_plan *old, pm_plan *plan, batch *b) {
 	return convert_files(fd, old, plan, b);
 }
 
-/* Sets `damaged`, so that the first client rebuilds all derived data. */
+/* Writes the new superblock to the end of the file. Sets its `damaged` flag, so that the first client to open the store
+ * rebuilds the indexes and lists, which are not converted. */
 static int convert_superblock(int fd, const pm5_superblock *from, pm_plan *plan) {
 	_Static_assert(PM_TOMBSTONES == PM5_TOMBSTONES, "tombstones");
 	pm_superblock *to = aligned_alloc(64, sizeof *to);

@@ -5,11 +5,12 @@
 #include "segment/layout.h"
 #include "process/migrate/layout5.h"
 
-/* Computes the plan of the converted store. The heap stays in place, and the tables follow the end of the old file. */
+/* Computes the sizes and offsets of the converted store. The heap stays in place, followed by room for it to grow and
+ * then by the new tables. */
 void pm_migrate_plan(const pm5_plan *from, pm_plan *to);
 
-/* Writes all tables, and stages the new superblock at the end of the file. The space must already be reserved. Returns
- * 0, or -1 with errno. */
+/* Writes the converted tables, and a temporary copy of the new superblock at the end of the file. The caller must have
+ * reserved the space. Returns 0, or -1 with errno. */
 int pm_migrate_tables(int fd, const pm5_superblock *from, const pm_plan *plan);
 
 /* Converts a store's spill settings and counters. */
