@@ -14,7 +14,7 @@
 /* Arranges for this thread to be woken when it can send or receive. */
 static void await_change(plasmid_store *store, const pm_channel *channel) {
 	pm_listen(store, pm_session_key(store->client, store->session));
-	/* Also poll for dead processes, because the death of a sender or receiver frees its messages or rows. */
+	/* Also poll for dead processes: cleaning up after a dead sender or receiver may unblock this thread. */
 	if (channel->header->used != 0)
 		pm_watch_owners(store->client);
 }
@@ -45,8 +45,8 @@ PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structu
 
 /* ---- sending ------------------------------------------------------------------------------------------- */
 
-/* Small messages from one call share an object of up to this size, because the per-object overhead exceeds their
- * bytes. The object is removed with its last message. */
+/* Small messages that are sent in one call are packed into one object of up to this size, because an object's overhead
+ * would exceed a small message's size. The object is removed once all its messages are consumed. */
 #define BUNDLE_BYTES 16384u
 #define MSGPACK_BIN16 0xc5
 
@@ -56,8 +56,8 @@ enum may_send {
 	DISCARDED = 2 /* the message is accepted but not queued */
 };
 
-/* Resolves the channel and checks for room. Returns enum may_send, ENDED or an error. On YES, caps *count at the
- * number of free rows. */
+/* Fills *channel and checks whether it has room. Returns an enum may_send, PLASMID_CHANNEL_ENDED or an error. On YES,
+ * lowers *count to the number of messages that fit. */
 static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, pm_channel *channel,
                         uint32_t *count) {
 	int32_t r = pm_channel_of(store, structure, channel);
@@ -86,12 +86,12 @@ static uint32_t end_of(const plasmid_store *store, uint32_t at) {
 /* Consecutive messages in the exchange that are stored as one object. */
 typedef struct bundle {
 	uint32_t count;
-	uint32_t from, to; /* the object's bytes in the exchange */
+	uint32_t from, to; /* start and end offset of the object's bytes in exchange.data */
 } bundle;
 
-/* Bundles up to `max` messages, starting with the valid one at `at`. A bundle of several is encoded as a MessagePack
- * byte array, so that it is a valid value like any other object. The array's header overwrites unused bytes before the
- * first message. */
+/* Groups up to `max` messages into one object, starting with the already validated message at offset `at`. Several
+ * messages get a MessagePack byte array header, so that the object decodes like any other. That header overwrites
+ * unused bytes before the first message. */
 static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t max) {
 	bundle found = {.count = 1, .from = at + (uint32_t)sizeof(plasmid_message), .to = end_of(store, at)};
 	for (bool has_bytes = found.to > found.from; has_bytes && found.count < max; found.count++) {
@@ -127,7 +127,7 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 	r = pm_space_take(client, layout.granules, layout.align, &slot, &node, locked);
 	if (r != 0)
 		return r;
-	/* The lock may have been released meanwhile. */
+	/* Check for room again, because pm_space_take may have released the lock. */
 	r = may_send(store, structure, sender, &channel, count);
 	if (r != YES) {
 		pm_space_return(client, slot, node);

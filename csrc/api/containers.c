@@ -11,8 +11,8 @@
 #define FIND_SLOTS 512u       /* slots scanned per call, which bounds the time under the lock */
 #define FIND_REFERENCES 8192u /* refs compared per call; a longer list continues in the next call */
 
-/* Returns true if the object in slot cursor[0] contains `id`. Starts at reference cursor[1], compares at most *budget
- * references, and advances the cursor. */
+/* Returns true if the object in slot cursor[0] contains a ref to `id`. Starts at the ref with index cursor[1], compares
+ * at most *budget refs, and advances the cursor. */
 static bool find_reference(const pm_client *client, const uint32_t id[4], uint32_t *cursor, uint32_t *budget) {
 	const pm_entry *entry = pm_entry_at(client, cursor[0]);
 	uint32_t state = pm_state_of(entry), linked = entry->linked, at = cursor[1];

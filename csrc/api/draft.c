@@ -19,7 +19,7 @@
 #include "object/holders/token.h"
 #include "segment/view_mapping.h"
 
-#define COPY_LOCKED_BYTES 4096u /* up to this size, copying is faster than releasing and retaking the lock */
+#define COPY_LOCKED_BYTES 4096u /* up to this size, copying under the lock is cheaper than unlocking for it */
 #define FULFILLED_PER_LOCK 64u
 
 /* Copies the item's in-band bytes and buffers into the draft. A buffer without a source address is left for the caller
@@ -52,8 +52,8 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 	return r;
 }
 
-/* Creates a draft and returns its token. The token is allocated first, so that running out of memory cannot leave a
- * CREATED object behind. */
+/* Creates a draft and returns its token. The token is allocated before the object, so that running out of memory cannot
+ * leave an object that no token refers to. */
 static int32_t create(plasmid_store *store, plasmid_item *item) {
 	pm_client *client = store->client;
 	pm_object_layout layout;
@@ -104,8 +104,8 @@ static int32_t create(plasmid_store *store, plasmid_item *item) {
 
 PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 	int32_t r = create(store, item);
-	/* An object larger than the heap hit the disk limit. Drop the disk copies of objects that are also in memory, then
-	 * retry. */
+	/* SPILL_LIMIT means that the object is too large for the heap, and that its file would exceed the disk limit. Free
+	 * disk space by dropping the disk copies of objects that are also in memory, then retry. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = create(store, item);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)
@@ -113,7 +113,7 @@ PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 	return r;
 }
 
-/* Resolves a draft's token. Errors: NOT_DRAFT, ALREADY_SEALED. Requires the lock. */
+/* Sets *at to the token with the number `draft`. Errors: NOT_DRAFT, ALREADY_SEALED. Requires the lock. */
 static int32_t draft_of(plasmid_store *store, uint32_t draft, pm_token **at) {
 	pm_client *client = store->client;
 	if (draft == 0 || draft >= client->tokens.high)
@@ -136,7 +136,8 @@ PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft) 
 	return 0;
 }
 
-/* Ends the draft's token. With a view, it is recycled only after the view's deallocator has run. */
+/* Invalidates the draft's token. If the draft has a view, the token's number can be reused only after the view's
+ * deallocator has run. */
 static void retire(pm_client *client, uint32_t draft, pm_token *at) {
 	pm_token_retire(client, draft);
 	if (!at->buffered)
@@ -153,7 +154,8 @@ static int32_t check_promised(const pm_client *client, const pm_token *at) {
 	return pm_fail(r, "the promised object was freed or lost before it was sealed");
 }
 
-/* Computes the checksum of an oversize draft and renames its file. Releases the lock in between. */
+/* Finishes the file of a draft that is too large for the heap: computes its checksum and renames it. Releases the lock
+ * during that work. */
 static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **at, bool *locked) {
 	pm_client *client = store->client;
 	uint32_t slot = (*at)->slot;
@@ -170,8 +172,8 @@ static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **a
 	return draft_of(store, draft, at);
 }
 
-/* Makes the draft's pages read-only before other processes can read them. If `sealed` is set, a seal follows, so this
- * also computes the checksum. Needs no lock, because only the owning store uses a draft. */
+/* Makes the draft's pages read-only before other processes can read them. If the caller is about to seal the draft
+ * (`sealed`), also computes its checksum. Needs no lock, because only the thread that created a draft uses it. */
 static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) {
 	if (draft == 0 || draft >= pm_load_relaxed(&store->client->tokens.high) || pm_usable(store) != 0)
 		return 0; /* the caller reports the error */
@@ -183,8 +185,8 @@ static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) 
 	return r;
 }
 
-/* After a promised object is sealed, drops its draft's lease. A copy of a remote object joins the list of droppable
- * copies. */
+/* Releases the draft's lease after a promised object was sealed. If the object is a copy of another node's object, also
+ * adds it to the list of copies that can be dropped to free space. */
 static void end_promised(pm_client *client, uint32_t slot) {
 	if (pm_promise_is_copy(client, slot) && pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED)
 		pm_promise_list(client, slot, PM_PROMISE_COPIES);
@@ -242,7 +244,8 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 	return r;
 }
 
-/* Fulfils a promise with a small payload. Requires the lock, and sets *locked to false if it was lost. */
+/* Writes and seals a small promised object. Requires the lock. Sets *locked to false if it released the lock and could
+ * not take it again. */
 static int32_t fulfil(pm_client *client, const plasmid_ref *ref, const uint8_t *from, uint32_t bytes, bool *locked) {
 	if (bytes > COPY_LOCKED_BYTES)
 		return pm_fail(PLASMID_E_INVALID, "a promised object of %u bytes needs a draft", bytes);

@@ -57,7 +57,8 @@ static int32_t not_pinned(void) {
 	return pm_fail(PLASMID_E_NOT_PINNED, "the pin of this exported ref has expired or was already adopted");
 }
 
-/* Returns the pin record identified by an exported ref, or 0. */
+/* Returns `pin` if that slot still holds a pin on the object `target`, and the pin's id starts with the words `first`
+ * and `second`. Otherwise returns 0. */
 static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin, uint32_t first, uint32_t second) {
 	if (pin == 0 || pin > pm_slots_used(client))
 		return 0;
@@ -66,8 +67,8 @@ static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin
 	return same && pm_pin_intact(record) && record->references == target ? pin : 0;
 }
 
-/* Returns true if the object has a plain pin: one from plasmid_pin, or a shared export pin that is not weak. pm_unpin
- * removes plain pins first. The pin held by a name and the pins of individual exported refs do not count. */
+/* Returns true if the object has a pin from plasmid_pin, or a shared export pin whose process is still running. These
+ * are the pins that pm_unpin removes first. A name's pin and the pins of single exported refs do not count. */
 static bool has_plain_pin(const pm_client *client, uint32_t target) {
 	return pm_entry_at(client, target)->pins != 0 || pm_pin_shared(client, target, false) != 0 ||
 	       pm_pin_shared(client, target, true) != 0;
@@ -90,7 +91,7 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	if (r == 0 && token == 0)
 		r = pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 	if (r == 0) {
-		/* Add the handle first, so that a crash between the two steps leaves the pin intact. */
+		/* Add the handle before removing the pin, so that a crash in between leaves the object pinned. */
 		pm_handle_add(client, target);
 		if (pin != 0)
 			pm_pin_end(client, record);

@@ -1,4 +1,4 @@
-/* holders.c - lists the holders of a whole store, summed up by process, and those of one object. */
+/* holders.c - reports what keeps objects in the store: totals per process, or the details for one object. */
 #include <stdlib.h>
 
 #include "object/eviction/policy.h"
@@ -10,7 +10,7 @@
 #include "object/holders/pin.h"
 #include "api/store.h"
 
-#define LIST_STEP 512u /* slots per critical section */
+#define LIST_STEP 512u /* table slots scanned each time the lock is taken */
 
 static void add(plasmid_hold_sum *sum, const pm_entry *entry, uint64_t extent_bytes) {
 	sum->count++;
@@ -33,7 +33,7 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 	if (entry->node == 0 || !pm_slot_is_object(pm_load(&entry->word)))
 		return;
 	uint64_t bytes = (uint64_t)client->nodes[pm_own_node(client, slot, entry->node)].size * PM_GRANULE;
-	/* A freed object still has its pin count, but only views keep its bytes. */
+	/* Count pins only for sealed objects: a freed object keeps its pin count, but its pins no longer retain it. */
 	if (pm_entry_pinned(entry) && pm_state_sealed(state))
 		add(&rows[0].leased, entry, bytes);
 	if (entry->contained > 0 && pm_state_sealed(state))
@@ -105,8 +105,8 @@ static void list_hold(hold_list *list, uint32_t pid, uint32_t kind, uint32_t tim
 		list->rows[list->count++] = (plasmid_hold_row){.pid = pid, .kind = kind, .count = times};
 }
 
-/* Adds a row for each client whose bit is set in `bits`. This client's count is `own`. Other clients' counts are
- * private to them, so each is reported as 1. */
+/* Adds a row for each client whose bit is set in `bits`. The row of this process gets the count `own`. All other rows
+ * get the count 1, because a process cannot see how many leases or handles another one has. */
 static void list_bits(const pm_client *client, uint64_t bits, uint32_t word, uint32_t kind, uint32_t own,
                       hold_list *list) {
 	for (; bits != 0; bits &= bits - 1) {
@@ -123,7 +123,7 @@ static void list_pins(const pm_client *client, const pm_entry *entry, hold_list 
 		uint64_t word = pm_load(&pm_entry_linked(client, slot)->word);
 		uint32_t pid = pm_word_creator(word) == 0 ? 0 : pm_creator_of(client, word)->pid, at = 0;
 		PM_VERIFY(count++ < client->super->pin_records);
-		/* A weak pin gets its own row, because it can be released at any time. */
+		/* A weak pin (one whose process has exited) gets its own row, because it can be released at any time. */
 		if (pm_pin_is_weak(pm_entry_at(client, slot)))
 			at = list->count;
 		while (at < list->count && (list->rows[at].pid != pid || list->rows[at].kind != PLASMID_HOLD_PIN))

@@ -27,7 +27,7 @@
 #include "api/store.h"
 #include "segment/write_fault.h"
 
-#define LIST_STEP 512u /* slots per critical section */
+#define LIST_STEP 512u /* table slots scanned each time the lock is taken */
 
 static uint64_t metadata_bytes(const pm_client *client) {
 	const pm_superblock *super = client->super;
@@ -158,7 +158,7 @@ static int32_t check(plasmid_store *store, bool repairs) {
 		return r;
 	r = pm_verify(store->client);
 	if (r == PLASMID_E_CORRUPT && repairs)
-		pm_store(&store->client->super->damaged, 1); /* the next call repairs it */
+		pm_store(&store->client->super->damaged, 1); /* makes the next call repair the store */
 	pm_unlock(store->client);
 	return r;
 }
@@ -193,7 +193,7 @@ PLASMID_API int32_t plasmid_reap(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
 		r = pm_reap_dead(store->client);
-	/* This removes the files that the dead clients were writing. */
+	/* Remove the spill files that the dead clients were writing. */
 	if (r > 0 && store->client->spill != NULL)
 		pm_file_table_remove_dead(store->client);
 	return r;

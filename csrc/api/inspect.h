@@ -1,10 +1,10 @@
-/* inspect.h - the row that describes an object. */
+/* inspect.h - describes an object for listings. */
 #ifndef PM_API_INSPECT_H
 #define PM_API_INSPECT_H
 
 #include "segment/client.h"
 
-/* Fills the row of the object in this slot. Requires the lock. */
+/* Fills `row` with the state, size, name and holder counts of the object in `slot`. Requires the lock. */
 void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row);
 
 #endif

@@ -1,4 +1,4 @@
-/* lease.c - leases large objects and all objects with refs, which are read in place. */
+/* lease.c - reads objects in place, under a lease. Used for large objects and for objects that contain refs. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,21 +26,21 @@
 #define MIN_PREFAULT_BYTES (32u << 20) /* objects of at least this size are prefaulted for their reader */
 #define MIN_GROUPS 16u                 /* with up to this many refs, each gets its own handle token */
 #define MAX_GROUP_REFS 64u             /* maximum number of refs that share one handle token */
-#define GROUP_BYTES (64u << 10)        /* larger objects get their own token, because a group retains all its objects */
-#define PREFETCH_AHEAD 32u             /* prefetch distance, in refs */
-#define REFS_PER_SECTION 8192u         /* the lock is yielded after this many refs */
+#define GROUP_BYTES (64u << 10)        /* maximum total size of the objects that share one handle token */
+#define PREFETCH_AHEAD 32u             /* how many refs ahead of the current one to prefetch */
+#define REFS_PER_SECTION 8192u         /* refs processed before letting other threads take the lock */
 
-/* Where an object's views point, if not into the heap. */
+/* The memory that an object's views point to. If both fields are 0, the views point into the heap. */
 typedef struct view_source {
-	uint32_t mapping; /* the file mapping of an oversize object, or 0 */
+	uint32_t mapping; /* index of the file mapping of an object that is too large for the heap, or 0 */
 	pm_private_copy *copy;
 } view_source;
 
 /* Which spilled objects a call may lease. */
 enum spilled_policy {
-	NONBLOCKING, /* an oversize object, if its file is mapped already */
-	OVERSIZE,    /* any oversize object */
-	ANY          /* any object: as a private copy if there is no space in the heap, or no free mapping */
+	NONBLOCKING, /* only objects too large for the heap, and only if their file is already mapped */
+	OVERSIZE,    /* only objects too large for the heap, which are read from their file */
+	ANY          /* all objects; those that cannot be read in place are copied to private memory */
 };
 
 /* Grows *rows to at least `bytes`. The memory belongs to the store and is valid until its next call. */
@@ -68,8 +68,8 @@ static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_sour
 	return payload;
 }
 
-/* Leases the object, or shares the private copy, for one view. Sets *token, and sets *payload to the address of the
- * object's first byte. */
+/* Takes the token for one view. The token holds a lease on the object, or a reference to its private copy if `source`
+ * has one. Sets *token, and sets *payload to the address of the object's first byte. */
 static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source *source, const uint8_t **payload,
                           uint32_t *token) {
 	pm_client *client = store->client;
@@ -87,7 +87,7 @@ static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source
 			"cannot map another view of an object that was written to: release such views, because each holds a copy");
 }
 
-/* Takes a lease for each buffer that has bytes. */
+/* Takes a lease for each non-empty buffer. */
 static int32_t lease_buffers(plasmid_store *store, uint32_t slot, const view_source *source, const uint8_t *from) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -110,15 +110,15 @@ static int32_t lease_buffers(plasmid_store *store, uint32_t slot, const view_sou
 	return 0;
 }
 
-/* Returns how many groups to divide a value's refs into; the refs of a group share one handle token. The caller must
- * allocate a buffer per token, so the count is kept low. More refs never give fewer groups. */
+/* Returns how many groups to divide a value's refs into; the refs of a group share one handle token. Groups are few,
+ * because the binding must allocate a buffer for each token. The result never decreases as `references` grows. */
 static uint32_t group_count(uint32_t references) {
 	uint32_t min = references < MIN_GROUPS ? references : MIN_GROUPS;
 	uint32_t count = (references + MAX_GROUP_REFS - 1) / MAX_GROUP_REFS;
 	return count < min ? min : count;
 }
 
-/* Takes one token for all objects of a group. Returns 0 if out of memory. */
+/* Takes a handle on each of the objects in `members`, and returns one token for all of them, or 0 if out of memory. */
 static uint32_t retain_group(plasmid_store *store, const uint32_t *members, uint32_t count) {
 	pm_client *client = store->client;
 	uint32_t token = pm_token_take(client, count == 1 ? PM_TOKEN_HANDLE : PM_TOKEN_GROUP, members[0], store->index);
@@ -188,7 +188,8 @@ static int32_t end_group(plasmid_store *store, ref_walk *walk) {
 	return 0;
 }
 
-/* Takes handles for the refs starting at walk->rows. Stops at the first group boundary after REFS_PER_SECTION refs. */
+/* Takes handles on the next batch of the object's refs, starting at index walk->rows. A batch ends with the first group
+ * that brings it to REFS_PER_SECTION refs. */
 static int32_t retain_some(plasmid_store *store, ref_walk *walk) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, walk->slot);
@@ -233,7 +234,8 @@ static int32_t yield_lock(pm_client *client, uint32_t slot, bool *locked) {
 	return r != 0 || pm_state_sealed(state) ? r : pm_state_code(state);
 }
 
-/* Like retain_references, but yields the lock between batches. A temporary handle retains the object meanwhile. */
+/* Takes handles on all of the object's refs in batches, and lets other threads take the lock between batches. A
+ * temporary handle keeps the object in the store meanwhile. */
 static int32_t retain_in_sections(plasmid_store *store, ref_walk *walk, bool *locked) {
 	pm_client *client = store->client;
 	uint32_t count = pm_entry_at(client, walk->slot)->references;
@@ -251,7 +253,8 @@ static int32_t retain_in_sections(plasmid_store *store, ref_walk *walk, bool *lo
 	return r;
 }
 
-/* Takes handles on the contained refs whose objects exist. If there are many, adjacent refs share a token. */
+/* Takes a handle on each object that this object refers to, skipping those that no longer exist. If there are many
+ * refs, adjacent ones share a token. */
 static int32_t retain_references(plasmid_store *store, ref_walk *walk, bool *locked) {
 	uint32_t count = pm_entry_at(store->client, walk->slot)->references;
 	if (count == 0)
@@ -259,7 +262,7 @@ static int32_t retain_references(plasmid_store *store, ref_walk *walk, bool *loc
 	return count <= REFS_PER_SECTION ? retain_some(store, walk) : retain_in_sections(store, walk, locked);
 }
 
-/* Drops the tokens of a call that failed midway, because the caller never sees them. */
+/* Releases the leases and handles that a failed call has already taken, because its caller never receives them. */
 static void end_rows(plasmid_store *store, uint32_t buffers, uint32_t references, bool locked) {
 	const plasmid_buffer_row *rows = store->rows;
 	const plasmid_reference_row *reference_rows = store->reference_rows;
@@ -340,7 +343,7 @@ static int32_t lease_copy(plasmid_store *store, uint32_t slot, bool *locked) {
 	return r;
 }
 
-/* Leases a SPILLED object. */
+/* Leases an object that is only on disk. Returns SPILLED if `policy` requires the caller to restore it first. */
 static int32_t lease_on_disk(plasmid_store *store, uint32_t slot, enum spilled_policy policy, bool *locked) {
 	if (!pm_oversize(store->client, pm_entry_at(store->client, slot)))
 		return policy == ANY ? lease_copy(store, slot, locked) : PLASMID_E_SPILLED;

@@ -42,18 +42,21 @@
 #include "process/sweep.h"
 #include "object/holders/token.h"
 
-#define STEPS_PER_SECTION 4096u        /* tokens and handles processed before yielding the lock */
-#define TOKENS_READ_PER_SECTION 65536u /* tokens read before yielding the lock, in a read-only scan */
-/* Tries to open, because a store may be destroyed between opening its file and attaching. */
+#define STEPS_PER_SECTION 4096u        /* tokens and handles released before letting others take the lock */
+#define TOKENS_READ_PER_SECTION 65536u /* tokens scanned before letting others take the lock */
+/* Maximum attempts to open a store. An attempt fails if the store is destroyed after its file was opened but before
+ * this process has attached to it. */
 #define ATTEMPTS 16
 
 static pm_once once = PM_ONCE_INIT;
 static pm_thread_key thread_key;
 
-/* Closed stores whose tokens are not ended yet, linked through `previous`. Under the registry's mutex. */
+/* Stores whose close timed out on the lock, so that their handles and drafts have yet to be released. Linked through
+ * `previous`, and guarded by the registry's mutex. */
 static plasmid_store *late_stores;
 
-/* Exchanges of closed stores, linked through their first bytes. Under the registry's mutex. */
+/* Free list of exchange buffers from closed stores. The first bytes of each point to the next. Guarded by the
+ * registry's mutex. */
 static plasmid_exchange *spare_exchanges;
 
 /* ---- threads and forks -------------------------------------------------------------------------- */
@@ -155,7 +158,8 @@ static bool detach_unused(pm_client *client) {
 static int32_t end_tokens(plasmid_store *store);
 static int32_t close_store(plasmid_store *store, bool by_notifier);
 
-/* Returns true if views read through the store still exist. They keep a dropped store open. */
+/* Returns true if any view that was read through this store still exists. While one does, the store is not closed
+ * automatically, even if the application has dropped it. */
 static bool has_views(const plasmid_store *store) {
 	pm_client *client = store->client;
 	bool found = false;
@@ -207,8 +211,8 @@ static void end_late_store(plasmid_store *store) {
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
-/* Finishes closes that could not take the lock in time, and closes stores that were dropped. The notifier thread
- * calls this. */
+/* Finishes the plasmid_close calls that timed out on the lock, and closes the stores that the application dropped
+ * without closing them. Runs on the notifier thread. */
 static void end_late(pm_client *client) {
 	for (;;) {
 		bool more = false;
@@ -228,7 +232,7 @@ static void end_late(pm_client *client) {
 	}
 }
 
-/* Attaches a new client, which has its segment open already. Under the registry's mutex. */
+/* Attaches a new client to its segment, which is already open. Requires the registry's mutex. */
 static int32_t attach_client(pm_client *client, const plasmid_options *options) {
 	client->repair = pm_repair;
 	client->notifier.detach_unused = detach_unused;
@@ -254,8 +258,8 @@ static int32_t attach_client(pm_client *client, const plasmid_options *options) 
 	return r;
 }
 
-/* If this process already has the store open, checks whether its file was unlinked. The thread that opened it would
- * notice only later. */
+/* If this process already has the store open, checks now whether its file was deleted or truncated, so that the new
+ * open does not reuse a client of a file that is gone. */
 static void check_file_of(const char *directory, const char *name) {
 	char *path = NULL;
 	if (pm_segment_path(directory, name, &path) != 0)
@@ -268,7 +272,8 @@ static void check_file_of(const char *directory, const char *name) {
 	free(path);
 }
 
-/* Returns this process's client of the named segment, and attaches one if there is none. Under the registry's mutex. */
+/* Returns this process's client of the named segment, and attaches one if there is none. Requires the registry's
+ * mutex. */
 static int32_t client_for(const char *directory, const char *name, const plasmid_options *options, pm_client **client) {
 	int32_t r = PLASMID_E_DESTROYED;
 	check_file_of(directory, name);
@@ -324,7 +329,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a store");
 	}
 	store->wake_socket = -1;
-	/* clearing `data` would touch pages that many stores never use */
+	/* Clear only the fields before `data`: clearing that too would touch pages that many stores never use. */
 	memset(exchange, 0, offsetof(plasmid_exchange, data));
 	store->client = client;
 	client->registration.refs++;
@@ -335,7 +340,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	store->next = client->stores.first;
 	client->stores.first = store;
 	pm_notify_sockets_changed(client);
-	pm_store_relaxed(&client->stores.count, client->stores.count + 1); /* read without the mutex by waiting event loops */
+	pm_store_relaxed(&client->stores.count, client->stores.count + 1); /* atomic: event loops read it without the mutex */
 	pm_store(&client->closing, 0);
 	pm_store(&client->records[client->slot].state, PM_CLIENT_ACTIVE);
 	pm_thread_set(thread_key, store);
@@ -394,7 +399,8 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	return r == 0 && copied && (options->flags & PLASMID_OPEN_WARN) != 0 ? PLASMID_COPIED_IN_USE : r;
 }
 
-/* Ends the store's tokens except for leases, which last as long as their views. */
+/* Releases the store's handles, drafts and subscriptions. Leases are left alone, because they last as long as their
+ * views. */
 static int32_t end_tokens(plasmid_store *store) {
 	pm_client *client = store->client;
 	if (pm_load(&client->refused) != 0)
@@ -412,7 +418,7 @@ static int32_t end_tokens(plasmid_store *store) {
 			if (r != 0)
 				return r;
 		}
-		/* Check `store` first: other stores may be modifying their tokens' other fields without the lock. */
+		/* Test `at->store` first: the thread that owns a token may be changing its other fields without the lock. */
 		if (at->store != store->index || at->slot == 0 || at->kind == PM_TOKEN_FREE || at->kind == PM_TOKEN_LEASE ||
 		    at->kind == PM_TOKEN_COPY)
 			continue;
@@ -439,8 +445,8 @@ static void remove_store(plasmid_store *store) {
 		}
 }
 
-/* Handles the closing of the client's last store. Returns true if the caller must detach the client, or false if it
- * lingers. Requires the registry's mutex. */
+/* Handles the closing of the client's last store. Returns true if the caller must detach the client now, or false if
+ * the notifier thread will do so once all tokens are released. Requires the registry's mutex. */
 static bool close_last(pm_client *client, bool by_notifier) {
 	if (!by_notifier && pm_load(&client->tokens.live) == 0)
 		return true;

@@ -15,8 +15,8 @@
 #include "spill/victims.h"
 
 #define MAX_OBJECTS 64u                /* objects verified per call */
-#define MAX_SLOTS 4096u                /* scanned per critical section */
-#define MAX_BYTES (uint64_t)(64 << 20) /* a call stops adding objects once they reach this size */
+#define MAX_SLOTS 4096u                /* table slots scanned per call, under the lock */
+#define MAX_BYTES (uint64_t)(64 << 20) /* a call stops once it has listed this many payload bytes */
 
 typedef struct subject {
 	uint64_t word, sum, bytes;
@@ -58,9 +58,9 @@ static void discard(pm_client *client, uint32_t slot) {
 		pm_quarantine(client, slot);
 }
 
-/* Reports an object whose checksum did not match, and discards it if `repairs` is set. Returns 1 after filling `row`, 0
- * if the object has changed since it was listed, or an error. Sets *on_disk if the object could fall back to its copy
- * in a spill file. In that case it is discarded only if `last` is set. */
+/* Handles an object whose checksum did not match. Returns 1 after describing it in `row`, 0 if it has changed since it
+ * was listed, or an error. Sets *on_disk if a spill file has a usable copy of it. If `repairs` is set, discards the
+ * object, unless it has such a copy and this is not the `last` attempt. */
 static int32_t report(plasmid_store *store, const subject *at, bool repairs, bool last, plasmid_object_row *row,
                       bool *on_disk) {
 	pm_client *client = store->client;

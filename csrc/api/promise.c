@@ -15,9 +15,9 @@
 #include "segment/entry.h"
 #include "segment/waiters.h"
 
-#define ROWS_PER_SECTION 128u /* rows per critical section; each may need a scan of all tombstones */
-#define SCAN 4096u            /* slots per critical section */
-#define FAILURE_MS 250u       /* waiters get the last failure for this long before a new request is made */
+#define ROWS_PER_SECTION 128u /* rows handled per hold of the lock; few, as each may scan all freed ids */
+#define SCAN 4096u            /* table slots scanned per hold of the lock */
+#define FAILURE_MS 250u       /* after a failed fetch, calls return its error for this long before retrying */
 #define UNTRIED 1             /* status of a row that has not been processed yet */
 
 /* ---- promise --------------------------------------------------------------------------------------- */
@@ -53,7 +53,8 @@ static int32_t create_entry(pm_client *client, const plasmid_remote *row, uint32
 	return 0;
 }
 
-/* Takes a handle on the object in `slot`. If it is a local promise, makes this client responsible for it. */
+/* Takes a handle on the object in `slot`. If the object has yet to be created on this node, this client becomes
+ * responsible for creating it. */
 static int32_t take_handle(plasmid_store *store, uint32_t slot, plasmid_remote *row) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -72,7 +73,8 @@ static int32_t take_handle(plasmid_store *store, uint32_t slot, plasmid_remote *
 	return 0;
 }
 
-/* Takes a handle on the row's object, promising the object first if it is not in the store. Returns 0 or an error. */
+/* Takes a handle on the row's object. If the object is not in the store, first adds a PROMISED entry for it. Returns 0
+ * or an error. */
 static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) {
 	pm_client *client = store->client;
 	bool is_home = row->home.node == client->plan.generation;
@@ -89,7 +91,7 @@ static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) 
 	return r != 0 ? r : take_handle(store, slot, row);
 }
 
-/* Processes some rows in one critical section. */
+/* Calls `promise` for each of `count` rows, taking the lock only once. */
 static int32_t promise_some(plasmid_store *store, plasmid_remote *rows, uint32_t count) {
 	bool locked = true;
 	int32_t r = pm_enter_call(store);
@@ -122,7 +124,7 @@ PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, 
 	return first;
 }
 
-/* The id is new, so there is no need to look it up first. */
+/* Unlike plasmid_promise, this needs no lookup, because it generates a new id. */
 PLASMID_API int32_t plasmid_promise_new(plasmid_store *store) {
 	pm_client *client = store->client;
 	plasmid_remote row = {0};
@@ -149,7 +151,8 @@ PLASMID_API int32_t plasmid_promise_new(plasmid_store *store) {
 
 /* ---- requests -------------------------------------------------------------------------------------- */
 
-/* Requests the object if needed. Returns 1 if it may arrive, or the error that prevents it. */
+/* Asks the server to fetch a promised object, unless the object is local or was already requested. Returns 1 if the
+ * object may still arrive, or else the error that prevents that. */
 static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 	const pm_promise *promise = pm_promise_at(client, slot);
 	if (promise->failure != 0 && (uint32_t)pm_monotonic_ms() - promise->failed_ms < FAILURE_MS)
@@ -163,8 +166,8 @@ static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 	return 1;
 }
 
-/* Returns true if a local process will create the object, so there is nothing to request. Lock-free: a failure that
- * is recorded later notifies the waiters. */
+/* Returns true if a local process will create the object, so there is nothing to fetch. This needs no lock: a process
+ * that records a failure after this check also wakes the waiters. */
 static bool is_local_promise(const pm_client *client, const pm_snapshot *snapshot) {
 	const pm_promise *promise = &client->promises[snapshot->slot];
 	return pm_promise_intact(client, snapshot->slot) && pm_load_relaxed(&promise->node) == 0 &&
@@ -265,7 +268,7 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
 	return count;
 }
 
-/* Finds a promised object, fulfilled or not. */
+/* Finds an object that started out as a promise, whether or not its bytes have arrived. Fails for any other object. */
 static int32_t locate_promised(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found) {
 	int32_t r = pm_locate_retainable(client, slot, id, found);
 	if (r == 0 && !pm_entry_at(client, *found)->promised)

@@ -24,10 +24,10 @@
 #include "process/notifier.h"
 #include "segment/map_for_write.h"
 
-#define COPY_LOCKED_BYTES 4096u    /* up to this size, copying is faster than releasing and retaking the lock */
-#define MAP_AHEAD_BYTES (4u << 20) /* size at which prefaulting on a second thread saves more than its wake-up costs */
+#define COPY_LOCKED_BYTES 4096u    /* up to this size, copying under the lock is cheaper than unlocking for it */
+#define MAP_AHEAD_BYTES (4u << 20) /* from this size on, a second thread prefaults the pages during the copy */
 
-/* Adds the handle for an already allocated token, and returns the object's ref. */
+/* Counts a handle on the object, and writes the object's ref to *ref. The caller has already allocated the token. */
 static void add_handle(pm_client *client, uint32_t slot, plasmid_ref *ref) {
 	pm_handle_add(client, slot);
 	pm_ref_of(client, slot, ref);
@@ -59,8 +59,8 @@ static uint32_t put_reserved(plasmid_store *store, uint32_t granules, uint32_t b
 	                                      : pm_preallocation_put(store, granules, bytes);
 }
 
-/* Puts a small object under the lock. Not inlined, so that the lock-free path avoids the cost of an unwind point
- * (segment/lock.h). */
+/* Puts a small object under the lock. Not inlined, so that its lock-free caller does not pay for the error recovery
+ * setup that taking the lock needs (PM_UNWIND_POINT in segment/lock.h). */
 static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	const plasmid_item item = {.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes};
 	pm_object_layout layout;
@@ -84,8 +84,8 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	return r;
 }
 
-/* Slow path of plasmid_put_small. A store with checksums can still put lock-free here, into a preallocated entry. Any
- * other store takes the lock. */
+/* Slow path of plasmid_put_small. Tries a preallocated entry again, because the fast path skips those if the store has
+ * checksums. If there is none, puts under the lock. */
 static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	uint32_t token = preallocated ? put_reserved(store, pm_inband_granules(bytes), bytes) : 0;
 	return token != 0 ? (int32_t)token : put_small_locked(store, bytes, preallocated);
@@ -116,8 +116,8 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes) {
 	return token != 0 ? (int32_t)token : put_small_slow(store, bytes, preallocated);
 }
 
-/* Aborts the first `made` objects, which are CREATED. If the lock is not held, releases their tokens so that the
- * next locked call aborts them. */
+/* Aborts the drafts of the first `made` items. If the lock is not held, only queues their tokens; the next call that
+ * takes the lock then aborts them. */
 static void abort_drafts(pm_client *client, const plasmid_item *items, uint32_t made, bool locked) {
 	for (uint32_t i = 0; i < made; i++)
 		pm_token_drop(client, items[i].token, locked);
@@ -134,7 +134,8 @@ static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	return PLASMID_E_NAME_TAKEN;
 }
 
-/* Creates a draft for each item. Its token later becomes the handle, so nothing can fail after the seal. */
+/* Creates a draft for each item. A draft's token is later reused for the object's handle, so that no allocation can
+ * fail once the object is sealed. */
 static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t count, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
 	for (uint32_t i = 0; i < count; i++) {
@@ -173,8 +174,8 @@ static void write_payload(pm_client *client, uint32_t slot, const plasmid_item *
 	}
 	pm_destination destination = pm_destination_of(client, slot);
 	uint64_t at = (uint64_t)(destination.to - client->heap_writable), warm = destination.cold;
-	/* Faulting pages in takes as long as copying, so the notifier thread prefaults in parallel. It skips the first
-	 * quarter because it needs time to start. */
+	/* Page faults take as long as the copy itself, so the notifier thread prefaults the pages in parallel. It starts a
+	 * quarter of the way in, because the copy gets that far before the thread wakes up. */
 	destination.is_unmapped = warm >= MAP_AHEAD_BYTES && !pm_is_mapped_for_write(client, at + warm / 2);
 	if (destination.is_unmapped)
 		pm_prefault(client, PM_AHEAD_WRITE, at + warm / 4, warm - warm / 4);
@@ -202,8 +203,8 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Prepares the drafts for sealing. Retains their contained refs, which may release the lock, then checks that each
- * draft can be sealed under its name. Leaves the last draft's name claim in `claim`. */
+/* Prepares the drafts for sealing. First retains the objects that they refer to, which may release the lock. Then
+ * checks that each draft can take its name, and leaves the result for the last draft in `claim`. */
 static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
 		int32_t r = pm_retain_children(client, items[i].ref.slot, locked);
@@ -238,8 +239,8 @@ static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, p
 	}
 }
 
-/* Checks the part of a plasmid_put_if condition that compares a word of a shared structure. Returns 0 if the word is at
- * most the condition's maximum. */
+/* Checks the structure part of a plasmid_put_if condition. Returns 0 if the given word of the shared structure has not
+ * exceeded the condition's maximum, and NAME_TAKEN if it has. */
 static int32_t check_word(const plasmid_store *store) {
 	const pm_put_condition *condition = &store->condition;
 	int32_t r;
@@ -290,7 +291,8 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 	return r;
 }
 
-/* Writes large objects without the lock. Not inlined, so that small puts avoid the cost of a second unwind point. */
+/* Writes large objects without the lock, then takes it and seals them. Not inlined, so that small puts do not pay for
+ * the error recovery setup of a second pm_lock (PM_UNWIND_POINT in segment/lock.h). */
 static __attribute__((noinline)) int32_t write_unlocked(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	pm_client *client = store->client;
 	int32_t written = write_all(client, items, count);
@@ -324,8 +326,8 @@ static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 }
 
-/* Puts one small object without buffers and refs, such as a value with a name. It needs no draft, which shortens the
- * critical section. */
+/* Puts one small object that has no buffers or refs; it may have a name. This skips the draft, so it holds the lock for
+ * less time than put_many. */
 static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	pm_client *client = store->client;
 	pm_object_layout layout;
@@ -370,8 +372,8 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	int32_t r = count == 1 && is_small(items) ? put_one(store, items) : put_many(store, items, count);
-	/* An object larger than the heap hit the disk limit. Drop the disk copies of objects that are also in memory, then
-	 * retry. */
+	/* SPILL_LIMIT means that an object is too large for the heap, and that its file would exceed the disk limit. Free
+	 * disk space by dropping the disk copies of objects that are also in memory, then retry. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = put_many(store, items, count);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)

@@ -16,7 +16,8 @@ static bool needs_lease(const pm_snapshot *snapshot) {
 	       (snapshot->buffers != 0 && snapshot->bytes >= PM_LARGE_BYTES);
 }
 
-/* Sanity-checks a lock-free snapshot. Failure means that it mixes two objects or that the store is corrupt. */
+/* Returns true if the snapshot's location and sizes are within bounds. If they are not, either the entry was reused
+ * while it was being read without the lock, or the store is corrupt. */
 static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
 	return (uint64_t)snapshot->start * PM_GRANULE + snapshot->bytes <= client->size.heap_mapped &&
 	       snapshot->inband + (uint64_t)snapshot->buffers * sizeof(pm_buffer) <= snapshot->bytes;
@@ -28,13 +29,13 @@ static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
 static __attribute__((noinline, cold)) int32_t outside(const pm_client *client, const pm_snapshot *snapshot) {
 	if (!pm_snapshot_valid(client, snapshot))
 		return CHANGED;
-	pm_store(&client->super->damaged, 1); /* the next call that takes the lock quarantines it */
+	pm_store(&client->super->damaged, 1); /* the next call that takes the lock quarantines the object */
 	return pm_fail(PLASMID_E_CORRUPT, "the object in slot %u has a corrupt location or size, and is lost",
 	               snapshot->slot);
 }
 
-/* Copies an object under the lock, through the writable mapping. Used once the read-only mapping may show zeros in
- * place of the file's pages (recovery/truncation.h). */
+/* Copies an object under the lock, through the writable mapping. Used once the fault handler has mapped zero pages into
+ * the read-only mapping, which may then hide an object's bytes (see "hole" in recovery/truncation.h). */
 static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, const pm_snapshot *snapshot,
                                                            uint8_t *to) {
 	int32_t r = pm_lock(client);
@@ -50,8 +51,8 @@ static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, co
 	return r != 0 ? r : (int32_t)snapshot->bytes;
 }
 
-/* Copies the object of a snapshot. Returns its length, LARGE, CORRUPT or CHANGED. Inlined into each caller, like
- * `peek`, because a call would make reading a small object 10% slower. */
+/* Copies the object that `snapshot` describes to `to`. Returns its length, LARGE, CORRUPT or CHANGED. Always inlined,
+ * because a function call would make reading a small object 10% slower. */
 static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_snapshot *snapshot,
                                                               uint8_t *to) {
 	if (needs_lease(snapshot))
@@ -66,8 +67,8 @@ static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client,
 	return (int32_t)snapshot->bytes;
 }
 
-/* Returns the result of peeking at an object on disk: LARGE if it is oversize and so is read in place, otherwise
- * SPILLED. Returns CHANGED if the snapshot is stale. */
+/* Returns the error for peeking at an object on disk: LARGE if it is too large for the heap, so that the caller leases
+ * it from its file, or else SPILLED. Returns CHANGED if the snapshot is stale. */
 static __attribute__((noinline, cold)) int32_t spilled_code(const pm_client *client, const pm_snapshot *snapshot) {
 	bool oversize = pm_oversize(client, pm_entry_at(client, snapshot->slot));
 	return !pm_snapshot_valid(client, snapshot) ? CHANGED : oversize ? PLASMID_E_LARGE : PLASMID_E_SPILLED;
@@ -80,7 +81,7 @@ static inline __attribute__((always_inline)) int32_t peek(plasmid_store *store, 
 	/* The loop repeats only if the object was removed, spilled or restored meanwhile. */
 	do {
 		r = pm_lookup_inline(client, slot, id, snapshot);
-		/* copy_out copies the snapshot's length too, so a concurrent change cannot overflow `to`. */
+		/* copy_out uses the length that is checked here, so a concurrent change of the object cannot overflow `to`. */
 		if (r == 0 && space < PLASMID_DATA_BYTES && !needs_lease(snapshot) && snapshot->bytes > space)
 			return NO_SPACE;
 		if (r == 0)
@@ -116,7 +117,7 @@ PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes)
 		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	if (r != 0)
 		return r;
-	/* If the name is bound to another object before the copy, the lookup is repeated. */
+	/* Repeat the lookup if the name is rebound before the object has been copied. */
 	do {
 		r = pm_lookup_name(client, exchange->name, name_bytes, &snapshot);
 		if (r != 0 && r != PLASMID_E_SPILLED)
@@ -228,7 +229,7 @@ PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_byte
 	const uint8_t *name = store->exchange->name;
 	uint32_t slot = pm_index_find_name(client, name, name_bytes, pm_name_hash(client, name, name_bytes));
 	bool reserved = false;
-	/* A put in progress also has a draft token, but without a buffer. */
+	/* Only drafts with a buffer count. A put in progress has a draft token too, but no buffer. */
 	for (uint32_t i = 1; slot != 0 && i < client->tokens.high && !reserved; i++) {
 		const pm_token *at = pm_token_at(client, i);
 		reserved = at->kind == PM_TOKEN_DRAFT && at->slot == slot && pm_load(&at->buffered) != 0;

@@ -41,7 +41,8 @@ PLASMID_API int32_t plasmid_watch_room(plasmid_store *store) {
 	return plasmid_watch_space(store);
 }
 
-/* A draft's view now holds its own lease, so callers no longer need to announce that it is going away. */
+/* Callers used to pass `leaving` before releasing a draft's view. That is now an error: the view holds its own lease,
+ * so it can be released at any time. */
 PLASMID_API int32_t plasmid_unview(plasmid_store *store, uint32_t draft, uint32_t leaving) {
 	if (leaving != 0)
 		return pm_fail(PLASMID_E_INVALID, "plasmid_unview is retired: release the draft's view without calling it");

@@ -126,7 +126,7 @@ static void release(uint64_t number) {
 	if (__builtin_expect(pm_load_relaxed(&at->shared) == PM_TOKEN_SHARED, 0) &&
 	    pm_exchange(&at->shared, PM_TOKEN_DETACHED) == PM_TOKEN_SHARED) {
 		pm_store_relaxed(&client->has_detached, true);
-		return; /* the other buffer ends the token */
+		return; /* two buffers share this token, and the other one is still alive */
 	}
 	pm_token_push_released(client, (uint32_t)number, at);
 	/* All of the client's stores are closed, so wake the notifier thread to process the token. This takes no lock. */
@@ -172,8 +172,8 @@ static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
 	return 0;
 }
 
-/* Ends a token. If the store is closed, the client may detach as soon as the token ends, so this takes the
- * registry's mutex. `closed` cannot change meanwhile, because only the store's own thread closes it. */
+/* Releases a token. If the store is already closed, holds the registry's mutex, because releasing the last token lets
+ * the notifier thread detach the client. `closed` cannot change meanwhile: only the store's own thread closes it. */
 static int32_t end_safely(plasmid_store *store, uint32_t token, bool recycle) {
 	if (pm_load(&store->closed) == 0)
 		return end_token(store, token, recycle);

@@ -11,14 +11,14 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
-/* How long a check that the server is alive stays cached; the check costs two system calls. If the server dies
- * meanwhile, waiters are notified when it is reaped. */
+/* How long to cache the fact that the server is alive, because checking costs two system calls. If the server dies
+ * within that time, the process that cleans up after it wakes the waiters. */
 #define SEEN_NS 200000u
 
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text) {
 	char reload[64];
 	if (strcmp(text, "RELOADING=1") == 0) {
-		/* systemd ignores a reload that seems older than its own request. */
+		/* systemd ignores a reload notification unless its timestamp is later than systemd's reload request. */
 		snprintf(reload, sizeof reload, "%s\nMONOTONIC_USEC=%" PRIu64, text, pm_monotonic_ns() / 1000u);
 		text = reload;
 	}
@@ -59,7 +59,7 @@ static void set_server(pm_client *client, uint32_t serves) {
 		pm_notify_all(client);
 	}
 	pm_store_relaxed(&own->serves, serves);
-	pm_notifier_wake(client); /* a server's notifier thread polls for dead clients */
+	pm_notifier_wake(client); /* the thread polls for dead clients while this process is the server */
 }
 
 void pm_server_end(pm_client *client) {

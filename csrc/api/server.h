@@ -1,4 +1,4 @@
-/* server.h - the store's server, as seen by other calls. */
+/* server.h - lets other calls check for the store's server (plasmid serve), or give up that role. */
 #ifndef PM_API_SERVER_H
 #define PM_API_SERVER_H
 

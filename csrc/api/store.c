@@ -11,12 +11,13 @@
 #include "object/eviction/policy.h"
 #include "object/holders/token.h"
 
-#define REFS_PER_CALL 64u  /* refs of removed containers released per call */
+#define REFS_PER_CALL 64u  /* each call releases up to this many refs that removed objects contained */
 #define SLOTS_PER_CALL 16u /* debug builds verify the store once every (slots in use / this) calls */
 
 #define TOUCH_WAIT_NS 5000000u
 
-/* Applies the deferred touches in order, skipping objects that have changed since. */
+/* Marks objects as recently used, for the reads that could not do so because the lock was busy. Skips objects that have
+ * changed since they were read. */
 static void apply_touches(plasmid_store *store) {
 	pm_client *client = store->client;
 	for (uint32_t i = 0; i < store->deferred_touch_count; i++) {
@@ -35,7 +36,8 @@ int32_t pm_store_lock_within(plasmid_store *store) {
 	return r;
 }
 
-/* Flushes a full list of deferred touches, or discards them if the lock stays busy for TOUCH_WAIT_NS. */
+/* Waits for the lock to apply the deferred touches, whose list is full. Discards them if the lock is still busy after
+ * TOUCH_WAIT_NS. */
 static __attribute__((noinline, cold)) void apply_touches_late(plasmid_store *store) {
 	if (pm_lock_within(store->client, TOUCH_WAIT_NS) == 0) {
 		apply_touches(store);

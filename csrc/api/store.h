@@ -20,14 +20,14 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 	return 0;
 }
 
-/* Takes the lock and applies this store's deferred touches. Returns 0, LOCK_TIMEOUT, or a recovery error. */
+/* Takes the lock, then updates the LRU order for this store's earlier reads that found the lock busy. Returns 0,
+ * LOCK_TIMEOUT, or an error from repairing the store. */
 #define pm_store_lock(store) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store))
 int32_t pm_store_lock_within(plasmid_store *store);
 
-/* Records a read of an evictable object for the eviction policy. Only an LRU store needs the lock for this. If the lock
- * is busy, the touch is deferred until the store next holds the lock. Once PM_DEFERRED_TOUCHES have accumulated, the
- * reader waits a few milliseconds for the lock. If that times out, the holder is probably stopped, and the touches are
- * discarded. */
+/* Records a read (a touch) of an evictable object for the eviction policy. Only exact LRU needs the lock for this. If
+ * the lock is busy, the touch is deferred until this store next takes it. Once PM_DEFERRED_TOUCHES are pending, the
+ * reader waits a few milliseconds for the lock, and discards them if that times out. */
 void pm_touch_evictable(plasmid_store *store, uint32_t slot, uint64_t word);
 
 static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) {
@@ -40,8 +40,8 @@ static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) 
 /* Returns 0 if the condition set by plasmid_put_if holds for this name. Requires the lock. */
 int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes);
 
-/* Checks that the store can be used, takes the lock, and drains a part of the released tokens. pm_exit_call releases
- * the lock. */
+/* Checks that the store can be used, takes the lock, and processes some of the tokens that the garbage collector has
+ * released. pm_exit_call releases the lock. */
 #define pm_enter_call(store) PM_UNWIND_POINT((store)->client, pm_enter_call_within(store))
 int32_t pm_enter_call_within(plasmid_store *store);
 #ifdef PLASMID_DEBUG_CHECK

@@ -37,7 +37,8 @@ void pm_watch_owners(pm_client *client) {
 		pm_notifier_wake(client);
 }
 
-/* Creates the store's session (object/structures/session.h) if it has none. */
+/* Creates the store's session if it has none. A session is an empty draft that stands for this thread in shared
+ * structures, and disappears when the thread exits (object/structures/session.h). */
 static int32_t begin_session(plasmid_store *store) {
 	if (store->session != 0 && pm_load(&pm_entry_at(store->client, store->session)->word) == store->session_word)
 		return 0;
@@ -144,7 +145,7 @@ PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_b
 		return r;
 	memcpy(name, store->exchange->name, name_bytes);
 	r = begin_session(store);
-	/* Retry if another process creates it while this one waits for space. */
+	/* Retry if another process created the structure while this call was waiting for space. */
 	for (bool retry = true; retry && r == 0;) {
 		bool locked = true;
 		r = pm_enter_call(store);
@@ -194,7 +195,7 @@ PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key) {
 
 /* ---- claims ---------------------------------------------------------------------------------------- */
 
-/* Finds the rows of a structure for claims. Requires the lock. */
+/* Sets *table to the claim table that is stored in the structure. Requires the lock. */
 static int32_t table_of(const plasmid_store *store, uint32_t structure, pm_claim_table *table) {
 	int32_t r;
 	uint32_t slot = pm_structure_slot(store, structure, &r);
@@ -224,14 +225,15 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
 		r = pm_fail(PLASMID_E_INVALID, "row %u is out of range: the structure has %u", row, table.count);
 	if (r == 0)
 		r = pm_claim_take(store, &table, &request, &claimed);
-	/* Register under the lock, which the waking thread also needs, so that no wake-up is missed. */
+	/* Register as a waiter before unlocking. A thread that releases permits needs the lock too, so its wake-up cannot be
+	 * missed. */
 	if (r == 0 && request.waits) {
 		pm_listen(store, pm_session_key(store->client, store->session));
 		pm_watch_owners(store->client);
 	}
 	pm_exit_call(store);
-	/* Write the result to the start of the exchange rather than to exchange.data, which an encoder may be using when the
-	 * application takes a lock. */
+	/* Write the result to the start of the exchange, not to exchange.data. The application may claim a lock in the middle
+	 * of encoding a value into exchange.data, for example from a getter. */
 	memcpy(store->exchange, &claimed, sizeof claimed);
 	return r;
 }

@@ -4,8 +4,8 @@
 
 #include "segment/client.h"
 
-/* The store's event loop is woken once after the next notification with this key. The thread then checks the
- * structure again. */
+/* Arranges for the store's event loop to be woken once, by the next notification with this key. The caller should then
+ * check the structure again. */
 void pm_listen(plasmid_store *store, uint32_t key);
 
 /* Makes the notifier thread poll frequently for dead processes for the next PM_CLAIM_RECENT_NS. */

@@ -23,10 +23,10 @@
 #include "object/holders/token.h"
 #include "segment/waiters.h"
 
-#define MAX_SUBSCRIPTIONS 1024u /* per store */
-#define SWEEP 4096u             /* slots per critical section, for preallocated entries */
-#define WALK 512u               /* slots per critical section, for existing objects */
-#define STEPS 1024u             /* records per critical section */
+#define MAX_SUBSCRIPTIONS 1024u /* per plasmid_store */
+#define SWEEP 4096u             /* slots scanned per hold of the lock when revoking preallocated entries */
+#define WALK 512u               /* slots scanned per hold of the lock when listing existing objects */
+#define STEPS 1024u             /* events read per hold of the lock */
 #define RETRY_NS 200000u
 
 /* Revokes a preallocated entry. Returns true if that failed because a put has claimed it and is about to seal it. */
@@ -34,9 +34,8 @@ static bool revoke(pm_client *client, uint32_t slot) {
 	return !pm_preallocation_revoke(client, slot) && pm_word_preallocated(pm_load(&pm_entry_at(client, slot)->word));
 }
 
-/* Revokes all preallocated entries and waits until the claimed ones are sealed. From then on all puts take the lock,
- * because there is a subscriber. The scan stops early once no client has preallocated entries. Returns 0 with the lock
- * held, or LOCK_TIMEOUT. */
+/* Revokes the table entries that clients have preallocated for lock-free puts, because those puts log no event. If a
+ * put is already using an entry, waits until it has sealed it. Returns 0 with the lock held, or LOCK_TIMEOUT. */
 static int32_t end_preallocations(pm_client *client) {
 	uint64_t deadline = pm_monotonic_ns() + client->lock_timeout_ns;
 	uint32_t unused = 0;
@@ -66,7 +65,7 @@ static int32_t end_preallocations(pm_client *client) {
 	}
 }
 
-/* Returns the number of a free subscription, or SUBSCRIPTIONS_FULL, NO_MEMORY. Requires the lock. */
+/* Returns the 1-based index of an unused subscription. Errors: SUBSCRIPTIONS_FULL, NO_MEMORY. Requires the lock. */
 static int32_t find_free_subscription(plasmid_store *store) {
 	for (uint32_t i = 0; i < store->subscription_count; i++)
 		if (!store->subscriptions[i].open)
@@ -105,7 +104,7 @@ static void end(plasmid_store *store, const pm_subscription *at) {
 		pm_token_recycle(store->client, token);
 }
 
-/* Allocates the ring's space in the file. Idempotent; needs no lock. */
+/* Reserves space in the store's file for the event ring buffer. Idempotent; needs no lock. */
 static int32_t reserve_ring(const pm_client *client) {
 	uint64_t from = client->plan.events_at, to = from + PM_EVENT_CELLS * sizeof(pm_event);
 	int file = pm_store_fd(client);
@@ -154,7 +153,7 @@ PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t su
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	/* This needs no lock, because only this thread can end the subscription until there is a buffer. */
+	/* This needs no lock: until the caller creates the token's buffer, only this thread can end the subscription. */
 	const pm_subscription *at = subscription_of(store, subscription);
 	if (at == NULL)
 		return PLASMID_E_INVALID;
@@ -178,7 +177,7 @@ typedef struct row_list {
 	uint32_t count, limit;
 } row_list;
 
-/* Appends a row, and clears all of it but the name. */
+/* Appends a row of this kind, with all other fields but `name` zeroed. */
 static plasmid_event_row *next_row(row_list *list, uint32_t kind) {
 	plasmid_event_row *row = &list->rows[list->count++];
 	memset(row, 0, offsetof(plasmid_event_row, name));
@@ -200,8 +199,8 @@ static void add_event(const pm_client *client, const pm_event *event, uint64_t c
 	pm_event_name(client, cell, row->name);
 }
 
-/* Returns whether the subscription reports the event: it asks for the kind, and the walk over existing objects has
- * passed the slot. */
+/* Returns true if the subscriber asked for events of this kind. While existing objects are still being listed, returns
+ * false for slots that the listing has yet to reach, because it will report their current state. */
 static bool is_reported(const pm_subscription *at, const pm_event *event) {
 	if (event->kind > PLASMID_KIND_DEATH || (at->kinds >> event->kind & 1) == 0)
 		return false;
@@ -270,7 +269,7 @@ PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscript
 				read_existing(client, at, &list);
 			more = at->walk != 0 || at->cell < client->super->event_head;
 		}
-		/* Register in the same critical section as the read, so that the next writer sees this waiter. */
+		/* Register as a waiter before unlocking, so that the process that logs the next event wakes this thread. */
 		if (at != NULL && !more && list.count == 0) {
 			pm_notify_arm(store);
 			pm_wait_register_events(client);

@@ -1,4 +1,4 @@
-/* transfer_calls.c - the public functions for payloads from and to other nodes. */
+/* transfer_calls.c - the public functions that send payloads to other nodes and receive payloads from them. */
 #include <stddef.h>
 
 #include "api/store.h"

@@ -1,5 +1,6 @@
-/* wait_calls.c - waits for an object or a name, either by blocking on the client's wake word or through the event
- * loop. A blocked thread also receives garbage collection requests here, because its event loop is not running. */
+/* wait_calls.c - waits for an object or a name, either by blocking on a futex or through the event loop. A blocking
+ * wait also returns when another process requests a garbage collection, because the thread's event loop cannot handle
+ * the request meanwhile. */
 #include <string.h>
 
 #include "segment/awaited_names.h"
@@ -23,7 +24,7 @@
 #include "api/store.h"
 #include "segment/waiters.h"
 
-#define MIN_PAUSE_MS 20u /* between two garbage collection requests */
+#define MIN_PAUSE_MS 20u /* minimum interval between garbage collection requests */
 #define MAX_PAUSE_MS 10000u
 #define MIN_SPIN_NS 20000u
 #define MAX_SPIN_NS 20000000u
@@ -43,9 +44,9 @@ static int32_t lookup_name(pm_client *client, const target *what, uint64_t timeo
 	return r == PLASMID_E_SPILLED ? 0 : r == PLASMID_E_NOT_FOUND ? 1 : r;
 }
 
-/* Protects an awaited object from eviction when it was sealed before this client registered as a waiter. Normally the
- * sealing process marks the name as awaited; here the waiter does. Taking and releasing the lock then waits out any
- * eviction that missed the mark. Returns the result of looking the name up again. */
+/* Protects an awaited object from eviction until the waiter has read it. Normally the process that seals the object
+ * marks its name as awaited. If the seal came before the wait, the waiter sets the mark here. Taking the lock then
+ * waits for any eviction that began before the mark was set. Returns the result of looking the name up again. */
 static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const target *what, uint64_t timeout_ns) {
 	pm_awaited_notify(client, client->slot, what->hash);
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -55,9 +56,9 @@ static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const t
 	return lookup_name(client, what, timeout_ns);
 }
 
-/* Returns 0 if the caller should read the object or its error, 1 if it should keep waiting, LOCK_TIMEOUT, or the
- * error that prevents a promised object from arriving. Registers the waiter before the lookup, so that no change is
- * missed. */
+/* Checks whether the wait is over. Returns 0 if the object is ready or gone for good, and 1 if the caller should keep
+ * waiting. Errors: LOCK_TIMEOUT, or the reason why a promised object cannot arrive. Registers the waiter before the
+ * lookup, so that no change is missed. */
 static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
 	pm_snapshot snapshot;
 	pm_wait_register(client, what->hash);
@@ -76,7 +77,7 @@ static bool is_open(const plasmid_store *store) {
 	return pm_load_relaxed(&store->closed) == 0 && pm_load_relaxed(&store->client->refused) == 0;
 }
 
-/* Wakes the waiters for space, because objects that eviction skipped may now be evictable. */
+/* Wakes the threads that are waiting for free space, so that they retry their allocations. */
 static void notify_space(pm_client *client) {
 	if (pm_exchange(&client->super->space_watchers, 0) != 0)
 		pm_wake_all(client);
@@ -106,8 +107,9 @@ static int32_t watch(plasmid_store *store, const target *what) {
 	return check_target(store->client, what, store->client->lock_timeout_ns);
 }
 
-/* Spins before sleeping, because a wake-up takes 20 to 60 us. The duration adapts: after a wait of up to 10 ms, the
- * next spin lasts twice as long as that wait; after longer waits it is halved. Returns true if the word changed. */
+/* Spins until *wake differs from `seen`, and returns true if it did. This avoids a sleep, from which waking takes 20 to
+ * 60 us. adapt_spin sets the duration: twice the previous wait if that took up to 10 ms, or else half the previous
+ * duration. */
 static bool spin(const pm_client *client, const uint32_t *wake, uint32_t seen, uint64_t from, uint64_t left) {
 	uint64_t budget = pm_load_relaxed(&client->spin_ns), end = from + (budget < left ? budget : left);
 	for (uint64_t now = from; now < end; now = pm_monotonic_ns()) {
@@ -126,13 +128,14 @@ static void adapt_spin(pm_client *client, uint64_t waited_ns) {
 	pm_store_relaxed(&client->spin_ns, budget < MIN_SPIN_NS ? MIN_SPIN_NS : (uint32_t)budget);
 }
 
-/* Returns true if this store's thread has an unhandled collection request. Each thread has its own JavaScript heap. */
+/* Returns true if a garbage collection was requested that this store's thread has not run yet. Requests are tracked per
+ * store, because each thread has its own JavaScript heap. */
 static bool collection_asked(const plasmid_store *store) {
 	return pm_load(&store->client->super->collect) != store->collected;
 }
 
-/* Blocks until the target is ready (0), a garbage collection is requested (1), or the timeout expires. The request is
- * checked after reading the wake word, so that a later request interrupts the sleep. */
+/* Blocks until the target is ready (returns 0), a garbage collection is requested (returns 1), or the timeout expires.
+ * Reads the futex word before each check, so that any change after the check interrupts the sleep. */
 static int32_t block_counted(plasmid_store *store, const target *what, uint32_t timeout_ms) {
 	pm_client *client = store->client;
 	uint32_t *wake = &client->records[client->slot].wake;
@@ -152,7 +155,7 @@ static int32_t block_counted(plasmid_store *store, const target *what, uint32_t 
 			return pm_fail(PLASMID_E_TIMED_OUT, "no object arrived within %u ms", timeout_ms);
 		if (collection_asked(store))
 			return 1;
-		/* Reap before sleeping: reaping changes the wake word, which cuts the sleep short. */
+		/* Clean up after dead processes first. That changes the futex word, so the sleep below then ends immediately. */
 		uint64_t left = deadline - now, due = pm_reap_when_due(client);
 		if (!spin(client, wake, seen, now, left))
 			pm_futex_wait(wake, seen, left < due ? left : due);
@@ -247,7 +250,8 @@ PLASMID_API int32_t plasmid_block_name(plasmid_store *store, uint32_t name_bytes
 	return r != 0 ? r : block(store, &what, timeout_ms);
 }
 
-/* All stores that a thread has on one client share a socket. Under the registry's mutex. */
+/* Returns the socket that wakes the store's event loop, creating it if needed. If a thread has opened the same segment
+ * several times, its stores share one socket. Requires the registry's mutex. */
 static int32_t wake_socket_of(plasmid_store *store) {
 	pm_client *client = store->client;
 	uint64_t name = 0;
@@ -314,11 +318,12 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store) {
 
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
 	pm_client *client = store->client;
-	/* Woken groups are tracked per client, so they are usable only if it has a single store. */
+	/* Return all bits (-1) unless this is the process's only store on the segment. The mask is kept per process, so one
+	 * store would clear the bits that another needs. */
 	if (!is_open(store) || pm_load_relaxed(&client->stores.count) != 1)
 		return -1;
-	/* The caller rechecks only the waiters in the returned groups, so the remaining waiters would not rearm the event
-	 * loop. Rearm it for them. */
+	/* Keep wake-ups enabled for the waiters outside the returned groups. The caller does not recheck those, so they would
+	 * not enable wake-ups again themselves. */
 	if (pm_load(&store->waits) != 0)
 		pm_notify_arm(store);
 	uint32_t groups = pm_exchange(&client->records[client->slot].woken_groups, 0);
@@ -343,7 +348,7 @@ PLASMID_API int32_t plasmid_request_collection(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	watch_space(store); /* first, because space may be freed before the caller waits */
+	watch_space(store); /* before the request, which may free space before the caller starts waiting */
 	pm_add(&store->client->super->collect, 1);
 	pm_wake_all(store->client);
 	return 0;
@@ -440,7 +445,7 @@ PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store) {
 		return r;
 	pm_queue_leave(store->client);
 	pm_exit_call(store);
-	notify_space(store->client); /* the next waiter is now the head */
+	notify_space(store->client); /* wake the waiter that is now first in the queue */
 	return 0;
 }
 

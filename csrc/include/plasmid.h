@@ -9,6 +9,7 @@
  *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms` or does disk I/O.
  *   - Any thread may call, but a plasmid_store belongs to the thread that opened it and is closed when that thread
  *     exits.
+ *   - A number at the start of a struct field's comment is the field's byte offset.
  *   - The arguments `slot, a, b, c, d` are an unpacked plasmid_ref: the slot and the four words of the id.
  *
  * CONVENTIONS FOR BINDINGS, so that all languages can find and read each other's objects
@@ -108,10 +109,10 @@ typedef struct plasmid_options {
 	uint32_t max_clients;      /* default: 64; at most 1,024 */
 	uint32_t lock_timeout_ms;  /* default: 5,000 */
 	uint32_t flags;            /* enum plasmid_open_flag */
-	uint64_t quota;            /* heap bytes this process may use; 0: unlimited. Set by its first open */
-	uint64_t spill_folders;    /* address of consecutive NUL-terminated absolute paths */
+	uint64_t quota;            /* heap bytes this process may use; 0: unlimited. Only its first open counts */
+	uint64_t spill_folders;    /* address of the spill directories: absolute paths, each NUL-terminated */
 	uint64_t spill_limit;      /* maximum total size of the spill files; 0: unlimited */
-	uint64_t spill_file_bytes; /* size of a multi-object spill file; default: 64 MiB */
+	uint64_t spill_file_bytes; /* size of a spill file that holds several objects; default: 64 MiB */
 	uint32_t spill_count;      /* number of spill directories; 0: as in the existing store, or none */
 	uint32_t reserved;
 } plasmid_options;
@@ -119,15 +120,15 @@ typedef struct plasmid_options {
 enum plasmid_open_flag {
 	PLASMID_OPEN_EXISTING = 1,   /* fail with NO_STORE instead of creating the store */
 	PLASMID_OPEN_LAST_CLOSE = 2, /* a new store is destroyed when its last client closes it */
-	PLASMID_OPEN_TRAP = 4,       /* a write through a view kills the process; applies to the whole client */
+	PLASMID_OPEN_TRAP = 4,       /* a write through a view kills the process; applies to all its threads */
 	PLASMID_OPEN_AS_IS = 8,      /* fail with VERSION instead of migrating an older layout */
 	PLASMID_OPEN_LRU = 16,       /* a new store uses exact LRU eviction; every access takes the lock */
 	PLASMID_OPEN_CHECKSUM = 32,  /* enable payload checksums for all processes; may fail with NO_SPACE */
 	PLASMID_OPEN_WARN = 64       /* plasmid_open may return PLASMID_COPIED_IN_USE instead of 0 */
 };
 
-/* Returned by the first plasmid_open of a store file that was copied while in use. The store is open, but objects may
- * be corrupt. */
+/* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
+ * use, so objects may be corrupt. The store is open. Only the first open of the copy returns this. */
 #define PLASMID_COPIED_IN_USE 1
 
 /* ---- opening ------------------------------------------------------------------------------------ */
@@ -147,9 +148,9 @@ PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
  * are released. On LOCK_TIMEOUT the store is still closed, and cleanup finishes once the lock is free. */
 PLASMID_API int32_t plasmid_close(plasmid_store *store);
 
-/* Deallocator for a buffer that represents the store (`context`), called by the garbage collector once the store is
- * unreachable. If the store is still open, it is closed and freed within seconds after the last view read through it
- * is released. Lock-free. */
+/* Lets a garbage collector close a store that the application has dropped. Use it as the deallocator of a buffer that
+ * lives as long as the store, with the store as `context`. The store is closed and freed within seconds after its last
+ * view is released. Lock-free. */
 PLASMID_API void plasmid_drop(void *bytes, void *context);
 
 /* Marks the store as destroyed, wakes all its waiters and removes the file. Errors: NO_STORE; LOCK_TIMEOUT: the
@@ -157,8 +158,8 @@ PLASMID_API void plasmid_drop(void *bytes, void *context);
 PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name);
 
 /* Cleans up after dead processes. Removes the store if it was created with PLASMID_OPEN_LAST_CLOSE and all its clients
- * are dead. If the store is live, removes orphaned directories from its spill locations instead. Returns 1 if the store
- * was removed, plus 2 per removed spill directory. plasmid_open also does part of this work. */
+ * are dead. Otherwise removes the directories that deleted stores have left where this store spills. Returns 1 if the
+ * store was removed, plus 2 for each directory removed. plasmid_open also does part of this work. */
 PLASMID_API int32_t plasmid_sweep(const char *directory, const char *name);
 
 /* Removes the spill directories in `folder` that no longer belong to a store. Returns the number removed. */
@@ -182,26 +183,26 @@ typedef struct plasmid_exchange {
 	plasmid_ref ref;         /* 0: out: the object that the last call created or found */
 	uint32_t inband;         /* 20: out (peek, lease): size of the in-band part in bytes */
 	uint32_t buffers;        /* 24: out (peek, lease): number of buffers */
-	uint32_t references;     /* 28: out (peek, lease): number of contained refs */
+	uint32_t references;     /* 28: out (lease): number of contained refs */
 	uint32_t inband_token;   /* 32: out (lease): token of the lease that keeps `inband_at` valid, or 0 */
-	uint32_t turned;         /* 36: out (lease): write fault count; the views are unmodified until it changes */
+	uint32_t turned;         /* 36: out (lease): value of plasmid_write_fault_count when the lease was taken */
 	uint64_t inband_at;      /* 40: out (lease): address of the in-band bytes if too large for `data`, else 0 */
 	uint64_t rows;           /* 48: out (lease): address of plasmid_buffer_row[buffers]; valid until the next call */
-	uint64_t reference_rows; /* 56: out (lease): address of plasmid_reference_row[references]; valid like `rows` */
-	uint8_t name[PLASMID_NAME_BYTES]; /*  64: in: the name of an object */
+	uint64_t reference_rows; /* 56: out (lease): like `rows`, for plasmid_reference_row[references] */
+	uint8_t name[PLASMID_NAME_BYTES]; /* 64: in: the name of an object */
 	uint8_t data[PLASMID_DATA_BYTES]; /* 576: the object's bytes: input of put_small, output of peek */
 } plasmid_exchange;
 
 typedef struct plasmid_buffer_row {
-	uint64_t address; /* read-only: a write goes to a copy that is private to this process */
-	uint64_t bytes;   /* may be 0 */
+	uint64_t address; /* address of the buffer; a write to it changes only a copy private to this process */
+	uint64_t bytes;   /* size of the buffer; may be 0 */
 	uint64_t context; /* pass to plasmid_release to release this view; 0 if `bytes` is 0 */
 } plasmid_buffer_row;
 
 typedef struct plasmid_reference_row {
 	plasmid_ref ref;
-	uint32_t group;   /* rows in a group share one handle, whose context is in the group's first row */
-	uint64_t context; /* pass to plasmid_release; 0 except in a group's first row, or if the object is gone */
+	uint32_t group;   /* rows with the same group number share one handle */
+	uint64_t context; /* releases the group's handle via plasmid_release; set in only one row per group */
 } plasmid_reference_row;
 
 /* Returns the store's exchange. Its address is stable until the store is closed. */
@@ -214,32 +215,32 @@ PLASMID_API int32_t plasmid_keep_exchange(plasmid_store *store);
 /* ---- creating objects --------------------------------------------------------------------------- */
 
 typedef struct plasmid_span {
-	uint64_t address; /* 0: only reserve the bytes, to be filled through the draft's view */
+	uint64_t address; /* if 0, the bytes are only reserved, to be filled through the draft's view */
 	uint64_t bytes;
 } plasmid_span;
 
 enum plasmid_item_flag {
 	PLASMID_ITEM_REPLACE = 1,  /* atomically rebind the name when the object is sealed */
 	PLASMID_ITEM_PIN = 2,      /* seal the object with one pin */
-	PLASMID_ITEM_ZERO = 4,     /* zero the buffers that have no address */
+	PLASMID_ITEM_ZERO = 4,     /* fill the reserved buffers (those with address 0) with zeros */
 	PLASMID_ITEM_PIN_NAME = 8, /* pin the object for as long as its name is bound to it */
-	PLASMID_ITEM_REMOTE = 16,  /* plasmid_create only: the draft fulfils the promised object `ref`; no name allowed */
+	PLASMID_ITEM_REMOTE = 16,  /* plasmid_create only: fulfils the promised object `ref`; takes no name */
 	PLASMID_ITEM_RAW = 32      /* plasmid_create only: the caller writes the payload itself */
 };
 
 /* Describes an object to create. Addresses are in this process. */
 typedef struct plasmid_item {
-	uint64_t inband;          /*  0: address of the encoded value */
-	uint64_t buffers;         /*  8: address of plasmid_span[buffer_count] */
+	uint64_t inband;          /* 0: address of the encoded value */
+	uint64_t buffers;         /* 8: address of plasmid_span[buffer_count] */
 	uint64_t references;      /* 16: address of plasmid_ref[reference_count]: the contained objects */
 	uint64_t name;            /* 24: address of the name */
-	uint32_t inband_bytes;    /* 32 */
-	uint32_t buffer_count;    /* 36 */
-	uint32_t reference_count; /* 40 */
+	uint32_t inband_bytes;    /* 32: size of the encoded value */
+	uint32_t buffer_count;    /* 36: number of elements in `buffers` */
+	uint32_t reference_count; /* 40: number of elements in `references` */
 	uint32_t name_bytes;      /* 44: length of the name, or 0 for an unnamed object */
 	uint32_t flags;           /* 48: enum plasmid_item_flag */
 	uint32_t token;           /* 52: out: token of the handle (put) or draft (create) */
-	plasmid_ref ref;          /* 56: out: the new object. With PLASMID_ITEM_REMOTE, in: the promised object */
+	plasmid_ref ref;          /* 56: out: the new object; an input if PLASMID_ITEM_REMOTE is set */
 	int32_t status;           /* 76: out: 0 or an error */
 	uint64_t room;            /* 80: set by plasmid_create to the address of the first buffer to fill, or 0 */
 	uint64_t context;         /* 88: set by plasmid_create; pass it to plasmid_release to release the draft's view */
@@ -253,7 +254,7 @@ typedef struct plasmid_item {
  * plasmid_request_collection). */
 PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
 
-/* Creates and seals `count` objects, all or none. Small objects share one critical section. */
+/* Creates and seals `count` objects, all or none. If they are small, the lock is taken only once. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
 /* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
@@ -275,8 +276,8 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
  * first byte. The caller writes the in-band bytes there, and each buffer at the offset given in the table. */
 PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item);
 
-/* Ties the lifetime of a draft that has no writable buffer (plasmid_item.room is 0) to a buffer that the caller is
- * about to create: releasing that buffer aborts the draft. Lock-free. Errors: NOT_DRAFT. */
+/* Declares that the caller will create a buffer for the draft's token, so that releasing that buffer aborts the draft.
+ * Needed only for a draft that has no view of its own (plasmid_item.room is 0). Lock-free. Errors: NOT_DRAFT. */
 PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft);
 
 /* Seals a draft. Returns a handle's token and sets exchange.ref. Errors: NOT_DRAFT, ALREADY_SEALED, NAME_TAKEN;
@@ -287,9 +288,9 @@ PLASMID_API int32_t plasmid_abort(plasmid_store *store, uint32_t draft);
 
 /* ---- reading objects ---------------------------------------------------------------------------- */
 
-/* A buffer of an object that plasmid_peek has copied. */
+/* The location of one buffer within an object that plasmid_peek has copied. */
 typedef struct plasmid_copied_buffer {
-	uint64_t offset; /* from the first byte of the object */
+	uint64_t offset; /* in bytes from the start of the object */
 	uint64_t bytes;
 } plasmid_copied_buffer;
 
@@ -339,9 +340,9 @@ PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store);
 
 typedef struct plasmid_write_fault {
 	uint32_t id[4];
-	uint32_t more; /* 16: if not 0, the number of written objects that were not recorded; the row has no other data */
+	uint32_t more; /* 16: if not 0, this row only counts modified objects that the core had no room to record */
 	uint32_t name_bytes;
-	uint8_t name[PLASMID_NAME_BYTES]; /* 24 */
+	uint8_t name[PLASMID_NAME_BYTES]; /* 24: the object's name, if it has one */
 } plasmid_write_fault;
 
 /* Reports the next object that was written to through a view, once per object. Returns 1, or 0 if there are no more.
@@ -370,8 +371,8 @@ PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t
 /* Deallocator for a buffer that represents a view or a handle. Lock-free; may run on any thread at any time. */
 PLASMID_API void plasmid_release(void *bytes, void *context);
 
-/* Lets a second buffer represent the same token, which then lasts until both buffers are released. The caller must
- * hold the first buffer, and may call this at most once per token. Lock-free. */
+/* Lets a second buffer represent the same token, so that the token lasts until both buffers are released. The first
+ * buffer must still be alive. Call this at most once per token. Lock-free. */
 PLASMID_API void plasmid_share(void *context);
 
 /* Returns the `context` to pass to plasmid_release for a token: a number from 1 to 2^53 - 1. */
@@ -381,7 +382,8 @@ PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);
  * plasmid_release must still be called for the buffer. */
 PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context);
 
-/* Releases a token that no buffer represents, so that its number can be reused. */
+/* Releases a token for which the caller has not created a buffer, so that plasmid_release will never be called for
+ * it. */
 PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token);
 
 /* Adds a pin, which retains the object until plasmid_unpin or plasmid_free, even after this process exits. Errors:
@@ -392,7 +394,7 @@ PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t 
 
 enum plasmid_export_flag {
 	PLASMID_EXPORT_OWNED = 1, /* the pin is released when this process exits or closes its last store on the segment */
-	PLASMID_EXPORT_SHARED = 2 /* a process's exports of one object share a pin, which becomes weak when it exits */
+	PLASMID_EXPORT_SHARED = 2 /* one pin per process and object; after the process exits, it can be reclaimed */
 };
 
 /* Pins the object for a ref that is serialized and sent out of the process. The pin expires after `ttl_ms`; 0 means
@@ -425,7 +427,8 @@ PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t 
  * NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t ttl_ms);
-/* Returns 1 if the object is sealed and its name is still bound to it, else 0. Counts as a use. Lock-free. */
+/* Returns 1 if the object is sealed and its name is still bound to it, else 0. Also marks the object as recently used.
+ * Lock-free. */
 PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d);
 /* Returns the time in milliseconds on a monotonic clock shared by all processes on the machine. */
@@ -435,8 +438,8 @@ PLASMID_API double plasmid_clock_ms(void);
  * LOST. */
 PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Processes all tokens whose buffers were released. Returns the number of steps done; 0 if nothing was pending.
- * Other calls do a bounded amount of this work. */
+/* Finishes releasing the leases, handles and drafts that plasmid_release has queued. Returns a positive number if it
+ * did any work, else 0. Other calls also do a bounded amount of this work. */
 PLASMID_API int32_t plasmid_drain(plasmid_store *store);
 
 /* ---- spilling ----------------------------------------------------------------------------------- */
@@ -459,9 +462,9 @@ PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes);
 PLASMID_API int32_t plasmid_restore(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                     uint32_t timeout_ms);
 
-/* Starts a non-blocking restore on the I/O thread. Returns an order number (1 or more), or 0 if too many orders are
- * open. Either way, the store's event loop is woken once when an order may have completed. Errors: NO_MEMORY,
- * SYSTEM. */
+/* Starts a non-blocking restore on the I/O thread. Returns a number (1 or more) that identifies this request, called an
+ * order, or 0 if too many orders are open. In both cases, the store's event loop is woken once when some order may have
+ * completed. Errors: NO_MEMORY, SYSTEM. */
 PLASMID_API int32_t plasmid_restore_begin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
@@ -470,20 +473,20 @@ PLASMID_API int32_t plasmid_restore_begin(plasmid_store *store, uint32_t slot, u
  * plasmid_restore. */
 PLASMID_API int32_t plasmid_restore_poll(plasmid_store *store, uint32_t order);
 
-/* Closes an order, whether or not it has completed. Each order must be closed exactly once. */
+/* Cancels a restore, or releases a completed one. Call it exactly once for each order from plasmid_restore_begin. */
 PLASMID_API int32_t plasmid_restore_end(plasmid_store *store, uint32_t order);
 
 /* The location of a spilled object's payload. The file may be gone by the time the caller opens it. */
 typedef struct plasmid_disk_place {
 	uint64_t offset;       /* 0: offset of the payload in the file */
-	uint64_t bytes;        /*   8 */
-	uint64_t sum;          /*  16 */
-	uint32_t inband;       /*  24 */
-	uint32_t buffers;      /*  28 */
-	uint32_t references;   /*  32 */
-	uint32_t reserved;     /*  36 */
+	uint64_t bytes;        /* 8: size of the payload */
+	uint64_t sum;          /* 16: checksum of the payload */
+	uint32_t inband;       /* 24: size of the in-band part */
+	uint32_t buffers;      /* 28: number of buffers */
+	uint32_t references;   /* 32: number of contained refs */
+	uint32_t reserved;     /* 36: unused */
 	uint64_t progress[17]; /* 40: state of plasmid_disk_verify */
-	char path[576];        /* 176 */
+	char path[576];        /* 176: path of the spill file, NUL-terminated */
 } plasmid_disk_place;
 
 /* Fills *place, writes the object's contained refs to `refs`, and returns 1. Returns 0 if the object is not stored
@@ -495,14 +498,14 @@ PLASMID_API int32_t plasmid_disk_place_of(plasmid_store *store, uint32_t slot, u
  * Returns 1 if the pieces so far form the complete, intact payload, else 0. */
 PLASMID_API int32_t plasmid_disk_verify(plasmid_disk_place *place, const void *bytes, uint64_t count);
 
-/* Removes unused spill files and compacts those that are less than half live. Returns the number of files removed.
- * The core also does this automatically. */
+/* Removes unused spill files, and compacts those in which live objects take up less than half of the space. Returns the
+ * number of files removed. The core also does this automatically. */
 PLASMID_API int32_t plasmid_compact(plasmid_store *store);
 
 /* ---- receiving from other nodes ----------------------------------------------------------------- */
 
 #define PLASMID_CHUNK_BYTES 1048576u /* payloads are sent in chunks of this size, each with a checksum */
-#define PLASMID_LENT_BYTES 16777216u /* transfers of this size or more are zero-copy and close their connection */
+#define PLASMID_LENT_BYTES 16777216u /* from this size on, a transfer is zero-copy and its connection is not reused */
 #define PLASMID_BODY_BYTES 512u      /* maximum size of the error body that plasmid_receive_poll returns */
 
 enum plasmid_receive_flag {
@@ -515,18 +518,18 @@ typedef struct plasmid_receive {
 	uint64_t request;           /* 8: address of the HTTP/1.1 request: request line, headers and blank line */
 	uint64_t destinations;      /* 16: address of plasmid_span[destination_count], filled in order */
 	uint64_t offset;            /* 24: payload offset at which the response starts: a multiple of PLASMID_CHUNK_BYTES */
-	uint32_t request_bytes;     /* 32 */
-	uint32_t destination_count; /* 36 */
-	uint32_t port;              /* 40 */
-	uint32_t connect_ms;        /* 44: connect timeout; 0: 3,000 */
-	uint32_t idle_ms;           /* 48: idle timeout; 0: 5,000 */
+	uint32_t request_bytes;     /* 32: length of `request` */
+	uint32_t destination_count; /* 36: number of elements in `destinations` */
+	uint32_t port;              /* 40: the peer's TCP port */
+	uint32_t connect_ms;        /* 44: connect timeout; pass 0 for the default of 3,000 */
+	uint32_t idle_ms;           /* 48: timeout while no data arrives; pass 0 for the default of 5,000 */
 	uint32_t flags;             /* 52: enum plasmid_receive_flag */
 } plasmid_receive;
 
 typedef struct plasmid_received {
-	uint64_t bytes;                   /* 0: the payload is verified up to this offset, where another order can resume */
-	uint32_t status;                  /* 8: HTTP status; 0: no response yet */
-	uint32_t body_bytes;              /* 12: bytes of `body` */
+	uint64_t bytes;                   /* 0: payload bytes received and verified; a retry can resume at this offset */
+	uint32_t status;                  /* 8: HTTP status, or 0 before the response arrives */
+	uint32_t body_bytes;              /* 12: number of bytes used in `body` */
 	uint8_t body[PLASMID_BODY_BYTES]; /* 16: the start of an error response's body */
 } plasmid_received;
 
@@ -543,8 +546,8 @@ PLASMID_API int32_t plasmid_receive_begin(plasmid_store *store, const plasmid_re
  * SYSTEM. After any error, another order can resume at state->bytes. */
 PLASMID_API int32_t plasmid_receive_poll(plasmid_store *store, uint32_t order, plasmid_received *state);
 
-/* Closes an order, whether or not it has completed. Each order must be closed exactly once, before its destinations
- * are freed, because a thread may write to them until then. plasmid_close closes all of the store's orders. */
+/* Cancels a receive, or releases a completed one. Call it exactly once per order, before freeing the destination
+ * memory, because a thread may write there until then. plasmid_close does this for all of the store's orders. */
 PLASMID_API int32_t plasmid_receive_end(plasmid_store *store, uint32_t order);
 
 /* ---- sending to other nodes --------------------------------------------------------------------- */
@@ -552,13 +555,13 @@ PLASMID_API int32_t plasmid_receive_end(plasmid_store *store, uint32_t order);
 /* Describes a payload to send on a connection that the caller owns. Addresses are in this process. */
 typedef struct plasmid_send {
 	uint64_t host;       /* 0: address of the peer's NUL-terminated IPv4 or IPv6 address */
-	uint64_t parts;      /*  8: address of plasmid_span[part_count]: the payload */
-	uint64_t sums;       /* 16: address of one uint64_t per chunk: its checksum, or 0 */
+	uint64_t parts;      /* 8: address of plasmid_span[part_count]: the payload */
+	uint64_t sums;       /* 16: address of one uint64_t checksum per chunk; the core computes those that are 0 */
 	uint64_t offset;     /* 24: payload offset to start at: a multiple of PLASMID_CHUNK_BYTES */
-	uint32_t part_count; /* 32 */
+	uint32_t part_count; /* 32: number of elements in `parts` */
 	uint32_t port;       /* 36: the peer's port */
 	uint32_t own_port;   /* 40: the local port */
-	uint32_t idle_ms;    /* 44: timeout while the peer accepts no data; 0: 10,000 */
+	uint32_t idle_ms;    /* 44: timeout while the peer accepts no data; pass 0 for the default of 10,000 */
 } plasmid_send;
 
 /* Starts sending a payload on a background thread, in the format described at plasmid_receive_begin but without the
@@ -578,9 +581,9 @@ PLASMID_API int32_t plasmid_send_begin(plasmid_store *store, const plasmid_send 
  * payload's memory is gone; SYSTEM. */
 PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint64_t *sent);
 
-/* Closes an order; if it is still pending, this also shuts down the connection. Each order must be closed exactly
- * once, before its payload is released, because a thread may read it until then. plasmid_close closes all of the
- * store's orders. */
+/* Releases a send; if it is still pending, also shuts down the connection. Call it exactly once per order, before
+ * releasing the payload, because a thread may read it until then. plasmid_close does this for all of the store's
+ * orders. */
 PLASMID_API int32_t plasmid_send_end(plasmid_store *store, uint32_t order);
 
 /* Computes the checksum of one chunk for a response. */
@@ -601,8 +604,8 @@ PLASMID_API int32_t plasmid_watch_name(plasmid_store *store, uint32_t name_bytes
 PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_bytes, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Cancels all of this store's watches. While any exist, the notifier thread polls for dead clients 10 times a
- * second. */
+/* Cancels all of this store's plasmid_watch requests. That also stops the core's background thread from checking for
+ * dead clients 10 times a second on their behalf. */
 PLASMID_API int32_t plasmid_unwatch(plasmid_store *store);
 
 /* Call this after reading the objects that plasmid_events or plasmid_block announced. Until this call, an object whose
@@ -642,8 +645,8 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store);
  * Call it after plasmid_events. */
 PLASMID_API int32_t plasmid_woken(plasmid_store *store);
 
-/* Returns the bit that represents exchange.name in the mask from plasmid_woken. For an id, the bit is 1 << id[0] %
- * 32. */
+/* Returns the bit that represents exchange.name in the mask from plasmid_woken. An object id needs no call: its bit is
+ * 1 << (id[0] % 32). */
 PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);
 
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
@@ -673,13 +676,13 @@ PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store);
  * Fails with TIMED_OUT after `timeout_ms`, by which time dead clients have been reaped. */
 PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms);
 
-/* Adds a waiter to the FIFO queue for space, which all processes share. Other allocations get only space that cannot
- * delay the waiter at the head. Returns the waiter's ticket (1 or more). */
+/* Adds a waiter to the queue for free space, which all processes share in FIFO order. Allocations by others then
+ * succeed only if they cannot delay the first waiter. Returns the waiter's ticket (1 or more). */
 PLASMID_API int32_t plasmid_queue(plasmid_store *store);
 
-/* Makes this thread's next puts use the queue position of `ticket`, which should be the thread's oldest waiter. With
- * ticket 0, they have no position. A waiting thread must call this at least once a second, or it loses the head of the
- * queue to the next waiter. Errors: LOCK_TIMEOUT. */
+/* Makes this thread's next puts allocate on behalf of the waiter `ticket`, which should be the thread's oldest. With
+ * ticket 0, they allocate like puts that are not queued. A waiting thread must call this at least once a second, or the
+ * next waiter takes its place at the head of the queue. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
 /* Removes all waiters of this thread from the queue. Errors: LOCK_TIMEOUT. */
@@ -698,19 +701,19 @@ enum plasmid_event_kind {
 	PLASMID_KIND_SPILL = 4,
 	PLASMID_KIND_RESTORE = 5,
 	PLASMID_KIND_FREE = 6,
-	PLASMID_KIND_LOST = 7, /* the object was damaged, and is quarantined */
-	PLASMID_KIND_DEATH = 8 /* a client died, and was reaped */
+	PLASMID_KIND_LOST = 7, /* the object was found to be corrupt, and can no longer be read */
+	PLASMID_KIND_DEATH = 8 /* a client died, and its leases, handles and drafts were released */
 };
 
 typedef struct plasmid_event_row {
 	uint64_t number; /* sequence number within the store; 0 for existing objects and gaps */
 	uint64_t at_ms;  /* 8: Unix time in ms; for an existing object, its creation time */
 	uint64_t bytes;  /* 16: payload size; for a gap, the number of missed events of any kind */
-	plasmid_ref ref; /* 24 */
+	plasmid_ref ref; /* 24: the object that the event is about */
 	uint32_t pid;    /* 44: the process that caused the event or died; for an existing object, its creator or 0 */
-	uint32_t kind;   /* 48 */
+	uint32_t kind;   /* 48: enum plasmid_event_kind */
 	uint32_t name_bytes;
-	uint8_t name[PLASMID_NAME_BYTES]; /* 56 */
+	uint8_t name[PLASMID_NAME_BYTES]; /* 56: the object's name, if it has one */
 } plasmid_event_row;
 
 /* Subscribes to the events whose bits (1 << kind) are set in `kinds`. If `existing` is not 0, all sealed objects are
@@ -743,13 +746,13 @@ typedef struct plasmid_stats {
 	uint64_t sealed_total; /* the *_total fields count from the store's creation */
 	uint64_t evicted_total;
 	uint64_t freed_total;
-	uint64_t recovered_total; /* rebuilds after a process died holding the lock */
+	uint64_t recovered_total; /* times the tables were rebuilt because a process died holding the lock */
 	uint64_t reaped_total;    /* clients that died without closing */
 	uint64_t quarantined_total;
 	uint64_t quota;          /* this process's quota; 0: none */
 	uint64_t charged;        /* bytes charged against that quota */
-	uint64_t spilled_total;  /* objects moved to disk; an unchanged object reuses its file */
-	uint64_t restored_total; /* objects read back */
+	uint64_t spilled_total;  /* objects moved to disk, including those that already had a disk copy */
+	uint64_t restored_total; /* objects read back from disk */
 	uint64_t spilled_bytes;  /* payload bytes of the objects that are only on disk */
 	uint64_t disk_bytes;     /* total size of the spill files */
 	uint32_t objects;        /* slots in use, including freed objects that are still retained */
@@ -763,7 +766,7 @@ typedef struct plasmid_stats {
 	uint32_t subscribers;
 	uint32_t spilled; /* objects that are on disk only */
 	uint32_t spill_files;
-	uint32_t spill_folders; /* 0: the store does not spill */
+	uint32_t spill_folders; /* number of spill directories; 0 if the store does not spill */
 	uint32_t checksums;     /* 1 if in-memory payloads are checksummed: PLASMID_OPEN_CHECKSUM */
 } plasmid_stats;
 
@@ -774,8 +777,8 @@ enum plasmid_object_state {
 	PLASMID_ABSENT = 0,
 	PLASMID_CREATED = 1,
 	PLASMID_SEALED = 2,
-	PLASMID_FREED = 3,   /* the bytes remain until the last lease is released, the slot until the last handle is */
-	PLASMID_GONE = 4,    /* aborted or quarantined while a process had a handle */
+	PLASMID_FREED = 3,   /* deleted; keeps its bytes while leased, and its slot while it has handles */
+	PLASMID_GONE = 4,    /* aborted or corrupt; the slot remains because a process has a handle on it */
 	PLASMID_SPILLED = 5, /* sealed, and on disk; plasmid_restore reads it back, unless it is larger than the heap */
 	PLASMID_PROMISED = 6 /* the bytes are not in this store; plasmid_watch asks the server to fetch them */
 };
@@ -794,7 +797,7 @@ typedef struct plasmid_object_row {
 	uint32_t creator;    /* pid of the process that created it */
 	uint32_t name_bytes;
 	uint32_t mine;                    /* bits of enum plasmid_mine */
-	uint8_t name[PLASMID_NAME_BYTES]; /* 80 */
+	uint8_t name[PLASMID_NAME_BYTES]; /* 80: the object's name, if it has one */
 } plasmid_object_row;
 
 /* How this process relates to an object, and how the object is pinned. */
@@ -802,8 +805,8 @@ enum plasmid_mine {
 	PLASMID_MINE_LEASED = 1,
 	PLASMID_MINE_HANDLED = 2,
 	PLASMID_MINE_MADE = 4,
-	PLASMID_PINNED = 8,         /* by any process, until it is unpinned or freed */
-	PLASMID_PINNED_BY_NAME = 16 /* one of the pins lasts as long as the name: PLASMID_ITEM_PIN_NAME */
+	PLASMID_PINNED = 8,         /* some process has pinned it with plasmid_pin or PLASMID_ITEM_PIN */
+	PLASMID_PINNED_BY_NAME = 16 /* pinned for as long as its name is bound to it (PLASMID_ITEM_PIN_NAME) */
 };
 
 /* Writes rows for up to `limit` objects, starting at slot `cursor` (1 for the first call). Returns the row count and
@@ -826,26 +829,26 @@ PLASMID_API int32_t plasmid_heap_map(plasmid_store *store, uint32_t cursor, plas
 
 /* Totals for a set of objects. */
 typedef struct plasmid_hold_sum {
-	uint64_t bytes;    /* used in the heap */
-	uint32_t count;    /* objects */
+	uint64_t bytes;    /* heap bytes that the objects occupy */
+	uint32_t count;    /* number of objects */
 	uint32_t oldest_s; /* creation time of the oldest object, in Unix seconds; 0 if there are none */
 } plasmid_hold_sum;
 
 typedef struct plasmid_holder_row {
-	uint32_t pid;             /* 0: the process; 0 in row 0, which sums the objects that no process retains */
-	uint32_t epoch;           /* 4: changes when another client takes over this row */
+	uint32_t pid;             /* 0: process id; 0 in row 0, which covers pinned, contained and evictable objects */
+	uint32_t epoch;           /* 4: tells apart the processes that have used this row in turn */
 	plasmid_hold_sum leased;  /* 8: leased objects; in row 0: pinned objects */
 	plasmid_hold_sum handled; /* 24: objects with handles; in row 0: contained objects */
 	plasmid_hold_sum draft;   /* 40: drafts; in row 0: evictable objects */
 } plasmid_holder_row;
 
-/* Reports how much each process retains: row 0 for objects that no process retains, then one row per live client.
- * Returns the row count. */
+/* Reports how much each process retains, in one row per live client. These follow row 0, which has the totals of
+ * pinned, contained and evictable objects. Returns the row count. */
 PLASMID_API int32_t plasmid_holders(plasmid_store *store, plasmid_holder_row *rows, uint32_t limit);
 
-/* Incremental form of plasmid_holders. Adds 512 slots, starting at `cursor` (1 for the first call), to the sums in
- * `rows`, and sets *next to the next cursor, or to 0 at the end. `rows` must have 1,025 elements, zeroed before the
- * first call. Row 0 is as in plasmid_holders; any other row is valid if it has a pid. */
+/* Incremental form of plasmid_holders. Adds the objects in the next 512 slots to the totals in `rows`, starting at slot
+ * `cursor` (1 for the first call). Sets *next to the next cursor, or to 0 at the end. `rows` must have 1,025 elements,
+ * zeroed before the first call. Row 0 is as in plasmid_holders; ignore any other row whose pid is 0. */
 PLASMID_API int32_t plasmid_holders_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows,
                                          uint32_t *next);
 
@@ -853,8 +856,8 @@ enum plasmid_hold_kind {
 	PLASMID_HOLD_DRAFT = 0,
 	PLASMID_HOLD_LEASE = 1,
 	PLASMID_HOLD_HANDLE = 2,
-	PLASMID_HOLD_PIN = 3,        /* has no process: pid 0 */
-	PLASMID_HOLD_CONTAINMENT = 4 /* has no process: pid 0 */
+	PLASMID_HOLD_PIN = 3,        /* `pid` is the process that owns the pin, or 0 if none does */
+	PLASMID_HOLD_CONTAINMENT = 4 /* other objects contain this one; `pid` is 0 */
 };
 
 typedef struct plasmid_hold_row {
@@ -891,8 +894,8 @@ enum plasmid_server_change {
 	PLASMID_SERVER_KEEP = 0,
 	PLASMID_SERVER_CLAIM = 1, /* become the server if there is none, until this process resigns or exits */
 	PLASMID_SERVER_RESIGN = 2,
-	PLASMID_SERVER_JOIN = 3, /* claim, and make the store a cluster node that fetches from other nodes */
-	PLASMID_SERVER_LEAVE = 4 /* resign, and stop being a node unless another process is the server */
+	PLASMID_SERVER_JOIN = 3, /* become the server, and make the store a cluster node */
+	PLASMID_SERVER_LEAVE = 4 /* stop serving and leave the cluster; no-op if another process is the server */
 };
 
 /* Applies an enum plasmid_server_change. Returns the pid of the previous server, or 0. */
@@ -905,13 +908,13 @@ PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change);
  * copy of another node's object returns to PROMISED when its space is needed. */
 
 typedef struct plasmid_home {
-	uint64_t node; /* 0: this store */
+	uint64_t node; /* id of the node that created the object, or 0 for this store */
 	uint32_t slot; /* the object's slot on that node */
 	uint32_t reserved;
 } plasmid_home;
 
 typedef struct plasmid_remote {
-	plasmid_ref ref;   /* 0: in: the id; out: the local slot too */
+	plasmid_ref ref;   /* 0: in: the object's id; out: its id and its slot in this store */
 	uint32_t state;    /* 20: out: enum plasmid_object_state */
 	plasmid_home home; /* 24: in (plasmid_promise): the node that has the object */
 	uint32_t token;    /* 40: out (plasmid_promise): the token of a handle, or 0 */
@@ -923,11 +926,11 @@ typedef struct plasmid_remote {
 /* Returns 1 if the store is a cluster node, else 0. Always sets *node to its node number. Lock-free. */
 PLASMID_API int32_t plasmid_node(plasmid_store *store, uint64_t *node);
 
-/* Acquires a handle on each object, promising those that are not in the store. Each row gets its own status, and a
- * token on success. An object without a home is lost if this process exits before it is created; another process can
- * take over that responsibility by promising it again. Returns 0 or the first row error: FREED, LOST, TABLE_FULL,
- * NO_SPACE, LOCK_TIMEOUT; NODE_UNAVAILABLE: the object is on another node, and this store has no server that can
- * fetch it. */
+/* Acquires a handle on each row's object, first adding a PROMISED entry if the object is not in the store. Each row
+ * gets its own status, and a token on success. If home.node is 0, this process is responsible for creating the object,
+ * and it is lost if the process exits first. Another process can take over by promising it again. Returns 0 or the
+ * first row's error: FREED, LOST, TABLE_FULL, NO_SPACE, LOCK_TIMEOUT; NODE_UNAVAILABLE: the object is on another node,
+ * and this store has no server that can fetch it. */
 PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, uint32_t count);
 
 /* Promises a new object that a local process will create. Returns a handle's token and sets exchange.ref. Errors: as
@@ -965,9 +968,9 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
  * request arrives. */
 PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store);
 
-/* Reports that a promised object cannot be delivered. Its waiters receive `code` for 250 ms, after which calls request
- * the object again. FREED is permanent instead. So is LOST, unless the object belongs to another node and a local
- * object contains it. Errors: INVALID: the object was not promised; FREED, LOST. */
+/* Reports that a promised object cannot be delivered. For the next 250 ms, waits for it fail with `code`; later ones
+ * request it again. The codes FREED and LOST are permanent instead, except that LOST is temporary for another node's
+ * object that a local object contains. Errors: INVALID: the object was not promised; FREED, LOST. */
 PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                  int32_t code);
 
@@ -991,18 +994,18 @@ PLASMID_API int32_t plasmid_remote_changes(plasmid_store *store);
  * name starts with the byte 0xff, which is invalid in UTF-8, so it cannot collide with the name of a value. */
 
 typedef struct plasmid_structure {
-	uint64_t bytes;      /* 0: in: size, at most PLASMID_STRUCTURE_BYTES, or 0 to open only; out: actual size */
-	uint64_t at;         /*  8: out: address of its first byte, valid until the buffer of `context` is released */
+	uint64_t bytes;      /* 0: in: size if it must be created, or 0 to only open it; out: actual size */
+	uint64_t at;         /* 8: out: address of its first byte, valid until `context` is released */
 	uint64_t context;    /* 16: out: pass to plasmid_release when the structure's buffer is released */
 	uint32_t references; /* 24: in: number of objects it can contain (see plasmid_contain); out: actual number */
-	uint32_t first;      /* 28: in: bytes of exchange.data that initialize a new structure; the rest is zeroed */
+	uint32_t first;      /* 28: in: a new structure starts with this many bytes of exchange.data, then zeros */
 	uint32_t flags;      /* 32: in: 0, or PLASMID_ITEM_PIN_NAME to keep it while no process has it open */
 	uint32_t made;       /* 36: out: 1 if this call created it */
-	plasmid_ref ref;     /* 40: out */
+	plasmid_ref ref;     /* 40: out: the object that holds the structure */
 	uint32_t reserved;
 } plasmid_structure;
 
-#define PLASMID_STRUCTURE_BYTES (16u << 20)
+#define PLASMID_STRUCTURE_BYTES (16u << 20) /* maximum size of a structure */
 
 /* Opens or creates the structure named exchange.name. Returns the token that identifies it in other calls. Errors:
  * NOT_FOUND: it does not exist and `bytes` is 0; INVALID: the name does not start with 0xff; SPILLED: restore
@@ -1036,11 +1039,11 @@ PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key);
 typedef struct plasmid_claimed {
 	uint64_t token; /* 0: the owner's fencing token, greater than that of every earlier owner */
 	uint32_t row;   /* 8: the claim's row; 0: none */
-	uint32_t pid;   /* 12: the process that holds the permits or has waited longest */
+	uint32_t pid;   /* 12: the process that holds the key's permits, or else its longest waiter */
 } plasmid_claimed;
 
 enum plasmid_claim_flag {
-	PLASMID_CLAIM_WAIT = 1, /* if no permit is free, queue the claim and wake the event loop when one may be */
+	PLASMID_CLAIM_WAIT = 1, /* if no permit is free, queue the claim; the event loop is woken to try again */
 	PLASMID_CLAIM_ALL = 2,  /* on release, wake all of the key's claims instead of only the next */
 	PLASMID_CLAIM_JOIN = 4  /* add the permits to this thread's granted claim on the key, if any */
 };
@@ -1064,9 +1067,9 @@ PLASMID_API int32_t plasmid_claim_awaited(plasmid_store *store, uint32_t structu
 
 typedef struct plasmid_claim_row {
 	uint64_t token;   /* 0: an owner's fencing token, or a waiter's arrival sequence number */
-	uint64_t key;     /*  8 */
-	uint32_t pid;     /* 16 */
-	uint32_t permits; /* 20 */
+	uint64_t key;     /* 8: the key that is claimed */
+	uint32_t pid;     /* 16: the process that made the claim */
+	uint32_t permits; /* 20: number of permits held or requested */
 	uint32_t owns;    /* 24: 1: holds the permits; 0: waiting */
 	uint32_t ms;      /* 28: time spent holding or waiting */
 } plasmid_claim_row;
@@ -1121,34 +1124,37 @@ enum plasmid_channel_overflow {
 };
 
 typedef struct plasmid_channel {
-	uint32_t capacity;        /* 0: in messages; the first three fields are immutable */
-	uint32_t mode;            /*  4 */
-	uint32_t overflow;        /*  8 */
-	uint32_t changing;        /* 12: 1 in a new channel, and during a modification */
-	uint32_t ended;           /* 16: no more messages can be sent */
-	uint32_t waiting_senders; /* 20: senders to notify when a message is taken: see plasmid_channel_settle */
+	uint32_t capacity;        /* 0: maximum number of queued messages; never changes, nor do the next two */
+	uint32_t mode;            /* 4: enum plasmid_channel_mode */
+	uint32_t overflow;        /* 8: enum plasmid_channel_overflow */
+	uint32_t changing;        /* 12: 1 until the channel is initialized, and while a process is modifying it */
+	uint32_t ended;           /* 16: set once the channel accepts no more messages */
+	uint32_t waiting_senders; /* 20: number of senders waiting for room; plasmid_channel_settle wakes them */
 	uint32_t ready;           /* 24: messages not yet delivered to a receiver */
 	uint32_t version;         /* 28: the format version minus 1; do not use the channel unless this is 0 */
 } plasmid_channel;
 
+/* The header of a message. If a receive sets `bytes` to LARGE, read the object `ref` in place; for SPILLED, restore it
+ * first. In both cases `inband` is the message's length and `buffers` its offset in that object, which may hold several
+ * messages. A length of 0 means the whole object. */
 typedef struct plasmid_message {
-	int32_t bytes; /* 0: length of the message that follows; out: LARGE: read `ref` in place; SPILLED: restore it first */
-	uint32_t inband;   /* 4: out: in-band size. If LARGE or SPILLED, its length within a shared object, or 0 */
-	uint32_t buffers;  /* 8: out: buffer count. If LARGE or SPILLED, its offset within a shared object */
+	int32_t bytes;     /* 0: length of the message after this header; on receive, may be LARGE or SPILLED */
+	uint32_t inband;   /* 4: out: size of the in-band part */
+	uint32_t buffers;  /* 8: out: number of buffers */
 	uint32_t row;      /* 12: out: the row to pass to plasmid_channel_settle */
 	uint32_t attempts; /* 16: out: number of deliveries */
-	uint32_t state_at; /* 20: out: offset of its state word in the structure; 0: already taken by this receiver */
+	uint32_t state_at; /* 20: out: offset of the message's state word in the channel; 0 in a fan-out channel */
 	uint32_t state;    /* 24: out: current value of the state word */
-	plasmid_ref ref;   /* 28: out */
+	plasmid_ref ref;   /* 28: out: the object that holds the message */
 } plasmid_message;
 
 /* A receiver claims each message just before handing it to the application, so that a crash loses only the message
  * being processed. It does so by compare-and-swapping the message's state word from `state` to one of these values. If
  * the swap fails, another receiver has the message. */
-#define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* consumed; its space is freed by the next call */
+#define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* consumed; a later channel call frees its space */
 #define PLASMID_MESSAGE_LEASED(state) ((state) + 2) /* redelivered unless plasmid_channel_settle acknowledges it */
 
-/* Returned by some calls once the channel has been ended with plasmid_channel_end. */
+/* The result of a send or receive that cannot proceed because plasmid_channel_end has closed the channel. */
 #define PLASMID_CHANNEL_ENDED INT32_MAX
 
 /* Registers this thread as a receiver or, with `sends`, as a waiting sender. Returns its row. Errors: TABLE_FULL:
@@ -1175,8 +1181,9 @@ PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t s
 PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t limit,
                                             uint32_t waits);
 
-/* Acknowledges a taken or leased message or, with `again`, requeues it. Returns 1, or 0 if the receiver does not
- * hold it. Row 0 acknowledges all taken messages in the receiver's batch, which unblocks a waiting sender. */
+/* Acknowledges the received message in `row`, or requeues it if `again` is set. Returns 1, or 0 if the receiver does
+ * not hold that message. With `row` 0, acknowledges all messages that the receiver has marked as taken, which makes
+ * room for waiting senders. */
 PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t again);
 
@@ -1186,7 +1193,7 @@ PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure
 typedef struct plasmid_channel_state {
 	uint64_t dropped;   /* 0: messages dropped because the channel was full */
 	uint32_t length;    /* 8: messages not yet taken or acknowledged */
-	uint32_t receivers; /* 12 */
+	uint32_t receivers; /* 12: number of registered receivers */
 } plasmid_channel_state;
 
 /* Writes a plasmid_channel_state to exchange.data. */
@@ -1248,35 +1255,35 @@ PLASMID_API int32_t plasmid_test_crash_at(const char *point, uint32_t nth);
 
 typedef plasmid_write_fault plasmid_stray_row;
 
-/* plasmid_retain */
+/* Deprecated alias of plasmid_retain. */
 PLASMID_API int32_t plasmid_hold(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-/* plasmid_lease_nonblocking */
+/* Deprecated alias of plasmid_lease_nonblocking. */
 PLASMID_API int32_t plasmid_lease_at_hand(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
-/* plasmid_lease_private */
+/* Deprecated alias of plasmid_lease_private. */
 PLASMID_API int32_t plasmid_lease_apart(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                         uint32_t d);
-/* plasmid_touch */
+/* Deprecated alias of plasmid_touch. */
 PLASMID_API int32_t plasmid_refresh(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                     uint32_t d);
-/* plasmid_holders_of */
+/* Deprecated alias of plasmid_holders_of. */
 PLASMID_API int32_t plasmid_holds(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   plasmid_hold_row *rows, uint32_t limit);
-/* plasmid_write_fault_count */
+/* Deprecated alias of plasmid_write_fault_count. */
 PLASMID_API const uint32_t *plasmid_turned(plasmid_store *store);
-/* plasmid_next_write_fault */
+/* Deprecated alias of plasmid_next_write_fault. */
 PLASMID_API int32_t plasmid_stray(plasmid_store *store, plasmid_stray_row *row);
-/* plasmid_spill */
+/* Deprecated alias of plasmid_spill. */
 PLASMID_API int32_t plasmid_spill_out(plasmid_store *store, uint64_t bytes);
-/* plasmid_restore_poll */
+/* Deprecated alias of plasmid_restore_poll. */
 PLASMID_API int32_t plasmid_restore_look(plasmid_store *store, uint32_t order);
-/* plasmid_compact */
+/* Deprecated alias of plasmid_compact. */
 PLASMID_API int32_t plasmid_tidy(plasmid_store *store);
-/* plasmid_wait_space */
+/* Deprecated alias of plasmid_wait_space. */
 PLASMID_API int32_t plasmid_wait_room(plasmid_store *store, uint32_t timeout_ms);
-/* plasmid_watch_space */
+/* Deprecated alias of plasmid_watch_space. */
 PLASMID_API int32_t plasmid_watch_room(plasmid_store *store);
-/* Retired: plasmid_attach_buffer if `leaving` is 0, else INVALID. */
+/* Deprecated. Calls plasmid_attach_buffer if `leaving` is 0, and otherwise fails with INVALID. */
 PLASMID_API int32_t plasmid_unview(plasmid_store *store, uint32_t draft, uint32_t leaving);
 
 #ifdef __cplusplus

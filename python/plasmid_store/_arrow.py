@@ -67,7 +67,7 @@ def stream_of(value: Any) -> Stream:
 
 def _reader(pa: Any, value: Any) -> Any:
     if isinstance(value, pa.RecordBatchReader):
-        return value  # the C interface would turn its generator's exceptions into strings
+        return value  # Arrow's C interface would reduce its exceptions to strings
     # Convert a Series to a DataFrame, because its own stream would lack its name and index.
     if _is_of(type(value), "pandas", "Series") or _is_of(type(value), "polars", "Series"):
         value = value.to_frame("value" if value.name is None or value.name == "" else value.name)
@@ -91,7 +91,7 @@ def _of_pandas(pa: Any, frame: Any) -> Any:
         table = pa.Table.from_pandas(frame)
     except (ValueError, TypeError, OverflowError) as error:
         raise _unconvertible(frame, error) from None
-    # pyarrow truncates Timestamps and Timedeltas in an object column to microseconds.
+    # Reject object columns with nanoseconds, because pyarrow would truncate them to microseconds.
     for (name, column), kind in zip(frame.items(), table.schema.types):
         is_time = pa.types.is_timestamp(kind) or pa.types.is_duration(kind)
         if is_time and column.dtype == object and any(map(_has_nanoseconds, column)):

@@ -89,7 +89,7 @@ def _validate_dictionaries(pa: Any, chunks: list[Any]) -> None:
             _validate(pa, values.type, pa.chunked_array([values]))
         last = place
         chunk.indices.validate(full=True)
-        pa.DictionaryArray.from_arrays(chunk.indices, values)  # checks the indexes
+        pa.DictionaryArray.from_arrays(chunk.indices, values)  # raises if an index is out of range
 
 
 def _layout_of(pa: Any, kind: Any) -> Any:
@@ -194,7 +194,7 @@ class _Builder:
             stored = [stored[0], _widened(stored[1], field["format"], length)]
         buffers = [None if data is None else pa.py_buffer(data) for data in stored]
         if field["format"].startswith(("n", "+u", "+r")):
-            buffers.insert(0, None)  # pyarrow has a slot for the bitmap that these types lack
+            buffers.insert(0, None)  # pyarrow expects a validity bitmap; these types have none
         if pa.types.is_dictionary(kind):
             indices = pa.Array.from_buffers(kind.index_type, length, buffers)
             values = self._dictionary(kind.value_type, field["dictionary"], column["dictionary"])

@@ -18,7 +18,7 @@ from .types import BigInt, Map, undefined
 _DTYPES = tuple(
     np.dtype(code) for code in "i1 u1 u1 <i2 <u2 <i4 <u4 <f2 <f4 <f8 <i8 <u8 u1 u1".split()
 )
-"""Element types, indexed by view kind."""
+"""numpy element types, indexed by the format's code for a typed array class."""
 
 _DATA_VIEW = 12
 _TENSOR = ("Tensor", "plasmid-store/tensor")
@@ -152,7 +152,7 @@ class Decoder:
             return self._array(lead & 15)
         if lead < 0xC0:
             begin = self._at
-            self._at = begin + (lead & 31)  # `_message` detects a truncated string
+            self._at = begin + (lead & 31)  # if this passes the end, `_message` fails later
             return self._data[begin : self._at].decode()
         if lead >= 0xE0:
             return lead - 256
@@ -256,7 +256,7 @@ class Decoder:
     def _constant(self, _: int) -> Any:
         if self._uint(1) > 1:
             self._fail("a newer version wrote this constant")
-        return undefined  # also for a hole, which JavaScript reads as undefined
+        return undefined  # constant 0 is undefined; 1 is an array hole, which reads the same
 
     def _bigint(self, size: int) -> BigInt:
         return BigInt(int.from_bytes(self._take(size), "big", signed=True))
@@ -405,7 +405,7 @@ class Decoder:
         return buffer if isinstance(buffer, _Buffer) else self._fail("corrupt message")
 
     def _buffer_view(self, tracks_length: bool) -> Any:
-        """Reads a view, reserving its back-reference index before its buffer takes the next one."""
+        """Reads a typed array and its buffer. The array gets the lower back-reference index."""
         index = len(self._objects)
         self._register(None)
         kind, offset = self._uint(1), self._value()

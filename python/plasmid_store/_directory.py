@@ -36,7 +36,7 @@ def _is_shared(path: str) -> bool:
             return False
         return bool(info.st_mode & stat.S_ISVTX) or _is_mount_point(path)
     except OSError:
-        return False  # the core reports why it cannot be used
+        return False  # opening the store will report what is wrong with the path
 
 
 def _is_mount_point(path: str) -> bool:
@@ -90,7 +90,8 @@ def memory_limit() -> int:
         ),
     ):
         match = re.search(pattern, groups, re.MULTILINE)
-        # In a container, the cgroup may be the mount's root, while /proc shows the host's path.
+        # Check every ancestor up to the mount's root. In a container, /proc may show the host's
+        # path, while this process's cgroup is mounted as the root.
         group = Path(root + match[1]) if match else Path(root)
         for ancestor in (group, *group.parents) if match else ():
             limits += _limit_in(ancestor / name)

@@ -21,7 +21,9 @@ BUFFER_BYTES = 32768
 
 MIN_PACKED_LENGTH = 64
 MAX_PACKED_DEPTH = 120
-"""A list of numbers is packed if it has at least this length and at most this nesting depth."""
+"""A list of numbers is packed into one binary block if it has at least MIN_PACKED_LENGTH items and
+is nested at most MAX_PACKED_DEPTH levels deep.
+"""
 
 MAX_SAFE_INTEGER = 2**53 - 1
 _TOO_LONG = "the value takes 4 GiB or more without its arrays: store long strings as bytes"
@@ -39,7 +41,7 @@ KINDS = {
     "i8": 10,
     "u8": 11,
 }
-"""Maps a numpy element type to the format's view kind."""
+"""Maps a numpy element type to the format's code for the matching typed array class."""
 
 
 class Encoder:
@@ -51,7 +53,7 @@ class Encoder:
         self.refs: list[ObjectRef] = []
         self._next = 0
         self._numbers: dict[int, int] = {}
-        self._alive: list[object] = []  # prevents id() values from being reused
+        self._alive: list[object] = []  # keeps written objects alive, so no id() is reused
         self._is_graph = False
         self._depth = 0
 
@@ -224,7 +226,7 @@ class Encoder:
 
     def _list(self, value: Any) -> None:
         if len(value) == 0 and isinstance(value, tuple):
-            self._next += 1  # CPython shares the empty tuple, so ignore its identity
+            self._next += 1  # never a back reference: all empty tuples are one object
         elif self._write_if_seen(value):
             return
         members = tuple(value)
@@ -379,7 +381,9 @@ class Encoder:
         return begin
 
     def _table(self, value: object) -> None:
-        if self._write_if_seen(value, 5):  # 5 indexes: table, name, arguments, stream, buffer
+        # Five objects get back-reference indexes: the table, its builder's name, the builder's
+        # argument list, the stream, and the stream's buffer.
+        if self._write_if_seen(value, 5):
             return
         stream = _arrow.stream_of(value)
         begin = self._begin_reduced("tableOfStream", _arrow.MODULE, 1)
@@ -396,7 +400,7 @@ class Encoder:
         flat = array.reshape(-1, order="F" if is_fortran else "C")
         strides = _strides(array.shape[::-1])[::-1] if is_fortran else _strides(array.shape)
         begin = self._begin_reduced("Tensor", "plasmid-store/tensor", 4)
-        self._next += 4  # back-reference indexes for the name, arguments, elements and their buffer
+        self._next += 4  # back-reference indexes: class name, argument list, array, buffer
         self._view(flat.view(np.uint8) if array.dtype == np.bool_ else flat)
         for numbers in (array.shape, strides):
             self._next += 1

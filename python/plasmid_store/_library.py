@@ -21,7 +21,7 @@ REF = [c_uint32] * 5
 
 
 class Options(ctypes.Structure):
-    """plasmid_options."""
+    """Mirrors the C struct plasmid_options."""
 
     _fields_ = [
         ("capacity", c_uint64),
@@ -39,7 +39,7 @@ class Options(ctypes.Structure):
 
 
 class Item(ctypes.Structure):
-    """plasmid_item."""
+    """Mirrors the C struct plasmid_item, which describes an object to create."""
 
     _fields_ = [
         ("inband", c_uint64),
@@ -60,7 +60,7 @@ class Item(ctypes.Structure):
 
 
 class Stats(ctypes.Structure):
-    """plasmid_stats."""
+    """Mirrors the C struct plasmid_stats."""
 
     _fields_ = [
         *(
@@ -91,7 +91,8 @@ COPIED_IN_USE = 1
 BUFFER_ROW = "<3Q"
 REFERENCE_ROW = "<6IQ"
 
-# plasmid_exchange: the header up to `reference_rows`, then the name and the data.
+# Layout of the C struct plasmid_exchange: the `struct` format of its leading fields, then the
+# offsets and sizes of its `name` and `data` arrays.
 EXCHANGE_HEADER = "<5I5I3Q"
 EXCHANGE_NAME = 64
 NAME_BYTES = 512
@@ -174,7 +175,8 @@ def _is_glibc() -> bool:
 def library_path() -> Path:
     """Finds the library: PLASMID_LIBRARY if set, else in this package, else in the checkout."""
     host = _host()
-    # The second name is for a library that Bun compiled on first use after a git install.
+    # A prebuilt library is in a directory like linux-x64. One that Bun compiled on this machine,
+    # after an install from git, is in a directory like linux-x64-glibc.
     names = [host, f"{host}-{'glibc' if _is_glibc() else 'musl'}"]
     here = Path(__file__).resolve().parent
     checkout = here.parent.parent

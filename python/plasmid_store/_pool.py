@@ -34,7 +34,8 @@ class Pool:
         self._forks = _forks
         self._idle = deque([first])
         self._openings: list[Opening] = []
-        # Atomically pops an idle session and wraps it in a loan that returns it when dropped.
+        # `next(self._loans)` pops an idle session and wraps it in a loan, a Finalizer that puts it
+        # back when dropped. Both steps run in C, so no signal handler can come between them.
         sessions = starmap(self._idle.popleft, repeat(()))
         self._loans = map(Finalizer, repeat(self._idle.append), sessions)
 
@@ -49,7 +50,7 @@ class Pool:
             session: Session = loan.args[0]
             if self.closed:
                 raise self._closed_error()
-            if session.is_unsettled:  # a second interrupt aborted an earlier call's cleanup
+            if session.is_unsettled:  # an interrupt cut short an earlier call's cleanup
                 session.settle()
             result = work(session, *arguments)
             if session.is_unsettled:
@@ -89,9 +90,9 @@ class Pool:
         """Opens another session and adds it to the idle ones. A concurrent call may take it."""
         if self.closed:
             raise self._closed_error()
-        # Reuse a session that an interrupted call has already opened. Opening can take longer than
-        # a fast timer's interval, so otherwise each of the timer's signal handlers would start
-        # another open and be interrupted by the next.
+        # If an interrupted call has already opened a session, use that one. Otherwise a timer that
+        # fires faster than an open completes would livelock: each signal handler that uses the
+        # Store would start another open, and be interrupted by the next signal.
         if not self._openings:
             options = Options(flags=OPEN_EXISTING)
             in_persistent_thread(

@@ -73,12 +73,12 @@ def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | 
 
 
 class _Leased:
-    """The outcome of plasmid_lease."""
+    """Collects the buffers, refs and message that a call to plasmid_lease returned."""
 
     __slots__ = ("_header", "_buffers", "_references")
 
     def contexts(self, session: Session, _: int) -> list[int]:
-        """Returns the release contexts of the leased buffers, refs and message; see `Contexts`."""
+        """Lists the numbers to pass to plasmid_release for the leased buffers, refs and message."""
         self._header = session.header()
         buffers, references, token, _, _, rows, reference_rows = self._header[6:]
         self._buffers = _rows(BUFFER_ROW, rows, buffers)
@@ -103,7 +103,7 @@ class _Leased:
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
         if inband_at:
             session.settle()
-            core.drain(session.at)  # release the copied message now; this process may go idle
+            core.drain(session.at)  # release the lease now, in case this process goes idle
         return data, arrays, refs
 
 

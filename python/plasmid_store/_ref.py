@@ -62,7 +62,7 @@ class ObjectRef:
 
 
 def parse(text: str) -> tuple[tuple[int, ...], tuple[int, int, int]]:
-    """Returns the words of an exported ref and the id of its pin (zeros if it has no pin)."""
+    """Returns a ref string's slot and id words, and its pin's id (zeros if it has no pin)."""
     match = REF_TEXT.fullmatch(text) if isinstance(text, str) else None
     if match is None:
         raise InvalidArgumentError(f"not a valid ref string: {text!r:.80}")

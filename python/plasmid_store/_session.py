@@ -85,7 +85,8 @@ Opening = tuple[int, bytes, ctypes.c_void_p, Finalizer]
 def open_into(openings: list[Opening], directory: str, name: str, options: Options) -> None:
     """Opens a store and appends the outcome to `openings`, with no signal handler in between."""
     at = ctypes.c_void_p()
-    # plasmid_drop closes and frees the store. `filter` skips it if the open failed.
+    # When `dropper` is freed, it calls plasmid_drop, which closes and frees the store. `filter`
+    # skips that call if the open failed and left `at` null.
     dropper = Finalizer(list, map(drop, [None], filter(None, [at])))
     hide_from_collector(dropper)
     codes = map(core.open, [os.fsencode(directory)], [name.encode()], [options], [at])
@@ -157,7 +158,7 @@ class Session:
         self._contexts_of = None
 
     def settle(self) -> None:
-        """Finishes a call: releases its holds, except those that a ref or an array now owns."""
+        """Releases the call's leases, handles and drafts, except those that a ref or array owns."""
         if self._contexts_of is not None:
             self._claim(self._contexts_of)
         self.holds.clear()
@@ -165,11 +166,11 @@ class Session:
         self.is_unsettled = False
 
     def token(self, token: int) -> tuple[int]:
-        """A `Contexts` function for calls that return a token."""
+        """For `acquire`: converts a call's token to the argument for plasmid_release."""
         return (self.client + token,)
 
     def nothing(self, _: int) -> tuple[()]:
-        """A `Contexts` function for calls that acquire nothing."""
+        """For `acquire`: lists nothing to release, for calls that take no lease or handle."""
         return ()
 
     def close(self) -> None:
@@ -207,7 +208,7 @@ class Session:
         return bytes(self._memory[EXCHANGE_DATA : EXCHANGE_DATA + size])
 
     def header(self) -> tuple[int, ...]:
-        """The fields of plasmid_exchange up to `reference_rows`; the first five are a ref."""
+        """Unpacks plasmid_exchange's leading fields. The first five are a ref's slot and id."""
         return struct.unpack_from(EXCHANGE_HEADER, self._memory)
 
     def ref(self) -> tuple[int, ...]:

@@ -403,7 +403,7 @@ def _words(target: ObjectRef) -> tuple[int, ...]:
 
 
 def _parsed(target: Target, store: Store) -> Target:
-    """Like `Store._resolve`, but the returned ref does not keep its object alive."""
+    """Parses a ref string into a ref that does not retain its object; passes other targets on."""
     return ObjectRef(parse(target)[0], store, None) if is_ref_text(target) else target
 
 

@@ -28,7 +28,9 @@ from ._session import (
 from .errors import StoreFullError
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
-"""For each out-of-space error, the `plasmid_shortage` values to pass when releasing weak pins."""
+"""Maps an out-of-space error to the resource that ran out (0: memory, 1: disk, 2: table slots), as
+plasmid_end_weak_pins expects it.
+"""
 
 _CONCURRENT_PUT_WAIT_S = 5.0
 """How long a put waits for space that the unfinished puts of other threads may be using."""
@@ -40,7 +42,7 @@ _writers: dict[int, int] = {}
 def put(
     session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
 ) -> tuple[int, ...]:
-    """Stores an encoded value, and returns the words of its ref.
+    """Stores an encoded value, and returns its ref's slot and four id words.
 
     The handle that keeps the object alive is the last item of `session.holds`.
     """
@@ -127,7 +129,7 @@ def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream])
         session.settle()
         raise
     finally:
-        core.drain(session.at)  # release the draft, name and lease before this process idles
+        core.drain(session.at)  # release the draft now, in case this process goes idle
 
 
 def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: float) -> int:
@@ -147,7 +149,7 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         if waited < timeout and core.others(at) > 0:
             if core.collection_due(at) == 1:
                 core.request_collection(at)
-                core.collection_asked(at)  # the request also reaches this process: discard it
+                core.collection_asked(at)  # ignore our own request; we have just collected
             core.wait_space(at, math.ceil(min((timeout - waited) * 1000, SLICE_MS)))
         elif waited < _CONCURRENT_PUT_WAIT_S and (had_other_writers or _has_other_writers(session)):
             time.sleep(0.001)

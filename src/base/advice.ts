@@ -1,4 +1,4 @@
-/** The next step after an error, for callers of the API, users of the command line, and HTTP clients. */
+/** What to do about an error, worded separately for API callers, command-line users and HTTP clients. */
 interface Advice {
   readonly api: string;
   readonly cli?: string;
@@ -72,9 +72,7 @@ export const ADVICE = {
   },
 } as const satisfies Record<string, Advice>;
 
-/**
- * Returns the error's message with the advice for `audience`. Also covers the advice of causes that the message quotes.
- */
+/** Returns the error's message with its API advice, and that of any quoted cause, reworded for `audience`. */
 export function messageFor(error: Error, audience: "cli" | "http"): string {
   let { message } = error;
   const seen = new Set<Error>();

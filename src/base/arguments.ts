@@ -47,7 +47,7 @@ export function isCount(value: unknown): value is number {
 
 const warned = new Set<string>();
 
-/** Emits a warning once per `subject`. Used for misuse that must not throw, because the first release accepted it. */
+/** Emits a warning once per `subject`. Used for bad arguments that earlier releases accepted and so must not throw. */
 export function warnOnce(subject: string, text: () => string): void {
   if (warned.has(subject)) return;
   warned.add(subject);

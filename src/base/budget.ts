@@ -1,7 +1,7 @@
 import { AbortedError } from "./errors.ts";
 import { whenAborted } from "./race.ts";
 
-/** Returns a share to its budget. Idempotent. */
+/** Gives an acquired amount back to its `Budget`. Calling it again does nothing. */
 export type Release = () => void;
 
 interface Waiter {
@@ -19,25 +19,25 @@ export class Budget {
   #used = 0;
 
   /**
-   * @param maxShare larger amounts are charged as this one. With the default, an amount above the total runs alone; a
-   * lower value keeps one request from blocking all others.
+   * @param maxShare the most that one request counts against the total. By default, a request larger than the total
+   * runs alone. A lower value leaves room for other requests next to a huge one.
    */
   constructor(total: number, maxShare = total) {
     this.#total = total;
     this.#maxShare = maxShare;
   }
 
-  /** The sum of the amounts that are held, not capped by `maxShare`. */
+  /** The sum of the amounts currently acquired, counting each in full even if it exceeds `maxShare`. */
   get used(): number {
     return this.#used;
   }
 
-  /** Acquires a share without waiting. Returns undefined if none is available. */
+  /** Acquires `amount` without waiting. Returns undefined if it doesn't fit or others are already waiting. */
   tryTake(amount: number): Release | undefined {
     return amount === 0 || (this.#waiters.length === 0 && this.#fits(amount)) ? this.#take(amount) : undefined;
   }
 
-  /** Waits for a share. @throws (rejects) AbortedError if the signal is aborted first */
+  /** Waits until `amount` fits, and acquires it. @throws (rejects) AbortedError if the signal is aborted first */
   async take(amount: number, signal?: AbortSignal, priority = 0): Promise<Release> {
     const release = this.tryTake(amount);
     if (release !== undefined) return release;
@@ -54,7 +54,7 @@ export class Budget {
     return await promise.finally(signal && whenAborted(signal, leave));
   }
 
-  /** Runs `work` while holding a share. */
+  /** Acquires `amount`, runs `work`, and releases the amount afterwards. */
   async run<T>(amount: number, priority: number, work: () => Promise<T>): Promise<T> {
     const release = this.tryTake(amount) ?? (await this.take(amount, undefined, priority));
     try {
@@ -64,7 +64,7 @@ export class Budget {
     }
   }
 
-  /** Replaces a share with one of a different amount, even if that exceeds the budget. */
+  /** Calls `release` and acquires `amount` in its place, without waiting, even if that exceeds the total. */
   exchange(release: Release, amount: number): Release {
     const next = this.#take(amount);
     release();

@@ -9,7 +9,7 @@ export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 let clock = realClock;
 
-/** Monotonic time in milliseconds. A live binding instead of a wrapper, because hot paths call it. */
+/** Returns monotonic time in milliseconds. `useClock` reassigns it, which spares hot paths a wrapper call. */
 export let now: () => number = clock.now;
 
 /** Replaces this thread's clock until the result is disposed. Running timers stay on the clock that started them. */
@@ -86,7 +86,7 @@ export function sleep(ms: number): Promise<void> {
   return new Promise(resolve => startUserTimeout(resolve, ms));
 }
 
-/** Like `AbortSignal.timeout`, but follows an injected clock. */
+/** Like `AbortSignal.timeout`, but runs on the clock that `useClock` installed, if any. */
 export function timeoutSignal(ms: number): AbortSignal {
   if (clock === realClock) return AbortSignal.timeout(ms);
   const controller = new AbortController();

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from "./errors.ts";
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Caches parsed durations: callers repeat the same few strings, and parsing one costs as much as a cache hit. */
+/** Caches parsed durations, because callers pass the same few strings on hot paths. */
 const parsed = new Map<string, number>();
 const MAX_PARSED = 256;
 

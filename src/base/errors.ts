@@ -305,7 +305,7 @@ export class StoreFullError extends StoreError {
   ) {
     super(
       "ERR_PLASMID_STORE_FULL",
-      // `bytes` is 0 for a failed fetch, where only the server knows the object's size.
+      // `bytes` is 0 if a fetch from another node failed, because only the server knows that object's size.
       bytes === 0
         ? what
         : `${what}: ${formatBytes(bytes)} requested, ${formatBytes(largest)} is the largest free extent`,

@@ -3,7 +3,7 @@ import { isNative } from "./is-native.ts";
 import { areTimersReplaced } from "./real-clock.ts";
 import { areClocksStopped, unixMs } from "./stopped-clocks.ts";
 
-/** Resolution of `now` under fake timers. Added when switching between real and fake time, so time never goes back. */
+/** A margin added when switching between real and fake time, so that rounding never makes time go backwards. */
 const RESOLUTION_MS = 1;
 
 /** The period from one installation of fake timers to their removal. */
@@ -14,17 +14,17 @@ interface FakeSession {
   readonly start: number;
   /** Milliseconds by which the test has advanced the fake clock. */
   elapsed: number;
-  /** The time of each `SharedClock` at the start, by its id. */
+  /** What each `SharedClock` read at the start of the session, keyed by the clock's id. */
   readonly origins: Map<string, number>;
 }
 
 let session: FakeSession | undefined;
 
-/** `performance.timeOrigin` and the real Unix time at the last reading of bun:test's fake clock. */
+/** The values of `performance.timeOrigin` and the real Unix time at the previous call of `wasReinstalled`. */
 let lastOrigin = 0;
 let lastReadAt = 0;
 
-/** Returns the session of the installed fake timers, or undefined if there are none or they have no clock. */
+/** Returns the current `FakeSession`, or undefined unless fake timers that also fake a clock are installed. */
 function fakeSession(): FakeSession | undefined {
   if (areTimersReplaced()) return readFakeClock();
   session = undefined;
@@ -81,19 +81,19 @@ export function startStopwatch(): () => number {
 
 /**
  * The clock of a cache or rate limiter, in milliseconds. Under fake timers it moves only when the test advances them.
- * Its lead over the real clock is kept in shared memory, so it never goes back and all processes agree on it.
+ * How far it has run ahead of real time is kept in shared memory, so it never goes back and all processes agree.
  */
 export class SharedClock {
   readonly #id: string;
   readonly #realTime: () => number;
   readonly #lead: Float64Array | Uint32Array;
 
-  /** `id` identifies the shared structure. `realTime` is a machine-wide clock. `lead` stores the lead, in ms. */
+  /** `id` names the cache or limiter. `realTime` is machine-wide. `lead[0]` is the shared offset from it, in ms. */
   constructor(id: string, realTime: () => number, lead: Float64Array | Uint32Array) {
     this.#id = id;
     this.#realTime = realTime;
     this.#lead = lead;
-    // Ignore fake time that passed before the structure was opened.
+    // Start from the current time, ignoring how far the test advanced its fake timers before this clock existed.
     const fake = fakeSession();
     if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
   }
@@ -117,7 +117,7 @@ export class SharedClock {
     return time;
   }
 
-  // Returns the time at which a fake session starts. It is a whole number, so that rounding cannot delay an expiry.
+  // Returns this clock's starting value under fake timers: a whole number, so that rounding cannot delay an expiry.
   #origin(): number {
     return Math.ceil(this.running()) + RESOLUTION_MS;
   }

@@ -18,7 +18,7 @@ export function hidePassword(url: string): string {
   return `${scheme}${user}***${mayBeQuery ? "" : `@${address}`}`;
 }
 
-/** The scheme of a cluster directory's URL, which is the only kind of setting that contains a secret. */
+/** Matches the scheme of a Redis or Valkey URL. No other kind of setting contains a secret. */
 const REDIS_SCHEME = /(?:redis|valkey)s?(?:\+\w{1,8})?:/i;
 
 /** Like `hidePassword`, for an argument or a setting that may end in a Redis URL: `--clustr=redis://:secret@host`. */

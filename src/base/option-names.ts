@@ -1,4 +1,4 @@
-/** After this many calls, options are checked only once per this many. A check adds a few percent to a small put. */
+/** After the first calls, only one call in this many has its options checked, as a check slows a small put a little. */
 const SAMPLE_INTERVAL = 64;
 
 /** Maximum edit distance at which a name still counts as a typo. */

@@ -4,8 +4,8 @@ import { dirname } from "node:path";
 const SOURCES = dirname(import.meta.dir);
 
 /**
- * The source directory of an installed package, whose code its users do not need to see. Undefined in a checkout or
- * bundle.
+ * This package's source directory if it is installed in node_modules; stack frames from there are hidden. Undefined in
+ * a checkout or bundle.
  */
 const INSTALLED = SOURCES.includes("/node_modules/") && SOURCES.endsWith("/src") ? `${SOURCES}/` : undefined;
 

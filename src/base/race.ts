@@ -1,6 +1,6 @@
 import { MAX_TIMER_MS, startUserTimeout } from "./clock.ts";
 
-/** When `race` stops waiting. The handlers return the result to use instead, or throw. */
+/** The timeout and signal that make `race` stop waiting. Their handlers return a substitute result, or throw. */
 export interface RaceOptions<Fallback> {
   /** No limit if omitted or above `MAX_TIMER_MS`. */
   readonly timeoutMs?: number;
@@ -75,13 +75,13 @@ export function whenAborted(signal: AbortSignal, onAbort: () => void): () => voi
   if (callbacks.size === 0) signal.addEventListener("abort", listener, { once: true });
   callbacks.add(onAbort);
   return () => {
-    // A signal with a listener is not garbage-collected while it can still be aborted.
+    // Remove the listener with the last callback, because it would keep the signal from being garbage-collected.
     if (callbacks.delete(onAbort) && callbacks.size === 0) signal.removeEventListener("abort", listener);
   };
 }
 
-// Separate from `whenAborted` because closures share their scope: there, the listener would retain the first callback
-// and its value for as long as the signal lives.
+// Not inlined into `whenAborted`, because closures in one function share their variables. There, the listener would
+// keep the first `onAbort` callback alive for as long as the signal lives.
 function newSubscribers(): Subscribers {
   const callbacks = new Set<() => void>();
   const listener = () => {

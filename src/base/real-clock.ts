@@ -1,9 +1,9 @@
 import { isNative } from "./is-native.ts";
 import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
 
-// The engine's clock and timers, captured when the package loads. An application's tests may replace the globals with
-// fake timers that stand still, and then no wait would ever end. If that happened before loading, other time sources of
-// the engine are used.
+// The runtime's clock and timers, captured when the package loads. An application's tests may replace the globals with
+// fake timers that stand still, so that no wait would ever end. If they were already fake when the package loaded, this
+// module uses `Bun.nanoseconds` and `AbortSignal.timeout` instead.
 
 const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;

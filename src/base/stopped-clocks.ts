@@ -1,6 +1,6 @@
 const { setTimeout } = globalThis;
 
-/** Whether fake timers were on when this module loaded. On Bun 1.5, the captured `setTimeout` then stays marked. */
+/** Whether fake timers were on at load. On Bun 1.5, the `setTimeout` above then looks fake even after they are off. */
 const wasLoadedStopped = isMarked(setTimeout);
 
 /**
@@ -11,7 +11,7 @@ export function areClocksStopped(): boolean {
   return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
 }
 
-/** Whether bun:test has marked a `setTimeout` as fake. */
+/** Whether `timer` is a `setTimeout` that bun:test has faked, which it marks with `clock: true`. */
 export function isMarked(timer: unknown): boolean {
   return (timer as { clock?: unknown } | undefined)?.clock === true;
 }
@@ -19,7 +19,7 @@ export function isMarked(timer: unknown): boolean {
 /** Wraps the millisecond clock `read` so that it keeps running while fake timers have stopped it. */
 export function unstoppable(read: () => number): () => number {
   const origin = unixMs() - read();
-  // If fake timers are on now, `read` will jump when they are removed. The correction is computed at that point.
+  // If fake timers are on now, `read` will jump when they are removed. The first call after that computes `shift`.
   let shift = areClocksStopped() ? undefined : 0;
   return () => {
     if (areClocksStopped()) return unixMs() - origin;

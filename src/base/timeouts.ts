@@ -1,13 +1,13 @@
 /** Timeouts and intervals that specs can override. The others are in each subsystem's `timeouts.ts`. */
 export const DEFAULT_TIMEOUTS = {
-  /** A node that has not renewed its directory entry for this long is dead. Measured on the directory's clock. */
+  /** Lifetime of a node's entry in the cluster directory (Redis), unless the node renews it. Timed by Redis. */
   nodeLifeMs: 3000,
   /** Interval between two renewals of a node's directory entry. */
   renewalMs: 1000,
   /**
-   * A node that has been missing from the directory for this long is gone: its objects are lost, and its
-   * references are released.
-   * With the two values above, a server has at least 3 s to restart, and a node is gone at most 5 s after its death.
+   * How long a node may be missing from the cluster directory before others give up its objects and release its refs.
+   * With the default `nodeLifeMs` and `renewalMs`, a server has at least 3 s to restart, and a dead node is given up
+   * within 5 s.
    */
   nodeGoneMs: 1000,
   /** Timeout for logging in to another node. */
@@ -25,7 +25,7 @@ export const DEFAULT_TIMEOUTS = {
   taskOrderMs: 1000,
   /** How long a server caches the version of a task module before it checks the files again. */
   moduleVersionMs: 1000,
-  /** How long a task whose result doesn't fit keeps its arguments for a retry. Releasing them may free the space. */
+  /** If a task's result doesn't fit in the store, its arguments are kept this long for a retry, then released. */
   keptArgumentsMs: 5000,
 };
 

@@ -15,7 +15,7 @@ export function isInProcess(): boolean {
   return decided;
 }
 
-/** The uncached logic of `isInProcess`. */
+/** Computes the result of `isInProcess` from the value of PLASMID_BACKEND and the platform. */
 export function decide(backend: string | undefined, os: string, arch: string): boolean {
   if (backend !== undefined && backend !== "" && backend !== "memory") {
     throw new InvalidArgumentError(
@@ -60,8 +60,8 @@ export function memoryCorePath(): string {
   );
 }
 
-// Returns the path of the WebAssembly core, also in a bundle: bundlers copy the file and replace the `require` with its
-// new path. They tolerate a missing file only inside `try`.
+// Returns the path of the WebAssembly core. This works in a bundle too, because bundlers copy the file and replace the
+// `require` with its new path. Without the `try`, bundling would fail if the file is missing.
 function bundledCore(): string | undefined {
   try {
     // bun-ignore TS100150: an installation from a git URL does not have it.

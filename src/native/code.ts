@@ -1,4 +1,4 @@
-/** The error codes that TypeScript checks for. PLASMID_ERRORS in plasmid.h has the full list. */
+/** The C core's error codes that this package handles specially. PLASMID_ERRORS in plasmid.h has the full list. */
 export const Code = {
   INVALID: -1,
   NOT_FOUND: -2,
@@ -20,50 +20,50 @@ export const Code = {
   CAPACITY: -22,
   BAD_NAME: -24,
   NO_MEMORY: -27,
-  /** Not a failure: the object must be leased. */
+  /** Not a failure: the object cannot be copied out, so the caller must read it in place with `plasmid_lease`. */
   LARGE: -30,
   /** Not a failure: the object must be restored from disk. */
   SPILLED: -31,
   SPILL_LIMIT: -32,
   SPILL: -33,
-  /** No view can be mapped. A get recovers by collecting garbage, or by copying the object. */
+  /** The process has too many memory mappings to add a view. A get then collects garbage, or copies the object. */
   NO_VIEW: -36,
   NODE_UNAVAILABLE: -37,
   DIRECTORY_UNAVAILABLE: -38,
 } as const;
 
-/** `plasmid_item_flag`. */
+/** The values of the C enum `plasmid_item_flag` in plasmid.h. */
 export const ItemFlag = { REPLACE: 1, PIN: 2, ZERO: 4, PIN_NAME: 8, REMOTE: 16, RAW: 32 } as const;
 
-/** `plasmid_export_flag`. */
+/** The values of the C enum `plasmid_export_flag` in plasmid.h. */
 export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
 
-/** `enum plasmid_shortage`. */
+/** The values of the C enum `plasmid_shortage` in plasmid.h. */
 export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
 
-/** `plasmid_open_flag`. */
+/** The values of the C enum `plasmid_open_flag` in plasmid.h. */
 export const OpenFlag = { EXISTING: 1, LAST_CLOSE: 2, TRAP: 4, AS_IS: 8, LRU: 16, CHECKSUM: 32, WARN: 64 } as const;
 
-/** `plasmid_receive_flag`. */
+/** The values of the C enum `plasmid_receive_flag` in plasmid.h. */
 export const ReceiveFlag = { PROGRESS: 1 } as const;
 
-/** `plasmid_server_change`. */
+/** The values of the C enum `plasmid_server_change` in plasmid.h. */
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;
 
-/** `plasmid_event`. */
+/** The values of the C enum `plasmid_event` in plasmid.h. */
 export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8 } as const;
 
-/** `plasmid_mine`. */
+/** The values of the C enum `plasmid_mine` in plasmid.h. */
 export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME: 16 } as const;
 
-/** `plasmid_hold_kind`. */
+/** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 export const HoldKind = ["draft", "lease", "handle", "pin", "containment"] as const;
 
-/** The bits of `plasmid_wait_kind`, lowest first. */
+/** What a process can wait for. Name `i` stands for the bit `1 << i` of the C enum `plasmid_wait_kind`. */
 export const Waits = ["object", "space", "event"] as const;
 
-/** `plasmid_event_kind`. */
+/** Names for the values of the C enum `plasmid_event_kind`, indexed by value. */
 export const EventKind = ["gap", "existing", "seal", "evict", "spill", "restore", "free", "lost", "death"] as const;
 
-/** `plasmid_object_state`. */
+/** Names for the values of the C enum `plasmid_object_state`, indexed by value. */
 export const ObjectState = ["absent", "created", "sealed", "freed", "gone", "spilled", "promised"] as const;

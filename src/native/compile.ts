@@ -26,14 +26,14 @@ export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
 export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel", apk: "gcc musl-dev" } as const;
 
 /**
- * Compiles the files in parallel and links them. A shell script does this because opening a store is synchronous. Its
- * input has three fields per file: number, path, and progress text. Status 255 stops xargs at the first error.
+ * Compiles the files in parallel and links them. It is a shell script because `Store.open` cannot await subprocesses.
+ * Its input has three fields per file: number, path, and progress text. Status 255 stops xargs at the first error.
  */
 const SCRIPT = `set -e
 xargs -0 -P "$JOBS" -n 3 sh -c 'printf %s "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
 exec $COMPILER $LINK_FLAGS -shared -s -o libplasmid.so ./*.o`;
 
-/** The directory that replaces `platform` in the WebAssembly build. */
+/** The WebAssembly build uses the sources in this directory instead of the rest of `platform/`. */
 const WASM = "platform/wasm/";
 
 /** Lists the core's sources and headers for Linux or WebAssembly, in a stable order. */

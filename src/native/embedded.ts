@@ -34,8 +34,8 @@ function embedded(target: string): string | undefined {
 /** Whether this module is running from a bundle. */
 export const isBundled: boolean = !import.meta.path.endsWith("/src/native/embedded.ts") || !resolvesToItself();
 
-// Detects CommonJS bundles (used for bytecode) by returning false in them. There, `import.meta` still refers to the
-// source file, but `require` resolves relative to the bundle.
+// Returns false in a CommonJS bundle, such as one compiled to bytecode. There, `import.meta` still refers to the source
+// file, but `require` resolves relative to the bundle.
 function resolvesToItself(): boolean {
   try {
     return require.resolve(`./${basename(import.meta.path)}`) === import.meta.path;
@@ -53,7 +53,7 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
   const copy = embedded(target);
   if (copy === undefined) return;
   const path = require.resolve(copy);
-  // Extract an embedded library ourselves: Bun would use the temp directory and trust any file with the same name.
+  // Only files embedded in an executable need extracting. Bun could do it, but would trust a same-named file in /tmp.
   if (!path.startsWith("/$bunfs/")) return yield path;
   const bytes = readFileSync(path);
   const hash = new Bun.CryptoHasher("sha256").update(bytes).digest("hex").slice(0, 32);

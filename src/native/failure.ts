@@ -4,7 +4,7 @@ import { symbols } from "./symbols.ts";
 
 type ErrorClass = new (what: string, context?: errors.FailureContext) => errors.StoreError;
 
-/** Error codes that are thrown with the error class of another code. */
+/** Maps each error code that has no class of its own to the code whose class it uses. */
 const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY" };
 
 let classes: Map<string, ErrorClass> | undefined;
@@ -22,7 +22,7 @@ function classOf(name: string): ErrorClass {
   return classes.get(`ERR_PLASMID_${ALIASES[name] ?? name}`) ?? errors.SystemError;
 }
 
-// The core sets no detail for these codes, so the current detail would be a stale one.
+// The core sets no message for these codes, so `plasmid_detail` would return that of an earlier failure.
 const WITHOUT_DETAIL = new Set<number>([
   Code.NOT_FOUND,
   Code.TIMED_OUT,
@@ -33,7 +33,7 @@ const WITHOUT_DETAIL = new Set<number>([
   Code.DRAFT_BUSY,
 ]);
 
-/** Advice for system errors, by the errno in the core's detail. */
+/** Advice for system errors, keyed by the errno that appears in the core's error message. */
 const ADVICE: readonly [errno: string, advice: string][] = [
   ["(errno 24)", "Each store uses five file descriptors: close some, or raise the limit with ulimit -n."],
   ["(errno 27)", "Raise the file size limit with ulimit -f, or reduce the store's capacity."],

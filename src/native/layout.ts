@@ -1,6 +1,6 @@
 /** Byte offsets of the structs in plasmid.h. `spec/native/layout.spec.ts` checks them against the C compiler. */
 
-/** `plasmid_options`. */
+/** Byte offsets of the fields of the C struct `plasmid_options`, and its total `size`. */
 export const Options = {
   capacity: 0,
   maxObjects: 8,
@@ -15,7 +15,7 @@ export const Options = {
   size: 64,
 } as const;
 
-/** `plasmid_exchange`. */
+/** Byte offsets of the fields of the C struct `plasmid_exchange`, and its total `size`. */
 export const Exchange = {
   ref: 0,
   inband: 20,
@@ -34,25 +34,25 @@ export const Exchange = {
 /** PLASMID_NAME_BYTES: maximum length of a name, in UTF-8 bytes. */
 export const NAME_BYTES = 512;
 
-/** PLASMID_COPIED_IN_USE: a result of `plasmid_open`. */
+/** Returned by `plasmid_open` as a warning: the store's file is a copy taken while in use, so it may be corrupt. */
 export const COPIED_IN_USE = 1;
 
 /** PLASMID_DATA_BYTES: the size of `exchange.data`. */
 export const DATA_BYTES = 65536;
 
-/** `plasmid_ref`: its slot, then the four words of its id. */
+/** Field offsets and total size of the C struct `plasmid_ref`: a table slot, then an id of four 32-bit words. */
 export const Ref = { slot: 0, id: 4, size: 20 } as const;
 
-/** `plasmid_buffer_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_buffer_row`, and its total `size`. */
 export const BufferRow = { address: 0, bytes: 8, context: 16, size: 24 } as const;
 
-/** `plasmid_reference_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_reference_row`, and its total `size`. */
 export const ReferenceRow = { ref: 0, group: 20, context: 24, size: 32 } as const;
 
-/** `plasmid_span`. */
+/** Byte offsets of the fields of the C struct `plasmid_span`, and its total `size`. */
 export const Span = { address: 0, bytes: 8, size: 16 } as const;
 
-/** `plasmid_item`. */
+/** Byte offsets of the fields of the C struct `plasmid_item`, and its total `size`. */
 export const Item = {
   inband: 0,
   buffers: 8,
@@ -71,7 +71,7 @@ export const Item = {
   size: 96,
 } as const;
 
-/** `plasmid_stats`. */
+/** Byte offsets of the fields of the C struct `plasmid_stats`, and its total `size`. */
 export const Stats = {
   capacity: 0,
   committed: 8,
@@ -107,7 +107,7 @@ export const Stats = {
   size: 200,
 } as const;
 
-/** `plasmid_disk_place`. */
+/** Byte offsets of the fields of the C struct `plasmid_disk_place`, and its total `size`. */
 export const DiskPlace = {
   offset: 0,
   bytes: 8,
@@ -118,10 +118,10 @@ export const DiskPlace = {
   size: 752,
 } as const;
 
-/** `plasmid_payload_check`. */
+/** Byte offsets of the fields of the C struct `plasmid_payload_check`, and its total `size`. */
 export const PayloadCheck = { bytes: 0, verified: 8, unchecked: 12, cursor: 16, size: 24 } as const;
 
-/** `plasmid_object_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_object_row`, and its total `size`. */
 export const ObjectRow = {
   ref: 0,
   state: 20,
@@ -140,25 +140,25 @@ export const ObjectRow = {
   size: 592,
 } as const;
 
-/** `plasmid_heap_part`. */
+/** Byte offsets of the fields of the C struct `plasmid_heap_part`, and its total `size`. */
 export const HeapPart = { kept: 0, cache: 8, size: 16 } as const;
 
-/** `plasmid_hold_sum`. */
+/** Byte offsets of the fields of the C struct `plasmid_hold_sum`, and its total `size`. */
 export const HoldSum = { bytes: 0, count: 8, oldestS: 12, size: 16 } as const;
 
-/** `plasmid_holder_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_holder_row`, and its total `size`. */
 export const HolderRow = { pid: 0, leased: 8, handled: 24, draft: 40, size: 56 } as const;
 
-/** `plasmid_wait_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_wait_row`, and its total `size`. */
 export const WaitRow = { pid: 0, waits: 4, size: 8 } as const;
 
-/** `plasmid_hold_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_hold_row`, and its total `size`. */
 export const HoldRow = { pid: 0, kind: 4, count: 8, size: 12 } as const;
 
-/** `plasmid_home`. */
+/** Byte offsets of the fields of the C struct `plasmid_home`, and its total `size`. */
 export const Home = { node: 0, slot: 8, size: 16 } as const;
 
-/** `plasmid_remote`. */
+/** Byte offsets of the fields of the C struct `plasmid_remote`, and its total `size`. */
 export const Remote = {
   ref: 0,
   state: 20,
@@ -170,10 +170,10 @@ export const Remote = {
   size: 56,
 } as const;
 
-/** `plasmid_write_fault`. */
+/** Byte offsets of the fields of the C struct `plasmid_write_fault`, and its total `size`. */
 export const StrayRow = { id: 0, more: 16, nameBytes: 20, name: 24, size: 536 } as const;
 
-/** `plasmid_event_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_event_row`, and its total `size`. */
 export const EventRow = {
   number: 0,
   atMs: 8,
@@ -195,7 +195,7 @@ export const CHUNK_BYTES = 1048576;
 /** PLASMID_LENT_BYTES: transfers of at least this size are zero-copy; the receiver then closes the connection. */
 export const LENT_BYTES = 16777216;
 
-/** `plasmid_receive`. */
+/** Byte offsets of the fields of the C struct `plasmid_receive`, and its total `size`. */
 export const Receive = {
   host: 0,
   request: 8,
@@ -210,10 +210,10 @@ export const Receive = {
   size: 56,
 } as const;
 
-/** `plasmid_received`. */
+/** Byte offsets of the fields of the C struct `plasmid_received`, and its total `size`. */
 export const Received = { bytes: 0, status: 8, bodyBytes: 12, body: 16, size: 528 } as const;
 
-/** `plasmid_send`. */
+/** Byte offsets of the fields of the C struct `plasmid_send`, and its total `size`. */
 export const Send = {
   host: 0,
   parts: 8,
@@ -239,7 +239,7 @@ export function setU64(words: Uint32Array, at: number, value: number): void {
   words[(at >> 2) + 1] = (value / TWO_32) >>> 0;
 }
 
-/** `plasmid_structure`. */
+/** Byte offsets of the fields of the C struct `plasmid_structure`, and its total `size`. */
 export const Structure = {
   bytes: 0,
   at: 8,
@@ -252,16 +252,16 @@ export const Structure = {
   size: 64,
 } as const;
 
-/** `plasmid_claimed`. */
+/** Byte offsets of the fields of the C struct `plasmid_claimed`, and its total `size`. */
 export const Claimed = { token: 0, row: 8, pid: 12, size: 16 } as const;
 
-/** `plasmid_claim_row`. */
+/** Byte offsets of the fields of the C struct `plasmid_claim_row`, and its total `size`. */
 export const ClaimRow = { token: 0, key: 8, pid: 16, permits: 20, owns: 24, ms: 28, size: 32 } as const;
 
-/** `plasmid_limited`. */
+/** Byte offsets of the fields of the C struct `plasmid_limited`, and its total `size`. */
 export const Limited = { remaining: 0, retryMs: 4, size: 8 } as const;
 
-/** `plasmid_channel`. */
+/** Byte offsets of the fields of the C struct `plasmid_channel`, and its total `size`. */
 export const ChannelHeader = {
   capacity: 0,
   mode: 4,
@@ -274,7 +274,7 @@ export const ChannelHeader = {
   size: 32,
 } as const;
 
-/** `plasmid_message`. */
+/** Byte offsets of the fields of the C struct `plasmid_message`, and its total `size`. */
 export const Message = {
   bytes: 0,
   inband: 4,
@@ -287,5 +287,5 @@ export const Message = {
   size: 48,
 } as const;
 
-/** `plasmid_channel_state`. */
+/** Byte offsets of the fields of the C struct `plasmid_channel_state`, and its total `size`. */
 export const ChannelState = { dropped: 0, length: 8, receivers: 12, size: 16 } as const;

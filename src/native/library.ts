@@ -32,7 +32,7 @@ export function libraryPaths(
   const found = built.find(path => existsSync(path));
   if (found !== undefined) return [found];
   const sources = join(root, "csrc");
-  // The npm package ships only the public header, so check for the sources.
+  // Only a checkout or a git install can compile the core: the npm package's `csrc` has just the public header.
   if (existsSync(join(sources, "api"))) {
     const compiled = compiledCore(sources, target, environment);
     // Copy the core to where bundlers find it. Skip that in a checkout, where the copy would soon be stale.
@@ -53,7 +53,7 @@ function copyCore(from: string, to: string): void {
     copyFileSync(from, temporary);
     renameSync(temporary, to);
   } catch {
-    // The directory belongs to another user. This process can still load the compiled core from the cache.
+    // The directory is not writable. This process can still load the compiled core from the cache.
   }
 }
 

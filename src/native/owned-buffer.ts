@@ -6,8 +6,8 @@ function identity(object: object): object {
 const Identity = identity as unknown as new (object: object) => object;
 
 /**
- * Attaches an owner to a buffer: a second buffer that retains the bytes after the first is detached, and lives at least
- * as long. A WeakMap entry would cost the garbage collector ten times as much as this private field.
+ * Links a buffer to its owner: a second buffer that keeps the bytes alive after the first is detached. The link is a
+ * private field, because a WeakMap entry would cost the garbage collector ten times as much.
  */
 export class OwnedBuffer extends Identity {
   readonly #owner: ArrayBuffer;

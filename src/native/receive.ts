@@ -9,7 +9,7 @@ const IN_PROGRESS = 1;
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
 
-/** Writable memory of this process. */
+/** A range of this process's memory that received bytes are written to. */
 export interface Destination {
   address: number;
   bytes: number;
@@ -30,7 +30,7 @@ export interface Transfer {
   connectMs?: number;
   /** Idle timeout in milliseconds. Default: 5,000. */
   idleMs?: number;
-  /** Wake the store after each chunk, not only on completion. */
+  /** Whether to wake the event loop after each chunk, not only on completion. */
   progress?: boolean;
 }
 
@@ -70,8 +70,8 @@ export class Receive {
   }
 
   /**
-   * Starts a transfer, cancelling any previous one. Returns false if the process has too many transfers; the store is
-   * then woken when one finishes.
+   * Starts a transfer, cancelling any previous one. Returns false if the process has too many transfers; the core then
+   * wakes the event loop when one finishes.
    *
    * @throws InvalidArgumentError, SystemError, OutOfMemoryError
    */
@@ -96,7 +96,7 @@ export class Receive {
     return this.#id !== 0;
   }
 
-  /** Returns 0 on success, an error code, or undefined while in progress. The store is woken when this may change. */
+  /** Returns 0 on success, an error code, or undefined while in progress. The core wakes the event loop on changes. */
   poll(): number | undefined {
     const code = this.#segment.core.plasmid_receive_poll(this.#segment.at, this.#id, this.#state);
     return code === IN_PROGRESS ? undefined : code;

@@ -62,23 +62,23 @@ const PLACEHOLDER_AT = ptr(PLACEHOLDER);
  */
 export class Segment {
   readonly core: Symbols;
-  /** `plasmid_store *`. */
+  /** The `plasmid_store` pointer to pass to the core's functions. */
   readonly at: Pointer;
-  /** The exchange's header as signed words, which is how ids are represented. */
+  /** The leading fields of `plasmid_exchange` as signed 32-bit words, for reading object ids. */
   words!: Int32Array;
-  /** The header as unsigned words. */
+  /** The same fields as unsigned words, for reading sizes and counts. */
   counts!: Uint32Array;
-  /** `exchange.data`. */
+  /** The `data` field of `plasmid_exchange`, through which small objects are copied in and out. */
   data!: Uint8Array;
-  /** `exchange.data` as words. */
+  /** The same bytes as `data`, as 32-bit words. */
   dataWords!: Uint32Array;
-  /** A one-word counter, incremented when a write to a view gives this process a private copy of an object's pages. */
+  /** Element 0 counts how often a write through a view has made this process copy an object's pages. */
   readonly privatized: Uint32Array;
-  /** When this buffer is garbage collected with the Segment, the core closes the store and frees its memory. */
+  /** Lives as long as this Segment. When it is garbage-collected, the core closes the store and frees its memory. */
   readonly anchor: ArrayBuffer;
   /** Name of the store, for messages. */
   readonly name: string;
-  /** Address of the exchange. */
+  /** Address of the `plasmid_exchange` struct, through which calls pass arguments and results. */
   readonly exchangeAt: number;
   /** True on the first open of a file that was copied while the store was in use. */
   isCopiedInUse = false;
@@ -131,10 +131,10 @@ export class Segment {
     if (code < 0) throw failure(code, { store: name });
   }
 
-  /** Closes the store; later calls fail. Set `inUse` if a call in progress is still using the exchange. */
+  /** Closes the store; later calls fail. Set `inUse` if an unfinished call still uses the exchange buffer. */
   close(inUse = false): void {
     if (inUse) this.core.plasmid_keep_exchange(this.at);
-    // The core may reuse the exchange for another store, even on another thread, so redirect late writes to a dummy.
+    // Point the views at a dummy buffer, because the core may give the real one to another store once this is closed.
     this.#view(new ArrayBuffer(Exchange.size));
     this.core.plasmid_close(this.at);
   }
@@ -179,7 +179,7 @@ export class Segment {
     return this.handleOf(this.contextOf(token));
   }
 
-  /** Like `handle`, but takes the `plasmid_release` argument. The buffer's length is the number of refs sharing it. */
+  /** Returns a buffer that passes `context` to `plasmid_release` when collected. `refs` is stored as its length. */
   handleOf(context: number, refs = 1): ArrayBuffer {
     return toArrayBuffer(PLACEHOLDER_AT, 0, refs, context as Pointer, this.core.release);
   }
@@ -189,7 +189,7 @@ export class Segment {
     return this.#contextBase + token;
   }
 
-  /** Returns a non-empty view of the mapping that releases the lease `context` when it is garbage-collected. */
+  /** Returns a buffer over `bytes` (not 0) of shared memory. Garbage-collecting it releases the lease `context`. */
   view(address: number, bytes: number, context: number): ArrayBuffer {
     return toArrayBuffer(address as Pointer, 0, bytes, context as Pointer, this.core.release);
   }
@@ -216,13 +216,13 @@ export class Segment {
 
   /** Detaches a buffer that is no longer in use and releases its bytes. Returns false if it has I/O in flight. */
   detachAndRelease(buffer: ArrayBuffer): boolean {
-    // transfer() without a length would make the garbage collector count the bytes again.
+    // Pass 0, because otherwise the garbage collector would count the bytes again for the new buffer.
     buffer.transfer(0);
     if (this.core.host !== undefined && buffer.detached) this.core.host.detached(buffer);
     return buffer.detached;
   }
 
-  /** Returns a non-empty view of an address. The caller must keep the memory valid. */
+  /** Returns a buffer over `bytes` (not 0) bytes at `address`, without a lease. The caller must keep them valid. */
   borrow(address: number, bytes: number): ArrayBuffer {
     return toArrayBuffer(address as Pointer, 0, bytes);
   }

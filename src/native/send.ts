@@ -67,7 +67,7 @@ export class Send {
     return this.#id !== 0;
   }
 
-  /** Returns 0 on success, an error code, or undefined while in progress. The store is woken on completion. */
+  /** Returns 0 on success, an error code, or undefined while in progress. The core wakes the event loop when done. */
   poll(): number | undefined {
     const code = this.#segment.core.plasmid_send_poll(this.#segment.at, this.#id, this.#sent);
     return code === IN_PROGRESS ? undefined : code;

@@ -8,7 +8,7 @@ import type { MemoryHost } from "./memory/core.ts";
 // as numbers ("ptr"), or null for 0.
 const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 
-/** `spec/native/layout.spec.ts` checks these against plasmid.h. */
+/** The FFI signatures of the core's functions. `spec/native/layout.spec.ts` checks them against plasmid.h. */
 export const SIGNATURES = {
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
   plasmid_resize: { args: ["ptr", "u64"], returns: "i32" },

@@ -3,8 +3,8 @@ import { ObjectRef, type RefHome } from "./ref.ts";
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
- * A reusable ref to the object that `putBare` last stored. It saves allocating a ref and a handle (300 bytes) per put.
- * Only `token` keeps the object alive, so the caller must release the token or turn it into another ref's handle.
+ * A ref that `putBare` reuses for each object it stores, which saves allocating 300 bytes per put. It has no handle:
+ * only `token` keeps the object alive, so the caller must release that token or build a normal ref from it.
  */
 export class BareRef extends ObjectRef {
   token = 0;

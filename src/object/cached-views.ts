@@ -2,7 +2,7 @@ import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
 import { CLONE_GUARD } from "./clone-guard.ts";
 import type { ObjectRef } from "./ref.ts";
 
-/** Objects with more in-band bytes are not cached. */
+/** An object is cached only if its encoded value, not counting its large buffers, is at most this size. */
 const MAX_INBAND_BYTES = 4096;
 /** Maximum number of cached objects per store. */
 const MAX_CACHED_OBJECTS = 1024;
@@ -15,7 +15,7 @@ const TYPES_BY_PROTOTYPE = new Map(TYPED_ARRAYS.map(type => [type.prototype, typ
  * buffers hold a lease on the object, so while they are alive, the next get reuses them without a new lease.
  */
 export class CachedViews {
-  /** Makes structured clone warn about a ref, even after these views have replaced its `CLONE_GUARD`. */
+  /** Keeps the warning for cloning a ref working once these views have replaced the guard in `ref.cachedViews`. */
   readonly clone = CLONE_GUARD;
   readonly slot: number;
   readonly a: number;
@@ -47,7 +47,7 @@ export class CachedViews {
     this.#more = buffers.length === 1 ? null : buffers.slice(1).map(buffer => new WeakRef(buffer));
   }
 
-  /** Whether an object of this shape is worth caching. */
+  /** Whether an object is worth caching: it has a small encoded value, at least one buffer, and no refs. */
   static fits(inbandBytes: number, buffers: number, references: number): boolean {
     return inbandBytes <= MAX_INBAND_BYTES && buffers > 0 && references === 0;
   }

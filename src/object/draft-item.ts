@@ -13,7 +13,7 @@ interface Shape {
 
 const SPAN_AT = Item.size;
 const INBAND_AT = SPAN_AT + Span.size;
-/** Enough for the in-band encoding of one array with out-of-band elements. Several arrays may need more. */
+/** Room for the encoded description of one typed array, without its elements. Longer ones get their own memory. */
 const INBAND_BYTES = 64;
 
 /**
@@ -26,11 +26,11 @@ export class DraftItem {
   readonly #segment: Segment;
   readonly #words: Uint32Array;
   readonly #ownInband: Uint8Array;
-  /** The encoded value of the last shape. The core reads it by its address. */
+  /** The encoded description of the last draft's array. Kept alive here, because the core has only its address. */
   #inband: Uint8Array;
   readonly #ref: Int32Array;
   readonly #encoder = new Encoder();
-  // Successive drafts often have the same shape.
+  // The last draft's array type and size. If the next draft has the same ones, its encoding is reused.
   #shape: Shape | undefined;
   #bytes = -1;
 
@@ -85,8 +85,8 @@ export class DraftItem {
     this.#bytes = bytes;
   }
 
-  // Encodes an array type that may have a custom serializer. Only the array's kind and length are encoded, so it needs
-  // no real memory. This is slower, because the garbage collector counts the placeholder's full size.
+  // Encodes an array type that may have a custom serializer, by encoding an instance over a buffer with no memory
+  // behind it. This is the slow path, because the garbage collector still counts that buffer's full size.
   #encodeOther(shape: Shape, bytes: number): Uint8Array {
     const placeholder = this.#segment.placeholder(bytes);
     try {

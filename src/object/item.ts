@@ -70,7 +70,7 @@ export class Items {
     this.words[Item.bufferCount >> 2] = lengths.length;
   }
 
-  /** Where the reserved buffers begin, as written by the core. */
+  /** The address of the first reserved buffer, and the `plasmid_release` argument for it. Set by `plasmid_create`. */
   get reserved(): { address: number; context: number } {
     return { address: u64(this.words, Item.room), context: u64(this.words, Item.context) };
   }
@@ -106,7 +106,7 @@ export class Items {
     return this.signed[(i * Item.size + Item.status) >> 2]!;
   }
 
-  /** The index in `signed` of the five words of the ref of item `i`, as written by the core. */
+  /** Returns the index in `signed` at which the core wrote the ref of item `i`: its slot, then four id words. */
   refAt(i: number): number {
     return (i * Item.size + Item.ref) >> 2;
   }
@@ -118,7 +118,7 @@ export class SmallItem {
   readonly at: Pointer;
   /** The item as signed words. */
   readonly words = new Int32Array(Item.size / 4);
-  /** The index in `words` of the five words of the ref. */
+  /** The index in `words` at which the core writes the new object's ref: its slot, then four id words. */
   static readonly refAt = Item.ref >> 2;
 
   constructor(exchangeAt: number) {
@@ -140,7 +140,7 @@ export class SmallItem {
   }
 }
 
-/** Refs as `plasmid_ref[]`. */
+/** Packs refs into an array of the C struct `plasmid_ref`. */
 export function refWords(refs: readonly ObjectRef[]): Int32Array {
   const words = new Int32Array((refs.length * Ref.size) / 4);
   for (let i = 0, at = 0; i < refs.length; i++, at += 5) {

@@ -2,8 +2,8 @@
 const ARENA_BYTES = 1 << 24;
 
 /**
- * An arena for copies of one call's encoded messages, which the encoder would otherwise overwrite. It is reused across
- * calls, because the first write to fresh memory takes 10 times as long as the copy itself.
+ * Holds copies of the messages that one call encodes, because the encoder reuses its output buffer. The memory is kept
+ * between calls, because copying into fresh pages takes 10 times as long.
  */
 export class MessageMemory {
   #bytes = new Uint8Array(0);

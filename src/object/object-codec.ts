@@ -17,7 +17,7 @@ import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts
  */
 export const BUFFER_THRESHOLD = 32768;
 
-/** Smaller encoded values are copied rather than passed to `Keep`, because small allocations are cheap. */
+/** Encoded values below this size get their own allocation, which is cheap, instead of going to a `Keep` callback. */
 const KEEP_FROM_BYTES = 1 << 14;
 
 const NONE: never[] = [];
@@ -32,7 +32,7 @@ export type CodecMode = "values" | "code" | "messages";
 export interface ValueWithBuffers {
   value: unknown;
   buffers: ArrayBuffer[];
-  /** The context of each buffer for `Segment.detach`; empty if other gets share the buffers. */
+  /** The `plasmid_release` argument of each buffer, for `Segment.detach`. Empty if other gets share the buffers. */
   contexts: number[];
   /** The refs in the value. */
   references: readonly ObjectRef[];
@@ -70,15 +70,15 @@ export class ObjectCodec {
   }
 
   /**
-   * Declares that this process runs no application code. The buffers of a value that fails to decode can then be
-   * released at once, and instances of unknown classes are left opaque.
+   * Declares that this process runs no application code. If decoding fails, nothing can then have kept the value's
+   * buffers, so their leases are released immediately. Instances of unknown classes decode to placeholders.
    */
   disallowUserCode(): void {
     this.#runsNoCode = true;
     this.#decoder = newDecoder(this.#mode, true);
   }
 
-  /** True if any call uses the exchange, including calls that wait for user code to return. */
+  /** True if any call is using the exchange buffer, including an outer call that is suspended in a getter. */
   get inUse(): boolean {
     return this.busy || this.#depth > 0;
   }
@@ -144,7 +144,7 @@ export class ObjectCodec {
     return this.#decoder.decode(inband, copies, references);
   }
 
-  /** Captures the current state of a value that will later be encoded as part of another. */
+  /** Records a value's current state, so that later mutations don't affect a deferred put that includes the value. */
   preserve(value: unknown): Preserved {
     try {
       if (isImmutable(value)) return { bytes: 0, restore: () => value };
@@ -153,7 +153,7 @@ export class ObjectCodec {
       const snapshot = this.snapshot(value);
       return { bytes: payloadBytes(snapshot), restore: () => this.#restore(value, snapshot) };
     } catch {
-      // The value can't be encoded. Leave the error to the enclosing value's encoding, which reports the full path.
+      // The value can't be encoded. The later put will fail on it too, and its error has the value's full path.
       return { bytes: 0, restore: () => value };
     }
   }
@@ -204,7 +204,7 @@ export class ObjectCodec {
     return encoded < KEEP_FROM_BYTES ? this.#encoder.copyStart(encoded) : keep(data.subarray(0, encoded));
   }
 
-  /** Takes the buffers and refs of the last message from the encoder. */
+  /** Moves the buffers and refs that the encoder collected for `inband` out of the encoder and into the result. */
   #takeOutput(inband: Uint8Array): EncodedValue {
     const encoder = this.#encoder;
     if (encoder.buffers.length === 0 && encoder.references.length === 0)
@@ -245,7 +245,7 @@ export class ObjectCodec {
     }
   }
 
-  /** Like `peeked`, but also returns the value's buffers. They are copies, so their contexts are 0. */
+  /** Like `peeked`, but also returns the value's buffers. They are copies, so they hold no leases. */
   peekedWithBuffers(): ValueWithBuffers {
     const { counts, data } = this.#segment;
     const inband = counts[Exchange.inband >> 2]!;
@@ -296,7 +296,7 @@ export class ObjectCodec {
     const at = u64(counts, Exchange.inbandAt);
     const privatized = counts[Exchange.turned >> 2]!;
     const self = new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
-    // Shared buffers are never detached, so their contexts aren't needed.
+    // Collect release contexts only for buffers that may be detached later. Cached buffers never are.
     const contexts: number[] = remember === undefined ? [] : NONE;
     const buffers = buffersOf(segment, remember === undefined ? contexts : undefined);
     const references = leasedReferences(segment, this.#home);
@@ -329,13 +329,13 @@ export class ObjectCodec {
     }
   }
 
-  // Whether the value is returned as a view of its in-band bytes, which then need a lease like a buffer.
+  // Whether to return a view of the encoded bytes instead of decoding them. That view then keeps their lease.
   #staysInPlace(message: Uint8Array): boolean {
     return this.#mode === "messages" || (this.returnsLongText && LongText.isSingleString(message));
   }
 }
 
-/** Implements `encodeSmall` for a snapshot. */
+/** Copies a snapshot to `target` and returns its length. If it has buffers or refs, or won't fit, returns it as is. */
 function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedValue {
   const { inband, buffers, references } = snapshot;
   if (buffers.length > 0 || references.length > 0 || inband.length > target.length) return snapshot;

@@ -13,7 +13,7 @@ export interface RefHome {
   readonly closed: boolean;
   /** Pins the object. */
   pin(target: ObjectRef): void;
-  /** Pins the object with options. Returns the name of the pin. */
+  /** Adds a pin that ends as `options` specify, and returns what identifies that pin. */
   pinFor(target: ObjectRef, options: ExportOptions): PinName;
   /** Pins the object for `toJSON`, at most once per process. */
   pinForJson(target: ObjectRef): void;
@@ -33,10 +33,10 @@ export interface Origin {
   readonly isHere?: boolean;
 }
 
-/** The origins of parsed refs that do not belong to a store yet. A field would make every ref larger. */
+/** The `Origin` of each parsed ref that has no store yet. Not a field, because that would make every ref larger. */
 const parsedOrigins = new WeakMap<ObjectRef, Origin>();
 
-/** Returns the origin in the string that the ref was parsed from. */
+/** Returns the node and slot named in the string that the ref was parsed from, if it named a node. */
 export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
   return parsedOrigins.get(ref);
 }
@@ -63,7 +63,7 @@ export type PinName = readonly [slot: number, first: number, second: number];
 
 const TEXT =
   /^plasmid:([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})@([0-9]{1,10})(?:\/([0-9a-f]{16}))?(?:!([0-9]{1,10})\.([0-9a-f]{8})([0-9a-f]{8}))?$/;
-/** A quick filter for `isRefText`: most object names are shorter than this. */
+/** The length of the shortest ref string. `isRefText` skips its regex for shorter strings, such as most names. */
 const MIN_TEXT_LENGTH = "plasmid:".length + 32 + "@0".length;
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 

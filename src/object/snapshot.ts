@@ -29,9 +29,9 @@ export class Snapshot implements EncodedValue {
   }
 }
 
-/** A value that will be encoded as a part of another one. */
+/** A value whose state was recorded for a deferred put, in which it is encoded as part of a larger value. */
 export interface Preserved {
-  /** The size of its snapshot. */
+  /** The size of the recorded state in bytes, or 0 if it was not encoded. */
   readonly bytes: number;
   /**
    * Returns the original value if it is unchanged, and otherwise a clone of its earlier state (see `Cloner`). The
@@ -54,7 +54,7 @@ export function flatCopyOf(value: unknown): object | undefined {
   return copy;
 }
 
-/** The last copy that was taken from each buffer. */
+/** Maps each source buffer to the latest copy that `privateCopy` made of its bytes. */
 const lastCopies = new WeakMap<ArrayBufferLike, WeakRef<Uint8Array>>();
 const copies = new WeakSet<ArrayBufferLike>();
 

@@ -56,7 +56,7 @@ export class Arguments {
     }
   }
 
-  /** Finishes the call: copies arrays back, and frees the overflow blocks. */
+  /** Finishes the call: copies arrays back, and frees any memory that was allocated beyond the scratch block. */
   end(): void {
     const { bytes, exports } = this.#instance;
     for (const { from, at } of this.#copied) from.set(bytes.subarray(at, at + from.length));

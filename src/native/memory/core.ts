@@ -13,7 +13,7 @@ type Call = (...args: Argument[]) => unknown;
 export interface MemoryHost {
   /** Calls `woken` when the core wakes this thread through the wake socket `fd`. */
   connect(fd: number, woken: () => void): { ref(): void; unref(): void; terminate(): void };
-  /** The paths of all stores. */
+  /** Returns the paths of all stores in the WebAssembly core's emulated file system. */
   paths(): string[];
   readonly toArrayBuffer: ToArrayBuffer;
   /** Call after detaching a buffer whose bytes are no longer in use. */
@@ -55,7 +55,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
   });
 }
 
-/** How often collected buffers are released while the application makes no calls. */
+/** How often to release the leases and handles of garbage-collected buffers if the application makes no calls. */
 const IDLE_MS = 250;
 
 function connect(instance: Instance, fd: number, woken: () => void) {

@@ -58,13 +58,13 @@ export class Instance {
     this.exports.host_give_pages(first * PAGE, (pages - first) * PAGE);
   }
 
-  /** Returns a view that covers `end`. malloc can grow the memory on its own, which leaves `bytes` too short. */
+  /** Returns a view of the memory up to at least `end`. Renews `bytes` if the core's malloc has grown the memory. */
   upTo(end: number): Uint8Array {
     if (end > this.bytes.length) this.bytes = bytesAt(this.base, pagesOf(this.exports.memory) * PAGE);
     return this.bytes;
   }
 
-  /** Grows the memory. Done only on demand, because the GC counts the whole memory and then runs less often. */
+  /** Grows the memory on demand. Growing up front would make the GC, which counts this memory, run less often. */
   #grow(bytes: number): number {
     const { memory } = this.exports;
     const needed = Math.ceil((bytes >>> 0) / PAGE);
@@ -144,7 +144,7 @@ export class Instance {
     return Buffer.from(bytes.buffer, from, bytes.indexOf(0, from) - from).toString();
   }
 
-  /** The paths of all stores. */
+  /** Returns the paths of all stores in the core's emulated file system. */
   paths(): string[] {
     const paths: string[] = [];
     for (;;) {

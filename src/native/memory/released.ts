@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** `toArrayBuffer` of bun:ffi, with the deallocator. */
+/** The type of bun:ffi's `toArrayBuffer`, including the deallocator parameters that bun-types omits. */
 export type ToArrayBuffer = (
   at: Pointer,
   offset: number,
@@ -13,9 +13,9 @@ export type ToArrayBuffer = (
 ) => ArrayBuffer;
 
 /**
- * C source of the buffer deallocators. The garbage collector may run them at any time, so they only queue their
- * argument (negated for a store). `queue[0]` is the queue's length, followed by room for one entry per live buffer.
- * Only native code changes the queue, so a collection cannot interrupt an update.
+ * C source of the buffer deallocators. The garbage collector may run them at any time, so they only append their
+ * argument to a queue; `drop` negates it to mark it as a store. `queue[0]` is the length, and there is room for one
+ * entry per live buffer. Only native code changes the queue, so a collection cannot interrupt an update.
  */
 const SOURCE = `
 static double *queue;
