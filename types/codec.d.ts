@@ -413,7 +413,7 @@ export declare class OpaqueValue {
   readonly type: number;
   /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** The enclosing type 11 extension's class, integrity level, flags and properties (docs/format.md), or null. */
+  /** Its subclass, frozen or sealed state and extra properties (extension type 11 in docs/format.md), or null. */
   around: readonly unknown[] | null;
   constructor(type: number, name: Name, parts: readonly unknown[]);
 }

@@ -134,7 +134,7 @@ export declare class Current<T = unknown> {
    * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined;
-  /** A ref that retains the version which `value` last returned. After an `await`, it may be a newer version. */
+  /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined;
   /**
    * Waits for the first value and resolves to this object, whose `value` is then never undefined.
@@ -225,7 +225,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
   /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
   get view(): V;
   /**
-   * The object's ref. A get waits until the draft is sealed.
+   * The object's ref. `store.get` on it waits until the draft is sealed.
    *
    * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
@@ -419,7 +419,7 @@ export interface Holder {
   elsewhere?: true;
   /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
-  /** Number of views, refs, pins or containers. Always 1 for another process, whose count is not shared. */
+  /** Number of views, refs, pins or containers. Always 1 for another process, whose real count is unknown here. */
   count: number;
 }
 
@@ -661,7 +661,7 @@ export interface ObjectInfo {
   handles: number;
   /** Pid of the process that created the object. */
   creator: number;
-  /** Whether this process has views on the object, has refs to it, and created it. */
+  /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
   mine: {
     leased: boolean;
     handled: boolean;
@@ -1433,21 +1433,21 @@ export declare class StoreNotFoundError extends StoreError {
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;
-  /** The part of the heap that is reserved in the file. */
+  /** The part of the heap for which the file system has allocated space. */
   committed: number;
   /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
-  /** Reserved for tables. */
+  /** Space reserved for the store's internal tables. */
   metadata: number;
-  /** Length of the file; most of it may be a hole. */
+  /** Length of the store's file. The file is sparse, so it may occupy much less. */
   file: number;
   /** Objects sealed since the store was created. */
   sealedTotal: number;
-  /** Objects evicted. */
+  /** Objects evicted since the store was created. */
   evictedTotal: number;
-  /** Objects freed. */
+  /** Objects freed since the store was created. */
   freedTotal: number;
   /** Recoveries after a process died while holding the lock. */
   recoveredTotal: number;
@@ -1467,11 +1467,11 @@ export interface StoreStats {
   spilledBytes: number;
   /** Bytes of all spill files. Restored objects keep their copies there. */
   diskBytes: number;
-  /** Slots in use, including freed objects that are still held. */
+  /** Number of entries in use in the object table, including freed objects that are still held. */
   objects: number;
   /** Number of evictable objects. `store.usage()` reports their size in the row of kind `cache`. */
   evictable: number;
-  /** The number of slots. */
+  /** Capacity of the object table. */
   maxObjects: number;
   /** Maximum number of processes that can have the store open. */
   maxClients: number;
@@ -1479,7 +1479,7 @@ export interface StoreStats {
   clients: number;
   /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
   leases: number;
-  /** Objects that this process has handles on. */
+  /** Number of objects that this process retains through refs. */
   handles: number;
   /** This process's live leases, handles, drafts and subscriptions. */
   tokens: number;
@@ -1487,7 +1487,7 @@ export interface StoreStats {
   subscribers: number;
   /** Objects that are only on disk now. */
   spilled: number;
-  /** Spill files. */
+  /** Number of spill files. */
   spillFiles: number;
   /** Number of spill directories; 0 if spilling is off. */
   spillFolders: number;
@@ -1518,7 +1518,7 @@ export interface SubscribeOptions {
   kinds?: readonly Exclude<StoreEvent["kind"], "gap" | "existing">[];
   /** Starts with an `existing` event for each sealed object, so none is missed or reported twice. Default: false. */
   existing?: boolean;
-  /** Events buffered for a slow subscriber, in addition to the store's 16,384. Default: 4,096. */
+  /** Maximum events buffered in this process, on top of the last 16,384 that the store keeps. Default: 4,096. */
   buffer?: number;
 }
 
@@ -1615,7 +1615,7 @@ export declare class TimedOutError extends StoreError {
 }
 
 /**
- * Totals for the objects with one holder and kind of hold.
+ * Totals for the objects that one process holds in one way, such as through leases or through refs.
  *
  * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
  */

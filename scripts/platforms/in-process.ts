@@ -41,6 +41,9 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** Individual tests that do not apply to in-process stores, by file and reason. */
 const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...names: string[]])[]>> = {
+  "spec/store/advanced-timers.spec.ts": [
+    [OTHERS, "the later uses of other processes", "a pool works under fake timers"],
+  ],
   "spec/store/awaited.spec.ts": [[OTHERS, "is not kept for long", "no waiter in another process"]],
   "spec/store/collected.spec.ts": [[OTHERS, "reloads by bun --hot"]],
   "spec/store/errors.spec.ts": [
