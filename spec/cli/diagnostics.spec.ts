@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { output, run, start } from "./plasmid.ts";
+
+cleanUpAfterEach();
 
 const ESCAPES = "\u001b]0;title\u0007\u009b31m\u202e";
 const ESCAPED = "\\u001b]0;title\\u0007\\u009b31m\\u202e";

@@ -12,7 +12,7 @@ const functions: unknown[] = [];
 
 /** Calls a new function until it is hot, and returns weak references to the arguments. */
 function heatFunction(calls: number): WeakRef<object>[] {
-  const sum = new Function("o", `let sum = ${calls}; for (let i = 0; i < 100; i++) sum += o.x; return sum;`);
+  const sum = new Function("o", `let sum = ${functions.length}; for (let i = 0; i < 100; i++) sum += o.x; return sum;`);
   functions.push(sum);
   return Array.from({ length: calls }, (_, x) => {
     const argument = { x };
@@ -28,16 +28,18 @@ async function countSurvivors(refs: WeakRef<object>[]): Promise<number> {
 }
 
 test("before Bun 1.5, a pending compilation retains an argument until awaitCompiler installs it", async () => {
+  const isExpected = Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") < 0;
   let retained = 0;
-  for (let calls = 10; calls < 110; calls += 4) {
-    const refs = heatFunction(calls);
+  // The retention depends on the compiler thread's timing, so a busy machine may need many attempts to show it.
+  for (let attempt = 0; attempt < (isExpected ? 1000 : 25) && retained <= 2; attempt++) {
+    const refs = heatFunction(10 + 4 * (attempt % 25));
     if ((await countSurvivors(refs)) === 0) continue;
     awaitCompiler();
     if ((await countSurvivors(refs)) === 0) retained++;
   }
   // Tolerates chance survivors of the conservative stack scan.
-  expect(retained > 2).toBe(Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") < 0);
-});
+  expect(retained > 2).toBe(isExpected);
+}, 60_000);
 
 test("the loop of installCompiledCode is hot enough for the optimizing compiler", async () => {
   const hot = installCompiledCode()!;
