@@ -302,7 +302,7 @@ export interface ExportOptions {
 }
 
 /**
- * Where an error occurred. Unknown fields are omitted.
+ * Where an error occurred. A field is absent if its value is not known.
  *
  * @example
  * ```ts
@@ -1730,7 +1730,7 @@ export interface WaitOptions {
   signal?: AbortSignal;
 }
 
-/** `plasmid_hold_kind`. */
+/** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 declare const HoldKind: readonly ["draft", "lease", "handle", "pin", "containment"];
 
 /** The kinds of shared structures, each with the letter that prefixes its names in the store. */

@@ -36,7 +36,7 @@ int32_t pm_store_lock_within(plasmid_store *store) {
 	return r;
 }
 
-/* Waits for the lock to apply the deferred touches, whose list is full. Discards them if the lock is still busy after
+/* Called when the list of deferred touches is full: takes the lock and applies them. Discards them if the lock is still busy after
  * TOUCH_WAIT_NS. */
 static __attribute__((noinline, cold)) void apply_touches_late(plasmid_store *store) {
 	if (pm_lock_within(store->client, TOUCH_WAIT_NS) == 0) {

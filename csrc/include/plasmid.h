@@ -917,7 +917,7 @@ typedef struct plasmid_remote {
 	plasmid_ref ref;   /* 0: in: the object's id; out: its id and its slot in this store */
 	uint32_t state;    /* 20: out: enum plasmid_object_state */
 	plasmid_home home; /* 24: in (plasmid_promise): the node that has the object */
-	uint32_t token;    /* 40: out (plasmid_promise): the token of a handle, or 0 */
+	uint32_t token;    /* 40: out (plasmid_promise): token of the acquired handle; 0 on error */
 	int32_t status;    /* 44: out (plasmid_promise): 0 or an error */
 	uint32_t priority; /* 48: out: fetch priority; 2 = awaited, 1 = prefetch, 0 = not requested */
 	uint32_t kept;     /* 52: out: 1 if a local handle, lease, pin or container retains it */

@@ -5,7 +5,7 @@ import { hideOwnFrames } from "./own-frames.ts";
 import { formatBytes } from "./size-text.ts";
 
 /**
- * Where an error occurred. Unknown fields are omitted.
+ * Where an error occurred. A field is absent if its value is not known.
  *
  * @example
  * ```ts

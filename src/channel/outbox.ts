@@ -391,7 +391,7 @@ export class Outbox {
       return 0;
     };
     await this.calls.structures.reclaimAsync(attempt, SMALL_BYTES, { timeoutMs: SPACE_TIMEOUT_MS });
-    // The batch's next message may be waiting for space too.
+    // `large` is set if the attempt reached a large message, which waits for space on its own.
     await large;
   }
 

@@ -7,7 +7,7 @@ import { Decoder, type DecoderOptions } from "./decoder.ts";
  * @example `decode(bytes, { maxDepth: 100, maxElements: 1_000_000 });`
  */
 export interface DecodeOptions extends DecoderOptions {
-  /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays are views of this memory. */
+  /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays view this memory. Default: none. */
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
   /** The reference table that the message's indexes point into. Default: none. */
   references?: ArrayLike<unknown>;
