@@ -45,7 +45,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [OTHERS, "the later uses of other processes", "a pool works under fake timers"],
   ],
   "spec/store/awaited.spec.ts": [[OTHERS, "is not kept for long", "no waiter in another process"]],
-  "spec/store/collected.spec.ts": [[OTHERS, "reloads by bun --hot"]],
+  "spec/store/collected.spec.ts": [[OTHERS, "reloads by bun --hot", "opened only for other processes"]],
   "spec/store/errors.spec.ts": [
     [OTHERS, "ERR_PLASMID_CLIENTS_FULL", "ERR_PLASMID_LOCK_TIMEOUT"],
     [FILE, "ERR_PLASMID_BAD_SEGMENT", "ERR_PLASMID_VERSION", "ERR_PLASMID_SYSTEM", "ERR_PLASMID_CORRUPT"],
@@ -53,7 +53,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     ["a capacity above the limit of in-process stores is reduced", "ERR_PLASMID_NO_SPACE"],
   ],
   "spec/store/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
-  "spec/store/exports.spec.ts": [[OTHERS, "are released when the process is killed"]],
+  "spec/store/exports.spec.ts": [[OTHERS, "the pins of process-owned exports are released"]],
   "spec/store/fake-timers.spec.ts": [[OTHERS, "a get notices the loss of its socket"]],
   "spec/store/follow.spec.ts": [
     [OTHERS, "only newer versions from another process", "a program that follows a name exits"],
@@ -114,6 +114,11 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
+  "spec/store/weak-pins.spec.ts": [
+    [OTHERS, "survives when its process ends"],
+    [DISK, "a store that spills"],
+  ],
+  "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [[DISK, "on disk are restored", "while a message is restored"]],
 };
 
