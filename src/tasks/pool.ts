@@ -41,7 +41,7 @@ export interface PoolOptions extends OpenOptions {
   resources?: Readonly<Record<string, number>>;
   /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker between tasks once it uses more than this many bytes of memory. Default: never. */
+  /** Replaces a worker between tasks once it uses more than this many bytes of private memory. Default: never. */
   maxMemory?: number;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;

@@ -94,7 +94,7 @@ const DEFINITIONS = {
   "worker-memory": {
     kind: "size",
     value: "SIZE",
-    about: "replace a worker that uses more than this after a task (default: never)",
+    about: "replace a worker that uses more private memory than this after a task (default: never)",
   },
   "allow-code": { kind: "flag", about: "also run functions that clients send by value", defaultValue: false },
   log: { kind: "text", value: "FORMAT", about: "text or json", defaultValue: "text" },

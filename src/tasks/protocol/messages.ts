@@ -261,7 +261,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
 /** Status messages from a child process to its host. */
 export interface WorkerReports {
   ready: { ready: true };
-  /** `ms` is the time since the previous report, `rss` the process's resident memory in bytes. */
+  /** `ms` is the time since the previous report, `rss` the process's private memory in bytes. */
   done: { done: PackedReports; ms: number; rss: number };
   retry: { retry: number };
   /** Whether results are waiting for space in the store. */

@@ -8,6 +8,7 @@ import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
+import { importModule } from "./import-module.ts";
 import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
 
@@ -64,8 +65,7 @@ export class ActorRunner {
   async #construct(): Promise<void> {
     const { module, type, file, args, made, isRestart } = this.#message;
     try {
-      // bun-ignore TS100064: a compiled program has already imported its actors.
-      if (findActorType(module, type) === undefined) await import(file ?? module);
+      if (findActorType(module, type) === undefined) await importModule(file ?? module);
       const Type = findActorType(module, type);
       if (Type === undefined)
         throw new Error(

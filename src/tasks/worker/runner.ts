@@ -19,6 +19,8 @@ import type { WorkerStateView } from "../protocol/worker-state.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
+import { importModule } from "./import-module.ts";
+import { privateMemory } from "./private-memory.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
 
 /** Once this many results wait for store space, a worker starts only tasks that may free some. */
@@ -191,7 +193,7 @@ export class Runner {
     const time = now();
     this.#ahead = aheadAfter(this.#ahead, done, time - this.#since);
     if (time - this.#rssSampledAt > MEMORY_SAMPLE_INTERVAL_MS) {
-      this.#rss = process.memoryUsage.rss();
+      this.#rss = privateMemory();
       this.#rssSampledAt = time;
     }
     this.#send({ done, ms: time - this.#since, rss: this.#rss });
@@ -219,7 +221,7 @@ export class Runner {
     let why = NOT_DEFINED;
     this.#state.importing = number;
     try {
-      await import(file);
+      await importModule(file);
     } catch (error) {
       why = `cannot be imported: ${error}`;
     }

@@ -1,0 +1,5 @@
+/** Imports a module that defines tasks or actors. */
+export async function importModule(file: string): Promise<void> {
+  // bun-ignore TS100064: only the call knows the module.
+  await import(file);
+}

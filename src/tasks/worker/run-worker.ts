@@ -1,0 +1,94 @@
+/** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
+import { symbols } from "../../native/symbols.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
+import { Store } from "../../store/store.ts";
+import "../client/names.ts";
+import { enterPool } from "../client/current.ts";
+import { LinkedPool } from "../link/linked-pool.ts";
+import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
+import { WorkerStateView } from "../protocol/worker-state.ts";
+import { ActorRunner } from "./actor-runner.ts";
+import { collectProxies } from "./collect-proxies.ts";
+import { forwardLines, type LineListener, prefixConsole } from "./console.ts";
+import { inherit } from "./inherit.ts";
+import { reportBlocking } from "./report-blocking.ts";
+import { Runner } from "./runner.ts";
+
+/** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
+const STATE_FILE = 3;
+
+let channel: ((message: FromWorker) => unknown) | undefined;
+const send = (message: FromWorker) => void channel?.(message);
+
+let settings: OpenMessage;
+let store: Store;
+let runner: Runner | undefined;
+let pool: LinkedPool;
+let actor: ActorRunner;
+let forward: LineListener | undefined;
+
+/** Queues the messages that arrive while the preloads run. */
+let early: ToWorker[] | undefined;
+
+/** Turns this process into a worker of its parent. */
+export function runWorker(): void {
+  channel = process.send?.bind(process);
+  // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
+  process.send = () => true;
+  process.on("message", receive);
+  // Exit with the host, since nothing can use this worker's results without it.
+  process.on("disconnect", () => process.exit());
+  prefixConsole((lines, isError) => forward?.(lines, isError));
+  collectProxies();
+}
+
+async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
+  settings = open;
+  early = [];
+  // Have the kernel kill this process when its parent exits. A worker that is busy computing would not notice.
+  symbols().plasmid_end_with(settings.parent);
+  if (inherited !== undefined) await inherit(inherited);
+  store = openStore(settings);
+  // The store is shared by all tasks in this process, so a task's `using` block must not close it.
+  store.close = () => undefined;
+  if (settings.forwardsLines) forward = forwardLines(send);
+  pool = new LinkedPool(store, settings, send);
+  enterPool(pool);
+  reportBlocking(store, send, () => {
+    pool.flush();
+    runner?.flush();
+  });
+  send({ ready: true });
+  const waiting = early;
+  early = undefined;
+  for (const message of waiting) receive(message);
+}
+
+const dispatch = dispatcher<WorkerCommands, [], ToClient>({
+  open: ({ open, inherited }) => void start(open, inherited),
+  run: message => {
+    runner ??= new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin: settings.origin });
+    runner.add(message);
+  },
+  actor: message => {
+    actor = new ActorRunner(store, message.actor, send, () => process.exit(1));
+  },
+  call: ({ call }) => actor.add(call),
+  cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
+  taken: message => pool.onTaken(message),
+});
+
+function receive(message: ToWorker): void {
+  if (early === undefined) dispatch(message);
+  else early.push(message);
+}
+
+// Opens the pool's store. On failure, prints only the error's message, because the stack has no user code.
+function openStore({ store: name, directory, code }: OpenMessage): Store {
+  try {
+    return Store.open(name, { directory, mustExist: true, code });
+  } catch (error) {
+    console.error((error as Error).message);
+    process.exit(1);
+  }
+}
