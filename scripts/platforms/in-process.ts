@@ -127,7 +127,7 @@ const TASKS = ["spec/tasks/actors.spec.ts", "spec/tasks/pool.spec.ts", "spec/tas
 
 /** The specs that run on both kinds of stores. */
 function inProcessSpecs(): string[] {
-  const directories = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor"];
+  const directories = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor", "collections"];
   const specs = directories.flatMap(directory => specsBelow(`spec/${directory}`));
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }

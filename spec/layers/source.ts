@@ -25,6 +25,7 @@ const ownEntries = new Map([
   ["plasmid-store/channel", "channel/index.ts"],
   ["plasmid-store/keyv", "keyv/index.ts"],
   ["plasmid-store/tasks", "tasks/index.ts"],
+  ["plasmid-store/collections", "collections/index.ts"],
   ["plasmid-store/tensor", "tensor/index.ts"],
   ["plasmid-store/unstorage", "unstorage/index.ts"],
 ]);

@@ -48,6 +48,8 @@ export interface ValueEncoder extends EncodeContext {
 export interface DecodeContext extends BackReferenceReader {
   /** Whether source text in the message may be evaluated. */
   readonly code: boolean;
+  /** The `DecoderOptions`, for objects that decode parts later. */
+  readonly options: object | undefined;
   readKey(): string | null;
   readExtSize(lead: number): number;
   resolve(name: Name, at: number): unknown;

@@ -66,7 +66,8 @@ export class Decoder extends BackReferenceReader {
   private readonly maxElements: number;
   /** @internal Maximum recursion depth. Deeper values are read with an explicit stack. */
   readonly recursion: number;
-  private readonly options: DecoderOptions | undefined;
+  /** @internal */
+  readonly options: DecoderOptions | undefined;
   private active = false;
 
   constructor(options?: DecoderOptions) {

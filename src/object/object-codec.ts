@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import type { Blobs } from "../codec/blobs.ts";
+import { provideModule } from "../codec/classes/module-name.ts";
 import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
 import { Decoder, Encoder } from "../codec/index.ts";
 import { Exchange, u64 } from "../native/layout.ts";
@@ -21,6 +22,9 @@ export const BUFFER_THRESHOLD = 32768;
 const KEEP_FROM_BYTES = 1 << 14;
 
 const NONE: never[] = [];
+
+// A reader often imports only the type of a collection, which leaves a bundler no reason to include the module.
+provideModule("plasmid-store/collections", () => require("../collections/index.ts"));
 
 /** Given a message in scratch memory, returns one that stays valid for as long as the caller needs it. */
 export type Keep = (message: Uint8Array) => Uint8Array;

@@ -4,9 +4,17 @@ const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 /** This package's classes and functions that can appear in messages, by the module that registers them. */
 const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
   ["plasmid-store/arrow", ["tableOf", "tableOfStream"]],
+  ["plasmid-store/collections", ["SharedList", "SharedMap", "SharedSet"]],
   ["plasmid-store/tasks", ["actorProxy", "failedTask", "refStream", "sentActor", "sentTask"]],
   ["plasmid-store/tensor", ["Tensor"]],
 ]);
+
+const loaders = new Map<string, () => unknown>();
+
+/** Sets how one of this package's modules is loaded on first use. Bundlers include a module that `load` requires. */
+export function provideModule(specifier: string, load: () => unknown): void {
+  loaders.set(specifier, load);
+}
 
 /** Whether a class or function belongs to this package. The decoder imports those without the `imports` option. */
 export function isOwnName(name: string, module: string): boolean {
@@ -29,6 +37,8 @@ function resolveModule(specifier: string): string {
  * @throws if there is no such module
  */
 export function requireModule(specifier: string): unknown {
+  const load = loaders.get(specifier);
+  if (load !== undefined) return load();
   // bun-ignore TS100064: only the message knows the name, and callers report a module that is missing.
   return require(resolveModule(specifier));
 }

@@ -45,6 +45,8 @@ const entries = new Map<object, Entry>();
 export const REDUCE: unique symbol = Symbol.for("plasmid.reduce");
 /** Key of the method that receives the `state` from `REDUCE`. Without it, the state's properties are assigned. */
 export const RESTORE: unique symbol = Symbol.for("plasmid.restore");
+/** Marks a builder whose objects decode parts later. It receives the decoder's options as its second argument. */
+export const DECODES_LAZILY: unique symbol = Symbol.for("plasmid.decodesLazily");
 
 /**
  * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can

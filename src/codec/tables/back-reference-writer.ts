@@ -37,6 +37,9 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** @internal Buffers that earlier messages put in the caller's list. This message's indexes start after them. */
   before: BufferList | null = null;
 
+  /** @internal Whether the last message contains an ArrayBuffer itself, rather than only views of buffers. */
+  hasWholeBuffers = false;
+
   /** @internal */
   readonly memo = new Memo();
   /** @internal */
@@ -57,6 +60,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.ownBuffers.length > 0) this.ownBuffers.length = 0;
     if (this.ownReferences.length > 0) this.ownReferences.length = 0;
     this.hasBackReferences = false;
+    this.hasWholeBuffers = false;
     if (this.uncreated.length > 0) this.uncreated.length = 0;
   }
 
@@ -120,6 +124,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** Widens a buffer's written range to all of it, because the value refers to the ArrayBuffer itself. */
   protected needWholeBuffer(value: ArrayBuffer): void {
+    this.hasWholeBuffers = true;
     this.usedRanges.addRange(value, 0, lengthOfAnyBuffer(value));
   }
 

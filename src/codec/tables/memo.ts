@@ -31,6 +31,8 @@ interface Pending {
 export class Memo {
   /** Number of objects so far, including pending ones. Also the next object's number. */
   count = 0;
+  /** If set, `clear` adds the objects that it releases to this set. */
+  history: Set<object> | null = null;
   private stored = 0;
   private readonly few: (object | null)[] = new Array(MAX_LINEAR_SCAN).fill(null);
   private numbers: Numbers | null = null;
@@ -100,11 +102,18 @@ export class Memo {
 
   /** Releases all objects, so that the memo does not keep them alive after their message. */
   clear(): void {
+    if (this.history !== null) this.addTo(this.history);
     for (let i = this.stored - 1; i >= 0; i--) this.few[i] = null;
     // Allocating a new table is cheaper than clearing this one, which would have to grow again anyway.
     this.numbers = null;
     this.pending = null;
     this.stored = this.count = 0;
+  }
+
+  private addTo(set: Set<object>): void {
+    this.hashed();
+    if (this.pending !== null) this.storePending(null);
+    for (const object of (this.numbers as Map<object, number>).keys()) set.add(object);
   }
 
   /** Whether any of `objects`, which share the prototype `kind`, is already stored. */
@@ -140,7 +149,7 @@ export class Memo {
   /** Returns the hash table, creating it if needed: a WeakMap if objects are added one by one (`alone`). */
   private hashed(alone = false): Numbers {
     if (this.numbers !== null) return this.numbers;
-    this.numbers = alone ? new WeakMap() : new Map();
+    this.numbers = alone && this.history === null ? new WeakMap() : new Map();
     for (let i = 0; i < this.stored; i++) this.numbers.set(this.few[i]!, i);
     return this.numbers;
   }

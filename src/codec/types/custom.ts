@@ -3,7 +3,7 @@ import type { Callable } from "../classes/callable.ts";
 import { isSafeBuilder } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import { type Class, customOf, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
+import { type Class, customOf, DECODES_LAZILY, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
 import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
@@ -42,7 +42,7 @@ export const reduced: Composite = {
     return parts[2] === undefined ? [parts[0], parts[1]] : parts;
   },
 
-  create(parts) {
+  create(parts, decoder) {
     const [build, args] = parts;
     if (!Array.isArray(args)) return null;
     if (build instanceof OpaqueName) return new OpaqueValue(c.EXT_REDUCED, build, [build, args]);
@@ -50,7 +50,7 @@ export const reduced: Composite = {
     if (!isSafeBuilder(build as Callable)) return null;
     built++;
     const object = isClass(build as Callable)
-      ? (Reflect.construct(build, args) as unknown)
+      ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options] : args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
     return expectObject(object, build.name || "the build function");
   },

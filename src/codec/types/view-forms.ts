@@ -35,6 +35,7 @@ export function writeOutOfBand(encoder: EncodeContext, kind: number, own: Uint8A
 /** Writes an ArrayBuffer, out of band or inline. */
 export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand: boolean, p: number): number {
   if (!outOfBand) return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
+  encoder.hasWholeBuffers = true;
   return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(bytes), at), p);
 }
 

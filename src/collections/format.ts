@@ -1,0 +1,82 @@
+// The stored form of a collection. docs/format.md specifies it.
+
+export const VERSION = 1;
+
+// Every value starts with a tag. The first three ranges have six bits of payload in the tag itself.
+export const SMALL_INT = 0x00;
+export const SHORT_ASCII = 0x40;
+export const FREQUENT_STRING = 0x80;
+export const TAG_PAYLOAD = 0x3f;
+
+export const NULL = 0xc0;
+export const UNDEFINED = 0xc1;
+export const FALSE = 0xc2;
+export const TRUE = 0xc3;
+export const INT16 = 0xc4;
+export const INT32 = 0xc5;
+export const FLOAT64 = 0xc6;
+export const BIGINT64 = 0xc7;
+export const DATE = 0xc8;
+
+// These tags are followed by the size of their payload, so that a reader can skip any value in constant time.
+export const ASCII = 0xe0;
+export const UTF8 = 0xe1;
+export const UTF16 = 0xe2;
+export const BIGINT = 0xe3;
+export const ARRAY = 0xe4;
+export const RECORD = 0xe5;
+export const OBJECT = 0xe6;
+export const MESSAGE = 0xe7;
+
+/** The size of a value in bytes, including its tag, by tag. It is 0 if a size follows the tag, or the tag is unknown. */
+export const FIXED_SIZES: Uint8Array = Uint8Array.from({ length: 256 }, (_, tag) => {
+  if (tag < SHORT_ASCII) return 1;
+  if (tag < FREQUENT_STRING) return 1 + (tag & TAG_PAYLOAD);
+  if (tag < NULL) return 2;
+  return [1, 1, 1, 1, 3, 5, 9, 9, 9][tag - NULL] ?? 0;
+});
+
+/** Arrays and records store the offset of every 16th element, so that reaching one skips at most 15 others. */
+export const STRIDE_BITS = 4;
+/** Containers nest at most this deep. Deeper parts of a value are embedded as codec messages. */
+export const MAX_DEPTH = 64;
+
+// These limits bound the memory that each reader spends on caches.
+export const MAX_FREQUENT_STRINGS = 1 << 14;
+export const MAX_FREQUENT_STRING_BYTES = 256;
+export const MAX_SHAPES = 1 << 12;
+export const MAX_SHAPE_BYTES = 1 << 14;
+
+export const MAX_ENTRIES = 1 << 28;
+export const MAX_ENTRY_BYTES = 1 << 30;
+export const MAX_CHUNKS = 256;
+
+/**
+ * A numbered sequence of byte strings, spread over chunks so that it can exceed the size limit of one buffer. Item `i`
+ * starts at `offsets[i]` of `chunks[chunkNumbers[i]]`.
+ */
+export type Area = readonly [offsets: Uint32Array, chunkNumbers: Uint8Array, chunks: readonly Uint8Array[]];
+
+/** The data of a collection, as the codec writes it. Parts that would be empty are left out. */
+export interface Layout {
+  readonly version: number;
+  /** The entries, in iteration order. */
+  readonly entries: Area;
+  /** The hash table of a map or set. */
+  readonly index?: Int32Array;
+  readonly seed?: number;
+  readonly sorted?: boolean;
+  /** Strings that occur in many values. */
+  readonly strings?: Area;
+  /** The property names of records. */
+  readonly shapes?: Area;
+  /** The large buffers of embedded messages. */
+  readonly buffers?: Area;
+  /** The store refs of embedded messages. */
+  readonly refs?: readonly unknown[];
+}
+
+/** The number of offsets that precede the elements of an array or record. */
+export function offsetCount(elements: number): number {
+  return elements === 0 ? 0 : (elements - 1) >>> STRIDE_BITS;
+}

@@ -1,0 +1,46 @@
+// The hash table of maps and sets: open addressing with linear probing. A slot has two words: the entry's offset, and
+// its chunk number combined with 24 bits of the key's hash. The second word of an empty slot is 0.
+
+import type { Key } from "./keys.ts";
+
+/** The work that one lookup may do: 1 for each slot, and `MISMATCH_COST` more for each key that it compares in vain. */
+export const PROBE_BUDGET = 1024;
+export const MISMATCH_COST = 128;
+export const CHUNK_MASK = 0xff;
+
+const double = new Float64Array(1);
+const doubleUnits = new Uint16Array(double.buffer);
+const NAN_HASH = 1;
+
+/**
+ * The seed is random and is also the multiplier. With a fixed multiplier, as in FNV or MurmurHash, there are keys that
+ * collide under every seed.
+ */
+export function hashOf(key: Key, seed: number): number {
+  let hash = seed;
+  if (typeof key === "number") {
+    // NaN has many bit patterns. Adding 0 turns -0 into 0.
+    if (Number.isNaN(key)) return NAN_HASH;
+    double[0] = key + 0;
+    for (let i = 0; i < 4; i++) hash = mix(hash ^ doubleUnits[i]!, seed);
+  } else {
+    const text = typeof key === "string" ? key : key.toString(16);
+    for (let i = 0; i < text.length; i++) hash = mix(hash ^ text.charCodeAt(i), seed);
+  }
+  return mix(hash, 0x2c1b3c6d);
+}
+
+function mix(word: number, multiplier: number): number {
+  const product = Math.imul(word, multiplier);
+  return product ^ (product >>> 15);
+}
+
+/** The position of the slot where probing starts, in a table of `words` words. */
+export function firstSlot(hash: number, words: number): number {
+  return ((hash >>> 1) % (words >> 1)) << 1;
+}
+
+/** The bits of a hash that a slot stores. Never 0. */
+export function tagOf(hash: number): number {
+  return (hash & ~CHUNK_MASK) | 0x100;
+}

@@ -1,0 +1,12 @@
+/** Maps, sets and lists that are read from a store in place, one entry at a time. */
+import { registerModule } from "../codec/index.ts";
+import { SharedList } from "./shared-list.ts";
+import { SharedMap } from "./shared-map.ts";
+import { SharedSet } from "./shared-set.ts";
+
+export type { Key } from "./keys.ts";
+export type { PathIn, Step, ValueAt } from "./path.ts";
+export type { CollectionOptions } from "./source.ts";
+export { SharedList, SharedMap, SharedSet };
+
+registerModule("plasmid-store/collections", { SharedList, SharedMap, SharedSet });

@@ -1,0 +1,135 @@
+import { showValue, throwPrivateConstructor } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import type { DecoderOptions } from "../../codec/decoder.ts";
+import type { Layout } from "../format.ts";
+import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { compareKeys, isKey, type Key } from "../keys.ts";
+import type { Step } from "../path.ts";
+import { failReleased, Items } from "./cursor.ts";
+import { layoutProblem } from "./layout.ts";
+import { ValueReader } from "./value-reader.ts";
+
+export type CollectionName = "SharedMap" | "SharedSet" | "SharedList";
+
+/** The path to a whole value. */
+export const WHOLE: readonly Step[] = [];
+const NO_INDEX = new Int32Array(2);
+
+/** Finds and decodes the entries of a collection, by position or by key. */
+export class Entries {
+  readonly name: CollectionName;
+  readonly layout: Layout;
+  readonly count: number;
+  readonly #items: Items;
+  readonly #index: Int32Array;
+  readonly #seed: number;
+  readonly #reader: ValueReader;
+
+  constructor(name: CollectionName, layout: Layout, options: DecoderOptions | undefined) {
+    if (layout?.version === undefined) throwPrivateConstructor(`use ${name}.from(…)`);
+    const problem = layoutProblem(layout, name !== "SharedList");
+    if (problem !== null) throw new Error(`a ${name} can't be read: ${problem}`);
+    this.name = name;
+    this.layout = layout;
+    this.#items = new Items(layout.entries);
+    this.count = this.#items.count;
+    this.#index = layout.index ?? NO_INDEX;
+    this.#seed = layout.seed ?? 0;
+    this.#reader = new ValueReader(layout, options);
+  }
+
+  /** Looks up a key. If it returns true, `value` reads that entry. */
+  find(key: unknown): boolean {
+    if (!isKey(key)) return false;
+    const index = this.#index;
+    if (index.length === 0) failReleased();
+    const hash = hashOf(key, this.#seed);
+    const tag = tagOf(hash);
+    let slot = firstSlot(hash, index.length);
+    for (let budget = PROBE_BUDGET; budget > 0; budget--) {
+      const word = index[slot + 1]!;
+      if (word === 0) break;
+      if ((word & ~CHUNK_MASK) === tag) {
+        this.#reader.openAt(this.#items, word & CHUNK_MASK, index[slot]! >>> 0);
+        if (this.#reader.matchKey(key)) return true;
+        budget -= MISMATCH_COST;
+      }
+      slot = slot + 2 === index.length ? 0 : slot + 2;
+    }
+    return false;
+  }
+
+  /** Decodes the key at a position. `value` then reads the same entry. */
+  keyAt(position: number): Key {
+    this.#reader.open(this.#items, position);
+    return this.#reader.readKey();
+  }
+
+  /** Decodes a part of the value of the entry that `find` or `keyAt` has just opened. */
+  value(path: readonly Step[]): unknown {
+    return this.#reader.readAt(path);
+  }
+
+  /** Decodes a part of an element of a list. */
+  elementAt(position: number, path: readonly Step[]): unknown {
+    this.#reader.open(this.#items, position);
+    return this.#reader.readAt(path);
+  }
+
+  /** Yields `read(position)` for each position from `start` up to `end`. */
+  *each<T>(read: (position: number) => T, start = 0, end = this.count): Generator<T, undefined> {
+    for (let position = start; position < end; position++) yield read(position);
+  }
+
+  /** The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open. */
+  range(from: Key | undefined, to: Key | undefined): [start: number, end: number] {
+    this.#checkSorted("range");
+    return [
+      from === undefined ? 0 : this.ceiling(from, "range"),
+      to === undefined ? this.count : this.ceiling(to, "range"),
+    ];
+  }
+
+  /** The positions of the keys that start with `prefix`. */
+  withPrefix(prefix: string): [start: number, end: number] {
+    if (typeof prefix !== "string")
+      throw new InvalidArgumentError(`the prefix is ${showValue(prefix)}`, {}, "pass a string");
+    const start = this.ceiling(prefix, "withPrefix");
+    return [start, this.#search(key => typeof key === "string" && key > prefix && !key.startsWith(prefix))];
+  }
+
+  /** The position of the greatest key that is at most `bound`, or -1. */
+  floor(bound: Key): number {
+    this.#checkBound(bound, "floor");
+    return this.#search(key => compareKeys(key, bound) > 0) - 1;
+  }
+
+  /** The position of the least key that is at least `bound`, or `count`. */
+  ceiling(bound: Key, method = "ceiling"): number {
+    this.#checkBound(bound, method);
+    return this.#search(key => compareKeys(key, bound) >= 0);
+  }
+
+  /** Binary search: returns the first position whose key satisfies `isBeyond`, or `count`. */
+  #search(isBeyond: (key: Key) => boolean): number {
+    let low = 0;
+    let high = this.count;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (isBeyond(this.keyAt(middle))) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
+  #checkBound(bound: unknown, method: string): void {
+    this.#checkSorted(method);
+    if (isKey(bound)) return;
+    throw new InvalidArgumentError(`${method}() was given ${showValue(bound)}`, {}, "pass a string, number or BigInt");
+  }
+
+  #checkSorted(method: string): void {
+    if (this.layout.sorted === true) return;
+    throw new InvalidArgumentError(`${method}() needs a sorted ${this.name}`, {}, "build it with { sorted: true }");
+  }
+}

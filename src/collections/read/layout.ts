@@ -1,0 +1,43 @@
+import * as types from "node:util/types";
+import * as f from "../format.ts";
+
+/** Returns what is wrong with a decoded layout, or null. Takes constant time: the bytes are checked as they are read. */
+export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null {
+  if (layout.version !== f.VERSION) {
+    return `it has format version ${String(layout.version)}, but this release reads ${f.VERSION}; upgrade plasmid-store`;
+  }
+  const { entries, index, seed, strings, shapes, buffers, refs } = layout;
+  const isValid =
+    isArea(entries, f.MAX_ENTRIES) &&
+    entries[2].every(chunk => chunk.length < 2 ** 31) &&
+    (strings === undefined || isArea(strings, f.MAX_FREQUENT_STRINGS)) &&
+    (shapes === undefined || isArea(shapes, f.MAX_SHAPES)) &&
+    (buffers === undefined || isArea(buffers, f.MAX_ENTRIES)) &&
+    (refs === undefined || Array.isArray(refs)) &&
+    (!isKeyed || (isIndex(index) && typeof seed === "number" && (seed | 0) === seed));
+  return isValid ? null : "it is damaged: its tables are missing or have the wrong type or size; build it again";
+}
+
+function isArea(area: f.Area, maxCount: number): boolean {
+  if (!Array.isArray(area)) return false;
+  const [offsets, chunkNumbers, chunks] = area as f.Area;
+  return (
+    types.isUint32Array(offsets) &&
+    types.isUint8Array(chunkNumbers) &&
+    offsets.length === chunkNumbers.length &&
+    offsets.length <= maxCount &&
+    Array.isArray(chunks) &&
+    chunks.length <= f.MAX_CHUNKS &&
+    Array.from(chunks).every(types.isUint8Array)
+  );
+}
+
+function isIndex(index: unknown): boolean {
+  return types.isInt32Array(index) && index.length > 0 && index.length % 2 === 0;
+}
+
+/** The total size of a layout's buffers, in bytes. */
+export function byteLengthOf({ entries, index, strings, shapes, buffers }: f.Layout): number {
+  const views = [entries, index, strings, shapes, buffers].flat(2);
+  return views.reduce((sum, view) => sum + (view?.byteLength ?? 0), 0);
+}

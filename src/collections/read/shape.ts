@@ -1,0 +1,47 @@
+import { makeCode, quoteKeys } from "../../codec/jit/code.ts";
+import { areSparse } from "../../codec/types/property.ts";
+
+/** Generated code that reads the values of a record into an object literal. */
+export type RecordReader = (reader: { read(depth: number): unknown }, depth: number) => object;
+
+/** Generating code takes as long as it saves on this many records. */
+const USES_BEFORE_CODE = 50;
+const MAX_COMPILED_SHAPES = 256;
+
+/** Generated code by property names. It outlives collections, because new versions usually have the same shapes. */
+const compiled = new Map<string, RecordReader | null>();
+
+/** The property names that a set of records have in common. */
+export class Shape {
+  readonly names: readonly string[];
+  #code: RecordReader | null = null;
+  #uses = 0;
+  #positions: Map<string, number> | null = null;
+
+  constructor(names: readonly string[]) {
+    this.names = names;
+  }
+
+  /** Returns the position of a property among the record's values, or -1. */
+  positionOf(name: string): number {
+    this.#positions ??= new Map(this.names.map((name, i) => [name, i]));
+    return this.#positions.get(name) ?? -1;
+  }
+
+  /** Counts a use of the shape. Returns null until it is used often, and if code can't be generated. */
+  code(): RecordReader | null {
+    if (this.#uses <= USES_BEFORE_CODE && ++this.#uses > USES_BEFORE_CODE) this.#code = compile(this.names);
+    return this.#code;
+  }
+}
+
+function compile(names: readonly string[]): RecordReader | null {
+  const quoted = areSparse(names) ? null : quoteKeys(names);
+  if (quoted === null) return null;
+  const literal = `{ ${quoted.map(name => `${name}: reader.read(depth)`).join(", ")} }`;
+  if (!compiled.has(literal)) {
+    if (compiled.size >= MAX_COMPILED_SHAPES) compiled.delete(compiled.keys().next().value!);
+    compiled.set(literal, makeCode<RecordReader>({}, `return (reader, depth) => (${literal});`));
+  }
+  return compiled.get(literal)!;
+}

@@ -1,0 +1,214 @@
+import type { InspectOptions } from "node:util";
+import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import type { DecoderOptions } from "../codec/decoder.ts";
+import type { Layout } from "./format.ts";
+import { INSPECT, inspectEntries } from "./inspect.ts";
+import type { Key } from "./keys.ts";
+import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
+import { Entries, WHOLE } from "./read/entries.ts";
+import { byteLengthOf } from "./read/layout.ts";
+import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable } from "./source.ts";
+import { Builder } from "./write/builder.ts";
+
+/**
+ * An immutable map that every process reads in place. A lookup decodes one value, or one field of it, and returns a
+ * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them.
+ *
+ * Reads throw a DecodeError if the bytes are damaged, or a value's class is not registered.
+ *
+ * @example
+ * ```ts
+ * const ref = store.put(SharedMap.from([["sku-17", { price: { net: 12 } }]]));
+ * const catalog = await store.get(ref);
+ * console.log(catalog.getIn("sku-17", "price", "net")); // 12
+ * ```
+ */
+export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<K, V> {
+  /** @internal */
+  static readonly [DECODES_LAZILY] = true;
+  /** The number of entries. */
+  readonly size: number;
+  readonly #entries: Entries;
+
+  private constructor(layout: Layout, options?: DecoderOptions) {
+    this.#entries = new Entries("SharedMap", layout, options);
+    this.size = this.#entries.count;
+  }
+
+  /**
+   * Builds a map from `[key, value]` pairs, or from the properties of a plain object. A repeated key keeps its first
+   * position and its last value. Values are encoded immediately, so later changes to them don't affect the map.
+   *
+   * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
+   * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
+   */
+  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
+  static from<V>(object: Readonly<Record<string, V>>, options?: CollectionOptions): SharedMap<string, V>;
+  static from(source: unknown, options?: CollectionOptions): SharedMap {
+    const sorted = isSorted(options);
+    const builder = new Builder();
+    for (const entry of iterable(entriesOf(source))) builder.addEntry(entry);
+    return new SharedMap(builder.finishKeyed(sorted));
+  }
+
+  /**
+   * Like `from`, for a stream. Each entry is encoded as it arrives, so the values are never in the heap together.
+   *
+   * @throws (rejects) as `from`, and with any error of the stream.
+   * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
+   */
+  static async fromAsync<K extends Key, V>(
+    entries: AsyncIterable<readonly [K, V]> | Iterable<readonly [K, V]>,
+    options?: CollectionOptions,
+  ): Promise<SharedMap<K, V>> {
+    const sorted = isSorted(options);
+    const builder = new Builder();
+    for await (const entry of asyncIterable(entriesOf(entries))) builder.addEntry(entry);
+    return new SharedMap(builder.finishKeyed(sorted));
+  }
+
+  /** Whether the map was built with `{ sorted: true }`. */
+  get sorted(): boolean {
+    return this.#entries.layout.sorted === true;
+  }
+
+  /** The size of the map's data in bytes, which is about what it takes in a store. */
+  get byteLength(): number {
+    return byteLengthOf(this.#entries.layout);
+  }
+
+  /**
+   * Decodes the value of a key. Returns undefined if the key is missing.
+   *
+   * @example `SharedMap.from({ apple: 3 }).get("apple") // 3`
+   */
+  get(key: K): V | undefined {
+    const entries = this.#entries;
+    return entries.find(key) ? (entries.value(WHOLE) as V) : undefined;
+  }
+
+  /**
+   * Decodes one part of a key's value. Each step is a property name, an index, or a key of a nested map. Returns
+   * undefined if the key or any step is missing.
+   *
+   * @example `SharedMap.from({ apple: { tags: ["red"] } }).getIn("apple", "tags", 0) // "red"`
+   */
+  getIn<const P extends readonly Step[]>(key: K, ...path: PathIn<V, P>): ValueAt<V, P> | undefined {
+    const entries = this.#entries;
+    return entries.find(key) ? (entries.value(path) as ValueAt<V, P>) : undefined;
+  }
+
+  /**
+   * Whether the map has a key. Decodes no value.
+   *
+   * @example `SharedMap.from({ apple: 3 }).has("pear") // false`
+   */
+  has(key: K): boolean {
+    return this.#entries.find(key);
+  }
+
+  /**
+   * Iterates over the keys, without decoding the values.
+   *
+   * @example `[...SharedMap.from({ apple: 3 }).keys()] // ["apple"]`
+   */
+  keys(): MapIterator<K> {
+    return this.#entries.each(position => this.#entries.keyAt(position) as K);
+  }
+
+  /**
+   * Iterates over the values, decoding one at a time.
+   *
+   * @example `[...SharedMap.from({ apple: 3 }).values()] // [3]`
+   */
+  values(): MapIterator<V> {
+    return this.#entries.each(position => this.#entryAt(position)[1]);
+  }
+
+  /**
+   * Iterates over the entries, decoding one at a time.
+   *
+   * @example `SharedMap.from({ apple: 3, pear: 4 }).entries().take(1).toArray() // [["apple", 3]]`
+   */
+  entries(): MapIterator<[K, V]> {
+    return this.#between(0, this.size);
+  }
+
+  [Symbol.iterator](): MapIterator<[K, V]> {
+    return this.entries();
+  }
+
+  /**
+   * Calls `callback` for each entry.
+   *
+   * @example `SharedMap.from({ apple: 3 }).forEach((price, fruit) => console.log(fruit, price));`
+   */
+  forEach(callback: (value: V, key: K, map: SharedMap<K, V>) => void, thisArg?: unknown): void {
+    for (const [key, value] of this) callback.call(thisArg, value, key, this);
+  }
+
+  /**
+   * Iterates over the entries whose keys are at least `from` and less than `to`. An undefined bound is open.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `[...SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).range("a", "c")] // [["a", 1], ["b", 2]]`
+   */
+  range(from?: K, to?: K): MapIterator<[K, V]> {
+    return this.#between(...this.#entries.range(from, to));
+  }
+
+  /**
+   * Iterates over the entries whose keys are strings that start with `prefix`.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `[...SharedMap.from({ pear: 4, apple: 3 }, { sorted: true }).withPrefix("ap")] // [["apple", 3]]`
+   */
+  withPrefix(prefix: string): MapIterator<[K, V]> {
+    return this.#between(...this.#entries.withPrefix(prefix));
+  }
+
+  /**
+   * Returns the entry with the greatest key that is at most `key`, or undefined.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from<number, string>([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
+   */
+  floor(key: K): [K, V] | undefined {
+    const position = this.#entries.floor(key);
+    return position < 0 ? undefined : this.#entryAt(position);
+  }
+
+  /**
+   * Returns the entry with the least key that is at least `key`, or undefined.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).ceiling("b") // ["pear", 4]`
+   */
+  ceiling(key: K): [K, V] | undefined {
+    const position = this.#entries.ceiling(key);
+    return position < this.size ? this.#entryAt(position) : undefined;
+  }
+
+  #entryAt(position: number): [K, V] {
+    return [this.#entries.keyAt(position) as K, this.#entries.value(WHOLE) as V];
+  }
+
+  #between(start: number, end: number): MapIterator<[K, V]> {
+    return this.#entries.each(position => this.#entryAt(position), start, end);
+  }
+
+  /** @internal */
+  [GET_IN](key: Step, path: readonly Step[]): unknown {
+    return this.#entries.find(key) ? this.#entries.value(path) : undefined;
+  }
+
+  /** @internal */
+  [REDUCE](): unknown {
+    return [SharedMap, [this.#entries.layout]];
+  }
+
+  /** @internal */
+  [INSPECT](depth: number | null, options: InspectOptions): string {
+    return inspectEntries(this.#entries, position => this.#entryAt(position), depth, options);
+  }
+}

@@ -1,0 +1,253 @@
+import type { InspectOptions } from "node:util";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import type { Layout } from "./format.ts";
+import { INSPECT, inspectEntries } from "./inspect.ts";
+import type { Key } from "./keys.ts";
+import { Entries } from "./read/entries.ts";
+import { byteLengthOf } from "./read/layout.ts";
+import { asyncIterable, type CollectionOptions, isSorted, iterable } from "./source.ts";
+import { Builder } from "./write/builder.ts";
+
+/**
+ * An immutable set of strings, numbers or BigInts that every process reads in place. Methods that return a set, such as
+ * `union`, return an ordinary Set.
+ *
+ * Reads throw a DecodeError if the bytes are damaged.
+ *
+ * @example
+ * ```ts
+ * const ref = store.put(SharedSet.from(["spam.example", "ads.example"]));
+ * console.log((await store.get(ref)).has("ads.example")); // true
+ * ```
+ */
+export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
+  /** The number of members. */
+  readonly size: number;
+  readonly #entries: Entries;
+
+  private constructor(layout: Layout) {
+    this.#entries = new Entries("SharedSet", layout, undefined);
+    this.size = this.#entries.count;
+  }
+
+  /**
+   * Builds a set. A repeated member keeps its first position.
+   *
+   * @throws InvalidArgumentError if a member is not a string, number or BigInt.
+   * @example `const primes = SharedSet.from([2, 3, 5]);`
+   */
+  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K> {
+    const sorted = isSorted(options);
+    const builder = new Builder();
+    for (const member of iterable(members)) builder.addKey(member);
+    return new SharedSet(builder.finishKeyed(sorted));
+  }
+
+  /**
+   * Like `from`, for a stream. The members are never in the heap together.
+   *
+   * @throws (rejects) as `from`, and with any error of the stream.
+   * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
+   */
+  static async fromAsync<K extends Key>(
+    members: AsyncIterable<K> | Iterable<K>,
+    options?: CollectionOptions,
+  ): Promise<SharedSet<K>> {
+    const sorted = isSorted(options);
+    const builder = new Builder();
+    for await (const member of asyncIterable(members)) builder.addKey(member);
+    return new SharedSet(builder.finishKeyed(sorted));
+  }
+
+  /** Whether the set was built with `{ sorted: true }`. */
+  get sorted(): boolean {
+    return this.#entries.layout.sorted === true;
+  }
+
+  /** The size of the set's data in bytes, which is about what it takes in a store. */
+  get byteLength(): number {
+    return byteLengthOf(this.#entries.layout);
+  }
+
+  /**
+   * Whether the set has a member.
+   *
+   * @example `SharedSet.from([2, 3]).has(3) // true`
+   */
+  has(member: K): boolean {
+    return this.#entries.find(member);
+  }
+
+  /**
+   * Iterates over the members.
+   *
+   * @example `[...SharedSet.from([2, 3]).values()] // [2, 3]`
+   */
+  values(): SetIterator<K> {
+    return this.#between(0, this.size);
+  }
+
+  /**
+   * The same as `values`.
+   *
+   * @example `[...SharedSet.from([2, 3]).keys()] // [2, 3]`
+   */
+  keys(): SetIterator<K> {
+    return this.values();
+  }
+
+  /**
+   * Iterates over `[member, member]` pairs, as a Set does.
+   *
+   * @example `[...SharedSet.from([2]).entries()] // [[2, 2]]`
+   */
+  entries(): SetIterator<[K, K]> {
+    return this.values().map(member => [member, member]);
+  }
+
+  [Symbol.iterator](): SetIterator<K> {
+    return this.values();
+  }
+
+  /**
+   * Calls `callback` for each member.
+   *
+   * @example `SharedSet.from([2, 3]).forEach(prime => console.log(prime));`
+   */
+  forEach(callback: (member: K, again: K, set: SharedSet<K>) => void, thisArg?: unknown): void {
+    for (const member of this) callback.call(thisArg, member, member, this);
+  }
+
+  /**
+   * Iterates over the members that are at least `from` and less than `to`. An undefined bound is open.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `[...SharedSet.from([5, 2, 3], { sorted: true }).range(2, 5)] // [2, 3]`
+   */
+  range(from?: K, to?: K): SetIterator<K> {
+    return this.#between(...this.#entries.range(from, to));
+  }
+
+  /**
+   * Iterates over the strings that start with `prefix`.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `[...SharedSet.from(["pear", "apple"], { sorted: true }).withPrefix("ap")] // ["apple"]`
+   */
+  withPrefix(prefix: string): SetIterator<K> {
+    return this.#between(...this.#entries.withPrefix(prefix));
+  }
+
+  /**
+   * Returns the greatest member that is at most `key`, or undefined.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).floor(4) // 3`
+   */
+  floor(key: K): K | undefined {
+    const position = this.#entries.floor(key);
+    return position < 0 ? undefined : (this.#entries.keyAt(position) as K);
+  }
+
+  /**
+   * Returns the least member that is at least `key`, or undefined.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).ceiling(4) // 5`
+   */
+  ceiling(key: K): K | undefined {
+    const position = this.#entries.ceiling(key);
+    return position < this.size ? (this.#entries.keyAt(position) as K) : undefined;
+  }
+
+  /**
+   * Returns the members of either set.
+   *
+   * @example `SharedSet.from([1, 2]).union(new Set([3])) // Set { 1, 2, 3 }`
+   */
+  union<U>(other: ReadonlySetLike<U>): Set<K | U> {
+    return new Set(this).union(other);
+  }
+
+  /**
+   * Returns the members of both sets. Iterates over the smaller one.
+   *
+   * @example `SharedSet.from([1, 2]).intersection(new Set([2, 3])) // Set { 2 }`
+   */
+  intersection<U>(other: ReadonlySetLike<U>): Set<K & U> {
+    return new Set(this.#common(other));
+  }
+
+  /**
+   * Returns the members that `other` lacks.
+   *
+   * @example `SharedSet.from([1, 2]).difference(new Set([2])) // Set { 1 }`
+   */
+  difference<U>(other: ReadonlySetLike<U>): Set<K> {
+    return new Set(this).difference(other);
+  }
+
+  /**
+   * Returns the members of exactly one of the two sets.
+   *
+   * @example `SharedSet.from([1, 2]).symmetricDifference(new Set([2, 3])) // Set { 1, 3 }`
+   */
+  symmetricDifference<U>(other: ReadonlySetLike<U>): Set<K | U> {
+    return new Set(this).symmetricDifference(other);
+  }
+
+  /**
+   * Whether `other` has every member of this set.
+   *
+   * @example `SharedSet.from([1]).isSubsetOf(new Set([1, 2])) // true`
+   */
+  isSubsetOf(other: ReadonlySetLike<unknown>): boolean {
+    return this.size <= sizeOf(other) && this.values().every(member => other.has(member));
+  }
+
+  /**
+   * Whether this set has every member of `other`.
+   *
+   * @example `SharedSet.from([1, 2]).isSupersetOf(new Set([1])) // true`
+   */
+  isSupersetOf(other: ReadonlySetLike<unknown>): boolean {
+    return this.size >= sizeOf(other) && Iterator.from(other.keys()).every(member => this.has(member as K));
+  }
+
+  /**
+   * Whether the sets have no member in common.
+   *
+   * @example `SharedSet.from([1]).isDisjointFrom(new Set([2])) // true`
+   */
+  isDisjointFrom(other: ReadonlySetLike<unknown>): boolean {
+    return !this.#common(other).some(() => true);
+  }
+
+  #common<U>(other: ReadonlySetLike<U>): IteratorObject<K & U> {
+    const common =
+      this.size <= sizeOf(other)
+        ? this.values().filter(member => other.has(member as K & U))
+        : Iterator.from(other.keys()).filter(member => this.has(member as K & U));
+    return common as IteratorObject<K & U>;
+  }
+
+  #between(start: number, end: number): SetIterator<K> {
+    return this.#entries.each(position => this.#entries.keyAt(position) as K, start, end);
+  }
+
+  /** @internal */
+  [REDUCE](): unknown {
+    return [SharedSet, [this.#entries.layout]];
+  }
+
+  /** @internal */
+  [INSPECT](depth: number | null, options: InspectOptions): string {
+    return inspectEntries(this.#entries, position => [this.#entries.keyAt(position)], depth, options);
+  }
+}
+
+/** Returns the size of the argument of a set operation. @throws TypeError, as a Set does, if it is not like a set */
+function sizeOf(other: ReadonlySetLike<unknown>): number {
+  new Set().isSubsetOf(other);
+  return other.size;
+}

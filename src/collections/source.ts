@@ -1,0 +1,52 @@
+import { checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+
+/**
+ * The options for building a SharedMap or SharedSet.
+ *
+ * @example `SharedSet.from(["pear", "apple"], { sorted: true });`
+ */
+export interface CollectionOptions {
+  /**
+   * Iterates in key order, and enables `range`, `floor`, `ceiling` and `withPrefix`. Numbers and BigInts come first, by
+   * value; then NaN; then strings, in the order of `<`. Default: false, which keeps the order of insertion.
+   */
+  sorted?: boolean;
+}
+
+const OPTION_NAMES = new OptionNames<CollectionOptions>("A collection", { sorted: 1 });
+
+export function isSorted(options: CollectionOptions | undefined): boolean {
+  checkOptionsStrict(options, "{ sorted: true }", OPTION_NAMES);
+  const sorted = options?.sorted ?? false;
+  if (typeof sorted === "boolean") return sorted;
+  throw new InvalidArgumentError(`sorted is ${showValue(sorted)}`, {}, "use true or false");
+}
+
+/** Returns the argument of `from`. @throws InvalidArgumentError if it is not iterable */
+export function iterable(source: unknown): Iterable<unknown> {
+  if (hasMethod(source, Symbol.iterator)) return source as Iterable<unknown>;
+  const advice = hasMethod(source, Symbol.asyncIterator) ? "use fromAsync" : "pass an array or another iterable";
+  throw new InvalidArgumentError(`cannot build a collection from ${showValue(source)}`, {}, advice);
+}
+
+/** Returns the argument of `fromAsync`. @throws InvalidArgumentError if it is not iterable */
+export function asyncIterable(source: unknown): AsyncIterable<unknown> | Iterable<unknown> {
+  return hasMethod(source, Symbol.asyncIterator) ? (source as AsyncIterable<unknown>) : iterable(source);
+}
+
+/** Converts a plain object to its entries. Returns any other source as it is. */
+export function entriesOf(source: unknown): unknown {
+  if (typeof source !== "object" || source === null) return source;
+  if (hasMethod(source, Symbol.iterator) || hasMethod(source, Symbol.asyncIterator)) return source;
+  const prototype = Object.getPrototypeOf(source) as object | null;
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return source;
+  return Object.keys(source)
+    .values()
+    .map(key => [key, (source as Record<string, unknown>)[key]]);
+}
+
+function hasMethod(value: unknown, key: symbol): boolean {
+  return typeof (value as Record<symbol, unknown> | null | undefined)?.[key] === "function";
+}

@@ -1,0 +1,105 @@
+import { InvalidArgumentError } from "../../base/errors.ts";
+import * as f from "../format.ts";
+
+/** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
+const MAX_MOVED_BYTES = 1 << 20;
+/** Each chunk costs a reader some microseconds, so there should be few. Unused pages at its end are never touched. */
+const MIN_CHUNK_BYTES = 1 << 24;
+const MAX_CHUNK_BYTES = 1 << 30;
+
+/** Appends items to an `Area`. */
+export class AreaBuilder {
+  count = 0;
+  offsets: Uint32Array<ArrayBuffer> = new Uint32Array(0);
+  chunkNumbers: Uint8Array<ArrayBuffer> = new Uint8Array(0);
+  readonly chunks: Uint8Array[] = [];
+  /** The number of bytes in use in each chunk. */
+  readonly #used: number[] = [];
+  readonly #alignment: number;
+
+  /** Items start at multiples of `alignment`. */
+  constructor(alignment = 1) {
+    this.#alignment = alignment;
+  }
+
+  /** Copies an item into the area, and returns its number. */
+  add(item: Uint8Array): number {
+    const size = Math.ceil(item.length / this.#alignment) * this.#alignment;
+    const chunk = this.#chunkFor(size);
+    const offset = this.#used[chunk]!;
+    this.chunks[chunk]!.set(item, offset);
+    this.#used[chunk] = offset + size;
+    if (this.count === this.offsets.length) this.#resize(Math.max(8, Math.ceil(this.count * 1.5)));
+    this.offsets[this.count] = offset;
+    this.chunkNumbers[this.count] = chunk;
+    return this.count++;
+  }
+
+  #chunkFor(size: number): number {
+    const { chunks } = this;
+    const last = chunks.length - 1;
+    const needed = (this.#used[last] ?? 0) + size;
+    if (last >= 0 && needed <= chunks[last]!.length) return last;
+    if (last <= 0 && needed <= MAX_MOVED_BYTES) {
+      const grown = new Uint8Array(Math.max(needed * 2, 64));
+      if (last === 0) grown.set(chunks[0]!);
+      chunks[0] = grown;
+      this.#used[0] ??= 0;
+      return 0;
+    }
+    if (chunks.length === f.MAX_CHUNKS) throw tooLarge();
+    const third = Math.floor(this.#used.reduce((sum, used) => sum + used, 0) / 3);
+    this.#used.push(0);
+    return chunks.push(new Uint8Array(Math.max(size, MIN_CHUNK_BYTES, Math.min(third, MAX_CHUNK_BYTES)))) - 1;
+  }
+
+  #resize(capacity: number): void {
+    if (this.count === f.MAX_ENTRIES) throw tooLarge();
+    const length = Math.min(capacity, f.MAX_ENTRIES);
+    // `transfer` frees the old memory at once, rather than at the next garbage collection.
+    this.offsets = new Uint32Array(this.offsets.buffer.transfer(length * 4));
+    this.chunkNumbers = new Uint8Array(this.chunkNumbers.buffer.transfer(length));
+  }
+
+  /** Removes the bytes of some items and closes the gaps. All items keep their numbers. Call it before `select`. */
+  erase(isErased: (item: number) => boolean): void {
+    const { offsets, chunkNumbers, count } = this;
+    const ends = this.#used.slice();
+    this.#used.fill(0);
+    for (let item = 0; item < count; item++) {
+      const chunk = chunkNumbers[item]!;
+      const start = offsets[item]!;
+      const end = item + 1 < count && chunkNumbers[item + 1] === chunk ? offsets[item + 1]! : ends[chunk]!;
+      offsets[item] = this.#used[chunk]!;
+      if (isErased(item)) continue;
+      this.chunks[chunk]!.copyWithin(offsets[item]!, start, end);
+      this.#used[chunk]! += end - start;
+    }
+  }
+
+  /** Keeps only these items, numbered in this order. No item can be added afterwards. */
+  select(items: Uint32Array): void {
+    const { offsets, chunkNumbers } = this;
+    this.count = items.length;
+    this.offsets = new Uint32Array(items.length);
+    this.chunkNumbers = new Uint8Array(items.length);
+    for (let i = 0; i < items.length; i++) {
+      this.offsets[i] = offsets[items[i]!]!;
+      this.chunkNumbers[i] = chunkNumbers[items[i]!]!;
+    }
+  }
+
+  /** The items so far. The result shares memory with this builder. */
+  area(): f.Area {
+    const chunks = this.chunks.map((chunk, i) => chunk.subarray(0, this.#used[i]));
+    return [this.offsets.subarray(0, this.count), this.chunkNumbers.subarray(0, this.count), chunks];
+  }
+}
+
+function tooLarge(): InvalidArgumentError {
+  return new InvalidArgumentError(
+    `a collection may have at most ${f.MAX_ENTRIES} entries and ${f.MAX_CHUNKS} chunks of about 1 GiB`,
+    {},
+    "split the data into several collections",
+  );
+}

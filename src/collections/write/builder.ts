@@ -1,0 +1,104 @@
+import { showValue } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { withPath } from "../../codec/wire/errors.ts";
+import { elementStep, entryStep } from "../../codec/wire/path.ts";
+import * as f from "../format.ts";
+import { isKey } from "../keys.ts";
+import { Cursor, Items } from "../read/cursor.ts";
+import { AreaBuilder } from "./area-builder.ts";
+import { IndexBuilder, type Keys } from "./index-builder.ts";
+import { sortedOrder } from "./sort.ts";
+import { ValueWriter } from "./value-writer.ts";
+
+/** An entry starts with its size, for which one byte is reserved. */
+const START = 1;
+
+/** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
+export class Builder {
+  readonly #writer = new ValueWriter();
+  readonly #entries = new AreaBuilder();
+
+  /** Adds a `[key, value]` pair to a map. */
+  addEntry(entry: unknown): void {
+    if (typeof entry !== "object" || entry === null) {
+      throw new InvalidArgumentError(
+        `entry ${this.#entries.count} is ${showValue(entry)}`,
+        {},
+        "pass [key, value] pairs",
+      );
+    }
+    const { 0: key, 1: value } = entry as readonly unknown[];
+    const p = this.#writeKey(key);
+    try {
+      this.#add(this.#writer.writeValue(value, p, this.#entries.count));
+    } catch (error) {
+      throw withPath(error, "$", `$${entryStep(1, key)}`);
+    }
+  }
+
+  /** Adds a member to a set. */
+  addKey(key: unknown): void {
+    this.#add(this.#writeKey(key));
+  }
+
+  /** Adds an element to a list. */
+  addElement(value: unknown): void {
+    try {
+      this.#add(this.#writer.writeValue(value, START, this.#entries.count));
+    } catch (error) {
+      throw withPath(error, "$", `$${elementStep(this.#entries.count, undefined)}`);
+    }
+  }
+
+  #writeKey(key: unknown): number {
+    if (isKey(key)) return this.#writer.writeKey(key, START);
+    throw new InvalidArgumentError(
+      `the key of entry ${this.#entries.count} is ${showValue(key)}`,
+      {},
+      "use a string, number or BigInt",
+    );
+  }
+
+  #add(end: number): void {
+    const size = this.#writer.close(START, end);
+    this.#entries.add(this.#writer.bytes.subarray(0, size));
+  }
+
+  finishList(): f.Layout {
+    return { version: f.VERSION, entries: this.#entries.area(), ...this.#writer.tables() };
+  }
+
+  /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */
+  finishKeyed(sorted: boolean, newSeed?: () => number): f.Layout {
+    let indexer = new IndexBuilder(this.#keys(), newSeed);
+    if (indexer.winners !== null) {
+      this.#removeReplaced(indexer.winners);
+      indexer = new IndexBuilder(this.#keys(), newSeed);
+    }
+    const index = indexer.finish(this.#entries.area());
+    if (sorted) this.#entries.select(sortedOrder(this.#keys()));
+    return { ...this.finishList(), index, seed: indexer.seed, ...(sorted && { sorted }) };
+  }
+
+  #removeReplaced(winners: Int32Array): void {
+    const kept = new Uint32Array(winners.filter(entry => entry >= 0).buffer);
+    const isKept = new Uint8Array(winners.length);
+    for (const entry of kept) isKept[entry] = 1;
+    const isErased = (entry: number) => isKept[entry] === 0;
+    this.#writer.erase(isErased);
+    this.#entries.erase(isErased);
+    this.#entries.select(kept);
+  }
+
+  #keys(): Keys {
+    const items = new Items(this.#entries.area());
+    const cursor = new Cursor();
+    return {
+      count: items.count,
+      keyAt(entry) {
+        cursor.open(items, entry);
+        return cursor.readKey();
+      },
+    };
+  }
+}

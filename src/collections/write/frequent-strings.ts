@@ -1,0 +1,77 @@
+import * as f from "../format.ts";
+import { AreaBuilder } from "./area-builder.ts";
+import { ByteWriter } from "./byte-writer.ts";
+
+const SLOTS = 1 << 15;
+/** A small collection gains too little to pay for the table. */
+const STRINGS_BEFORE_TABLE = 64;
+/** Two sightings are not enough, because unique strings often occur twice within one record. */
+const SIGHTINGS = 3;
+const MAX_TOTAL_BYTES = 1 << 20;
+
+/**
+ * Finds the strings that occur repeatedly, in one pass and in bounded memory. It works on encoded bytes, because
+ * retaining a JavaScript string could retain the whole input that it was sliced from.
+ */
+export class FrequentStrings {
+  readonly items: AreaBuilder = new AreaBuilder();
+  readonly #writer = new ByteWriter();
+  /** Direct-mapped. A slot has a hash, then the number of sightings, or `SIGHTINGS` plus the string's number. */
+  #slots: Int32Array | null = null;
+  #untilTable = STRINGS_BEFORE_TABLE;
+  #totalBytes = 0;
+
+  /** Returns the number of the string that `source` has encoded at `[start, end)`, or -1 if it is not frequent. */
+  numberOf(source: ByteWriter, start: number, end: number): number {
+    if (end - start < 2 || end - start > f.MAX_FREQUENT_STRING_BYTES) return -1;
+    if (this.#slots === null) {
+      if (--this.#untilTable > 0) return -1;
+      this.#slots = new Int32Array(SLOTS * 2);
+    }
+    const slots = this.#slots;
+    const hash = hashBytes(source, start, end);
+    const slot = (hash >>> 17) * 2;
+    const state = slots[slot + 1]!;
+    if (state >= SIGHTINGS) {
+      return slots[slot] === hash && this.#matches(state - SIGHTINGS, source.bytes, start, end)
+        ? state - SIGHTINGS
+        : -1;
+    }
+    const sightings = slots[slot] === hash ? state + 1 : 1;
+    slots[slot] = hash;
+    if (sightings < SIGHTINGS) {
+      slots[slot + 1] = sightings;
+      return -1;
+    }
+    if (this.items.count === f.MAX_FREQUENT_STRINGS || this.#totalBytes > MAX_TOTAL_BYTES) return -1;
+    slots[slot + 1] = SIGHTINGS + this.items.count;
+    return this.#add(source.bytes.subarray(start, end));
+  }
+
+  #add(encoded: Uint8Array): number {
+    const writer = this.#writer;
+    writer.ensure(1, encoded.length);
+    writer.bytes.set(encoded, 1);
+    this.#totalBytes += encoded.length;
+    const end = writer.close(1, 1 + encoded.length);
+    return this.items.add(writer.bytes.subarray(0, end));
+  }
+
+  // An encoded string starts with its length, so a match of all its bytes can't be a prefix of a longer string.
+  #matches(number: number, bytes: Uint8Array, start: number, end: number): boolean {
+    const { chunks, chunkNumbers, offsets } = this.items;
+    const chunk = chunks[chunkNumbers[number]!]!;
+    let p = offsets[number]!;
+    p += chunk[p]! < 0x80 ? 1 : 2;
+    for (let i = start; i < end; i++) if (chunk[p++] !== bytes[i]) return false;
+    return true;
+  }
+}
+
+function hashBytes({ bytes, view }: ByteWriter, start: number, end: number): number {
+  let hash = 0;
+  let p = start;
+  for (; p + 4 <= end; p += 4) hash = Math.imul((hash ^ (hash >>> 15)) + view.getInt32(p, true), 0x2c1b3c6d);
+  for (; p < end; p++) hash = Math.imul(hash ^ (hash >>> 15) ^ bytes[p]!, 0x297a2d39);
+  return hash;
+}

@@ -1,0 +1,86 @@
+import type { Area } from "../format.ts";
+import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { isSameKey, type Key } from "../keys.ts";
+
+/** The keys of a collection that is being built. */
+export interface Keys {
+  readonly count: number;
+  keyAt(entry: number): Key;
+}
+
+/** Slots per entry. At this load, a lookup that succeeds reads 2.5 slots on average. */
+const SLOTS_PER_ENTRY = 4 / 3;
+
+/** A hash table under construction. Its slots hold entry numbers until `finish` replaces them with addresses. */
+export class IndexBuilder {
+  seed = 0;
+  /**
+   * Null if all keys are distinct. Otherwise, the entry that provides the value at each entry's position: the last one
+   * with its key if it is the first, and -1 if it is a repeat.
+   */
+  winners: Int32Array | null = null;
+  readonly #keys: Keys;
+  readonly #slots: Int32Array;
+
+  constructor(keys: Keys, newSeed: () => number = randomSeed) {
+    this.#keys = keys;
+    this.#slots = new Int32Array(2 * (Math.floor(keys.count * SLOTS_PER_ENTRY) + 1));
+    // Readers give up when they exceed their budget, so a seed under which keys collide that badly is rejected.
+    do this.seed = newSeed() | 1;
+    while (!this.#insertAll());
+  }
+
+  #insertAll(): boolean {
+    this.winners = null;
+    for (let entry = 0; entry < this.#keys.count; entry++) {
+      if (this.#insert(entry)) continue;
+      this.#slots.fill(0);
+      return false;
+    }
+    return true;
+  }
+
+  #insert(entry: number): boolean {
+    const slots = this.#slots;
+    const key = this.#keys.keyAt(entry);
+    const hash = hashOf(key, this.seed);
+    const tag = tagOf(hash);
+    let slot = firstSlot(hash, slots.length);
+    for (let budget = PROBE_BUDGET; budget > 0; budget--) {
+      if (slots[slot + 1] === 0) {
+        slots[slot] = entry;
+        slots[slot + 1] = tag;
+        return true;
+      }
+      if (slots[slot + 1] === tag) {
+        if (isSameKey(this.#keys.keyAt(slots[slot]!), key)) return this.#replace(slots[slot]!, entry);
+        budget -= MISMATCH_COST;
+      }
+      slot = slot + 2 === slots.length ? 0 : slot + 2;
+    }
+    return false;
+  }
+
+  #replace(first: number, repeat: number): true {
+    this.winners ??= new Int32Array(this.#keys.count).map((_, entry) => entry);
+    this.winners[first] = repeat;
+    this.winners[repeat] = -1;
+    return true;
+  }
+
+  /** Returns the finished table. `entries` must be numbered as the keys were. */
+  finish([offsets, chunkNumbers]: Area): Int32Array {
+    const slots = this.#slots;
+    for (let slot = 0; slot < slots.length; slot += 2) {
+      if (slots[slot + 1] === 0) continue;
+      const entry = slots[slot]!;
+      slots[slot] = offsets[entry]!;
+      slots[slot + 1]! |= chunkNumbers[entry]! & CHUNK_MASK;
+    }
+    return slots;
+  }
+}
+
+function randomSeed(): number {
+  return crypto.getRandomValues(new Int32Array(1))[0]!;
+}

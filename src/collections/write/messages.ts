@@ -1,0 +1,73 @@
+import { Encoder } from "../../codec/encoder.ts";
+import type * as f from "../format.ts";
+import { AreaBuilder } from "./area-builder.ts";
+import type { ByteWriter } from "./byte-writer.ts";
+
+/** Typed arrays of at least this many bytes are read in place, as in a store. */
+const IN_PLACE_BYTES = 32768;
+const BUFFER_ALIGNMENT = 64;
+
+/** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
+export class Messages {
+  readonly #encoder: Encoder;
+  readonly #buffers = new AreaBuilder(BUFFER_ALIGNMENT);
+  readonly #refs: (object | null)[] = [];
+  /** The entry that each buffer and ref belongs to. */
+  readonly #bufferOwners: number[] = [];
+  readonly #refOwners: number[] = [];
+  // The buffers and refs of the current entry, which may still be written again.
+  #newBuffers: Uint8Array[] = [];
+  readonly #newRefs = new Map<object, number>();
+
+  constructor() {
+    const index = (ref: object) => this.#newRefs.getOrInsert(ref, this.#refs.length + this.#newRefs.size);
+    this.#encoder = new Encoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
+    this.#encoder.copiesShared = true;
+  }
+
+  /**
+   * Writes the payload of an embedded message. Adds every object that it contains to `objects`, if given.
+   *
+   * @throws EncodeError
+   */
+  write(value: unknown, output: ByteWriter, p: number, objects: Set<object> | null): number {
+    const encoder = this.#encoder;
+    encoder.memo.history = objects;
+    const message = encoder.encode(value);
+    const buffers = encoder.buffers.splice(0);
+    p = output.writeVarint(buffers.length * 2 + (encoder.hasWholeBuffers ? 1 : 0), p);
+    for (const buffer of buffers) {
+      p = output.writeVarint(this.#buffers.count + this.#newBuffers.push(buffer) - 1, p);
+      p = output.writeVarint(buffer.length, p);
+    }
+    output.ensure(p, message.length);
+    output.bytes.set(message, p);
+    return p + message.length;
+  }
+
+  /** Forgets the buffers and refs of the messages since the last `commit`. */
+  discard(): void {
+    if (this.#newBuffers.length > 0) this.#newBuffers = [];
+    if (this.#newRefs.size > 0) this.#newRefs.clear();
+  }
+
+  /** Stores the buffers and refs of the messages since the last `commit`, which belong to `entry`. */
+  commit(entry: number): void {
+    for (const buffer of this.#newBuffers) this.#bufferOwners[this.#buffers.add(buffer)] = entry;
+    for (const ref of this.#newRefs.keys()) this.#refOwners[this.#refs.push(ref) - 1] = entry;
+    this.discard();
+  }
+
+  /** Drops the buffers and refs of replaced entries. */
+  erase(isErased: (entry: number) => boolean): void {
+    this.#buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
+    for (const [ref, entry] of this.#refOwners.entries()) if (isErased(entry)) this.#refs[ref] = null;
+  }
+
+  tables(): Pick<f.Layout, "buffers" | "refs"> {
+    return {
+      ...(this.#buffers.count > 0 && { buffers: this.#buffers.area() }),
+      ...(this.#refs.length > 0 && { refs: this.#refs }),
+    };
+  }
+}

@@ -1,0 +1,56 @@
+import { compareKeys, type Key } from "../keys.ts";
+import type { Keys } from "./index-builder.ts";
+
+/** At most this many keys are in the heap at once. */
+const RUN_LENGTH = 1 << 15;
+
+/** Returns the entry numbers in key order. It is a stable merge sort, which decodes a key once per pass. */
+export function sortedOrder(keys: Keys): Uint32Array {
+  const { count } = keys;
+  let order = new Uint32Array(count);
+  for (let start = 0; start < count; start += RUN_LENGTH) {
+    order.set(sortRun(keys, start, Math.min(start + RUN_LENGTH, count)), start);
+  }
+  let merged = new Uint32Array(count > RUN_LENGTH ? count : 0);
+  for (let length = RUN_LENGTH; length < count; length *= 2) {
+    for (let start = 0; start < count; start += 2 * length) {
+      const middle = start + length;
+      merge(keys, order.subarray(start, middle), order.subarray(middle, middle + length), merged.subarray(start));
+    }
+    [order, merged] = [merged, order];
+  }
+  return order;
+}
+
+function sortRun(keys: Keys, start: number, end: number): number[] {
+  const run: Key[] = [];
+  const entries: number[] = [];
+  for (let entry = start; entry < end; entry++) {
+    run.push(keys.keyAt(entry));
+    entries.push(entry);
+  }
+  return entries.sort((a, b) => compareKeys(run[a - start]!, run[b - start]!));
+}
+
+function merge(keys: Keys, left: Uint32Array, right: Uint32Array, target: Uint32Array): void {
+  let i = 0;
+  let k = 0;
+  // The check spares input that is already sorted from being decoded again.
+  if (right.length > 0 && compareKeys(keys.keyAt(left.at(-1)!), keys.keyAt(right[0]!)) > 0) {
+    let leftKey: Key | undefined;
+    let rightKey: Key | undefined;
+    while (i < left.length && k < right.length) {
+      leftKey ??= keys.keyAt(left[i]!);
+      rightKey ??= keys.keyAt(right[k]!);
+      if (compareKeys(leftKey, rightKey) <= 0) {
+        target[i + k] = left[i++]!;
+        leftKey = undefined;
+      } else {
+        target[i + k] = right[k++]!;
+        rightKey = undefined;
+      }
+    }
+  }
+  target.set(left.subarray(i), i + k);
+  target.set(right.subarray(k), left.length + k);
+}
