@@ -16,6 +16,7 @@ import {
 import type { Segment } from "../../src/native/segment.ts";
 import { WriteWarnings } from "../../src/store/admin/write-warnings.ts";
 import { GcTrigger } from "../../src/store/wait/gc-trigger.ts";
+import { threadWaits } from "../../src/store/wait/thread-waits.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, sameStore } from "./fresh.ts";
@@ -67,13 +68,14 @@ test("the arguments of a wait are checked first, even if it would not have to wa
 test("a wait whose last lookup fails is rejected with that error", async () => {
   const waiting = new WaitQueue("s", () => new StoreClosedError("closed"));
   waiting.attach({ hold() {}, release() {}, rest() {} } as unknown as WakeLoop);
+  const before = threadWaits.count;
   const late = () => {
     throw new LockTimeoutError("stopped");
   };
   expect(await waiting.until(() => false, { timeoutMs: 1 }, late).catch(error => error)).toBeInstanceOf(
     LockTimeoutError,
   );
-  expect(waiting.size).toBe(0);
+  expect(threadWaits.count).toBe(before);
 });
 
 test("many waits get their values even if the values arrive in batches with pauses", async () => {

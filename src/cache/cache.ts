@@ -6,6 +6,7 @@ import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { Store } from "../store/store.ts";
+import { countAsWait } from "../store/wait/thread-waits.ts";
 import { aborted, checkSignal } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
 import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
@@ -396,12 +397,17 @@ export class Cache<T = unknown> implements Disposable {
       return this.#job(name, key, compute, times, slots, stale);
     });
     const wait = flights.wait(flight, stale !== undefined && times.timeout !== Infinity, times.hardTimeout);
+    // The first caller's flight does the work, or waits for another thread. The other callers only wait for it.
+    const waitFor = <V>(work: Promise<V>) => {
+      const result = until(work, signal, store.name);
+      return isFirst ? result : countAsWait(result);
+    };
     try {
       if (stale === undefined) {
         counters.count(Stat.MISSES);
-        return this.#ownValue(key, await until(wait.result, signal, store.name), isFirst, flight.job);
+        return this.#ownValue(key, await waitFor(wait.result), isFirst, flight.job);
       }
-      const outcome = await until(within(settled(wait.result), times.timeout), signal, store.name);
+      const outcome = await waitFor(within(settled(wait.result), times.timeout));
       if (outcome !== undefined && "value" in outcome) return this.#ownValue(key, outcome.value, isFirst, flight.job);
       counters.count(Stat.STALE);
       return stale.value as T;

@@ -8,6 +8,7 @@ import { TimeSlice } from "../base/time-slice.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
+import { countAsWait } from "../store/wait/thread-waits.ts";
 import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
@@ -322,7 +323,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const wait = async (first?: Promise<Received | undefined>): Promise<IteratorResult<R, undefined>> => {
       const before = last;
       const own = (async () => {
-        await before;
+        await (before && countAsWait(before));
         return (await first) ?? inbox.next();
       })();
       const settled = own.catch(() => {});

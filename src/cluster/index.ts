@@ -16,6 +16,7 @@ import { checkObjectName } from "../store/name.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
+import { countAsWait } from "../store/wait/thread-waits.ts";
 import { signalOf, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { LocalServer, type NodeInfo } from "./local-server.ts";
 import { NAME_WAIT_ROUND_MS } from "./timeouts.ts";
@@ -84,7 +85,7 @@ export class NodeConnection implements Disposable {
     const deadline = now() + timeoutOf(waiting);
     const signal = signalOf(waiting, this.store.name);
     for (let last: ObjectRef | undefined; ; ) {
-      const ref = await this.#find<T>(target, deadline, signal);
+      const ref = await countAsWait(this.#find<T>(target, deadline, signal));
       try {
         return await this.store.get(ref, { ...waiting, timeoutMs: timeUntil(deadline) });
       } catch (error) {

@@ -4,6 +4,7 @@ import { startStopwatch } from "../base/fake-time.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
+import { countAsWait } from "../store/wait/thread-waits.ts";
 import { timeoutOf, type WaitOptions, within } from "../store/wait/wait-options.ts";
 
 const KIND_NAMES = { [StructureKind.lock]: "lock", [StructureKind.semaphore]: "semaphore" } as const;
@@ -141,7 +142,7 @@ export class PermitQueue {
   /** Waits until all earlier callers have stopped waiting. */
   async #waitForTurn(before: Promise<void>, options: WaitOptions | undefined, deadline: number): Promise<void> {
     try {
-      await within(before, this.title, { ...options }, deadline, this.store.name);
+      await countAsWait(within(before, this.title, { ...options }, deadline, this.store.name));
     } catch (error) {
       throw error instanceof TimedOutError ? this.#timeoutError() : error;
     }

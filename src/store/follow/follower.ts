@@ -3,6 +3,7 @@ import { AbortedError, FreedError, ObjectLostError, StoreClosedError, StoreDestr
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { countAsWait } from "../wait/thread-waits.ts";
 import { signalOf, type WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import type { NameVersions } from "./name-versions.ts";
@@ -80,7 +81,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
    * ```
    */
   next(): Promise<IteratorResult<T, undefined>> {
-    const next = this.#queue.then(() => this.#next());
+    const next = countAsWait(this.#queue).then(() => this.#next());
     this.#queue = next.then(nothing, nothing);
     return next;
   }

@@ -10,6 +10,7 @@ import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import { BlockingCall } from "../wait/thread-waits.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts";
 import { type Absent, type Found, ReadMode, type Resolver, type Spilled } from "./resolver.ts";
@@ -89,13 +90,16 @@ export class PendingReads {
   getSync(target: Target, options: { timeoutMs?: number } | undefined): unknown {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
-    return "absent" in found ? this.#block(targetOf(target), deadline) : found.value;
+    if (!("absent" in found)) return found.value;
+    using call = new BlockingCall();
+    return this.#block(targetOf(target), deadline, call);
   }
 
   getSyncMany(targets: readonly Target[], options: { timeoutMs?: number } | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.BLOCKING);
-    for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline);
+    using call = new BlockingCall();
+    for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline, call);
     return values;
   }
 
@@ -250,13 +254,13 @@ export class PendingReads {
   }
 
   // Blocks until the target is read. Runs a GC when another process asks, as the writer may be waiting for space.
-  #block(target: Target, deadline: number): unknown {
+  #block(target: Target, deadline: number, call: BlockingCall): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {
       for (;;) {
         if (now() >= deadline) throw this.#timedOut(target);
         this.#gc.serveRequest();
-        this.#readiness.block(target, Math.max(0, deadline - now()));
+        this.#readiness.block(target, call.nextSleepMs(deadline));
         const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
         if (!("absent" in found)) return found.value;
       }

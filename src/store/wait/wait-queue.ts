@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
 import { whenAborted } from "../../base/race.ts";
+import { threadWaits } from "./thread-waits.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
@@ -62,10 +63,6 @@ export class WaitQueue implements WakeHandler {
     return this.#pauseMs;
   }
 
-  get size(): number {
-    return this.#pending.size;
-  }
-
   /**
    * Resolves when `poll` returns true, and rejects if it throws. `poll` runs now and on each wake-up that matches
    * `interest`, and must request the next wake-up from the core before it returns false. `onTimeout` returns or throws
@@ -95,6 +92,7 @@ export class WaitQueue implements WakeHandler {
         interest,
         finish: error => {
           if (!this.#pending.delete(pending)) return;
+          threadWaits.count--;
           timer?.cancel();
           forgetSignal?.();
           this.#wakeLoop.release();
@@ -103,6 +101,7 @@ export class WaitQueue implements WakeHandler {
         },
       };
       this.#pending.add(pending);
+      threadWaits.count++;
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(onTimeout)), timeoutMs);
     });

@@ -32,7 +32,7 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
 
 async function clearAfterTurn(): Promise<void> {
   isClearScheduled = true;
-  await countedTurn();
+  await nextTurn();
   isClearScheduled = false;
   uncaptured.clear();
 }

@@ -54,7 +54,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   if (settings.forwardsLines) forward = forwardLines(send);
   pool = new LinkedPool(store, settings, send);
   enterPool(pool);
-  reportBlocking(store, send, () => {
+  reportBlocking(send, () => {
     pool.flush();
     runner?.flush();
   });

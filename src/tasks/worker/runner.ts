@@ -1,6 +1,7 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import { threadWaits } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import { Failure } from "../protocol/failure.ts";
 import {
@@ -206,7 +207,7 @@ export class Runner {
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       const unstored = unstoredResults();
-      const waits = this.#store.internals.waits.size - unstored + Math.min(unstored, MAX_UNSTORED);
+      const waits = threadWaits.count - unstored + Math.min(unstored, MAX_UNSTORED);
       const blocked = Math.min(this.#running.size - this.#light, waits);
       if (blocked !== this.#blocked) {
         this.#blocked = blocked;
