@@ -55,7 +55,7 @@ export function temporaryFolder(name: string): { path: string } & Disposable {
 }
 
 /** The packages that a program given as text may import, beside this one. */
-const peers = ["apache-arrow", "keyv", "unstorage"];
+const peers = ["@opentelemetry", "apache-arrow", "keyv", "unstorage"];
 
 /** Whether a program defines tests, which only `bun test` runs. It prints them as errors. */
 export function isSuite(text: string): boolean {

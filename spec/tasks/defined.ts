@@ -237,6 +237,15 @@ export const gated = task(import.meta, "gated", async (file: string, value: stri
 export const gatedAgain = task(import.meta, "gatedAgain", (file: string, value: string) => gated.run(file, value), {
   idempotent: true,
 });
+/** When the file `gate` exists, appends to `log` and returns a megabyte. */
+export const gatedBytes = task(
+  import.meta,
+  "gatedBytes",
+  async (item: { index: number; gate: string; log: string }) => {
+    appendFileSync(item.log, await gated.run(item.gate, "x"));
+    return new Uint8Array(1_000_000).fill(item.index);
+  },
+);
 /** Blocks its thread until a file exists, without using a processor. */
 export const gatedSync = task(import.meta, "gatedSync", (file: string) => {
   while (!existsSync(file)) Bun.sleepSync(10);

@@ -59,6 +59,9 @@ export const RUNNING_REPORT_INTERVAL_MS = 100;
 /** How often a worker checks whether its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;
 
+/** How often `map` checks its tasks for failures while it waits for its next item. */
+export const MAP_POLL_MS = 10;
+
 /** How often a worker measures its memory. */
 export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 

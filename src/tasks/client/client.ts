@@ -10,11 +10,22 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
+import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import { Signals } from "./signals.ts";
 import { cancelWhenDropped, openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { jobOptionsOf } from "./submit-options.ts";
-import { isGenerator, type OrRef, type RefsOfCall, type SubmitOptions, type Task, type TaskPool } from "./task.ts";
+import {
+  type BoundTask,
+  isGenerator,
+  type OrRef,
+  type RefsOfCall,
+  type SubmitOptions,
+  type Submitted,
+  type Task,
+  type TaskPool,
+  unbind,
+} from "./task.ts";
 
 /** The state of `asCompleted`. `ready` is in reverse order, so it can be popped. */
 interface CompletionState<T> {
@@ -139,11 +150,12 @@ export abstract class PoolClient implements TaskPool {
     for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
   }
 
-  // Returns a builder of the argument list to store. With the `code` option, it prepends the serialized function.
+  // Returns a builder of the argument list to store. It adds the caller's context, and with `code` the function.
   #listOf(task: Task): (args: readonly unknown[]) => readonly unknown[] {
-    if (!task.options.code) return args => args;
+    const context = captureContext();
+    if (!task.options.code) return args => withContext(args, context);
     const code = this.#functions.put(this.store, task);
-    return args => [code, ...args];
+    return args => withContext([code, ...args], context);
   }
 
   // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
@@ -189,7 +201,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Calls an actor's method. `token` keeps the actor alive until the call is sent. */
   callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
     this.checkOpen();
-    const storedArgs = this.putForActor(args);
+    const storedArgs = this.putForActor(withContext(args, captureContext()));
     const result = this.store.internals.refs.promise();
     const key = `${actor.number} ${actor.node}`;
     const previous = this.#delayed.get(key);
@@ -270,6 +282,40 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
+   * Runs a task in this pool and returns its value. Waits like `submitAsync` if the queue or the store is full. The
+   * result does not stay in the store, except for the bytes of large arrays while you use them.
+   *
+   * @throws (rejects) the errors of `submitAsync` and `get`; InvalidArgumentError for a generator.
+   * @example
+   * ```ts
+   * console.log(await pool.run(double, 21)); // 42
+   * console.log(await pool.run(double.with({ timeoutMs: 5000 }), 4)); // 8
+   * ```
+   */
+  async run<A extends unknown[], R, N extends number | undefined = undefined>(
+    task: Task<A, R, N> | BoundTask<A, R, N>,
+    ...args: NoInfer<Submitted<A>>
+  ): Promise<Awaited<R>> {
+    const { task: called, options } = unbind(task, "run");
+    const submitted = this.#submitWhenFits({
+      task: called,
+      args,
+      list: this.#listOf(called)(args),
+      options,
+      each: false,
+    });
+    const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
+    const { store } = this;
+    try {
+      // The first of several results is written last, so none is freed while the worker writes it.
+      if (Array.isArray(refs)) await store.wait([refs[0]!]);
+      return (await store.get(refs as ObjectRef)) as Awaited<R>;
+    } finally {
+      for (const ref of [refs].flat()) discard(store, ref);
+    }
+  }
+
+  /**
    * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
    * `timeoutMs`, the loop ends without the remaining refs.
    *
@@ -299,31 +345,41 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
-   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks.
+   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
+   * of `task.with` apply to each chunk.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
-   * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
+   * @throws (rejects) the first error of any item; TaskCancelledError after `timeoutMs` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   async map<T, R>(
-    task: Task<[T], R>,
+    task: Task<[T], R> | BoundTask<[T], R>,
     items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
     options?: MapOptions,
   ): Promise<Awaited<R>[]> {
-    const chunk = checkMap(task, items, options);
-    const called = task as unknown as Task;
+    const { task: called, options: chunkOptions } = unbind(task, "map");
+    const settings = checkMap(items, options);
     const pool: MapPool = {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
       listOf: this.#listOf(called),
       submit: (args, list) =>
-        this.#submitWhenFits({ task: called, args, list, options: {}, each: true }) as ObjectRef | Promise<ObjectRef>,
+        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true }) as
+          | ObjectRef
+          | Promise<ObjectRef>,
       cancel: result => this.cancel(result),
+      abort: results => this.#signals.cancel(results.map(wordsOf)),
     };
-    return (await runMap(pool, items, chunk)) as Awaited<R>[];
+    return (await runMap(pool, called.name, items, settings)) as Awaited<R>[];
   }
+}
+
+/** Frees a result that no other code has a ref to, and its entry in the object table. */
+function discard(store: Store, result: ObjectRef): void {
+  freeArguments(store, result);
+  result[Symbol.dispose]();
 }
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */

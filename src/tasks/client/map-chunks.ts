@@ -1,5 +1,5 @@
 import { isTypedArray } from "node:util/types";
-import { isThenable } from "../../base/race.ts";
+import { isThenable, whenAborted } from "../../base/race.ts";
 import { payloadBytes } from "../../object/item.ts";
 import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
 
@@ -12,6 +12,8 @@ export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
 /** Receives the chunks of a `map`. */
 export interface ChunkSink {
+  /** Aborted if the `map` stops early for another reason than an error from `send`. */
+  readonly stopped: AbortSignal;
   /** Copies an item, so it cannot change while its chunk fills up. */
   preserve(item: unknown): Preserved;
   /** Copies a chunk, so it cannot change before it is sent. */
@@ -81,7 +83,7 @@ async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise
     return undefined;
   };
   if (Symbol.asyncIterator in Object(items)) {
-    for await (const item of items) await add(item);
+    for await (const item of closedOnAbort(items as AsyncIterable<unknown>, sink.stopped)) await add(item);
   } else {
     // Avoid `for await` on a synchronous iterator: other code could mutate an item before it is copied.
     for (const item of items as Iterable<unknown>) {
@@ -90,4 +92,13 @@ async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise
     }
   }
   if (chunk.length > 0) await sink.send(takeChunk());
+}
+
+/** Closes a source as soon as `signal` aborts, so that one that is waiting, such as a channel, loses no item to `map`. */
+function closedOnAbort(items: AsyncIterable<unknown>, signal: AbortSignal): AsyncIterable<unknown> {
+  const iterator = items[Symbol.asyncIterator]();
+  let closing: Promise<IteratorResult<unknown>> | undefined;
+  const close = () => (closing ??= Promise.try(() => iterator.return?.() ?? { done: true, value: undefined }));
+  whenAborted(signal, () => void close().catch(() => undefined));
+  return { [Symbol.asyncIterator]: () => ({ next: () => iterator.next(), return: close }) };
 }

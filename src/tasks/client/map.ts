@@ -1,24 +1,39 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
-import { now } from "../../base/clock.ts";
+import { coalesced, now, startUserTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { race, whenAborted } from "../../base/race.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import { TaskCancelledError } from "../protocol/errors.ts";
+import { MAP_POLL_MS } from "../timeouts.ts";
 import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
-import { isGenerator, type Task } from "./task.ts";
+import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /**
  * Options of `map`.
  *
- * @example `const options: MapOptions = { chunk: 16 };`
+ * @example `const options: MapOptions = { chunk: 16, timeoutMs: 60_000 };`
  */
 export interface MapOptions {
   /** Items per task. Default: 1. */
   chunk?: number;
+  /** Cancels the whole `map` after this many milliseconds. For each task, use `task.with`. Default: no timeout. */
+  timeoutMs?: number;
+  /** Aborting this signal cancels the `map`. Default: none. */
+  signal?: AbortSignal;
 }
 
-const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
+/** Validated `MapOptions`. */
+interface MapSettings {
+  readonly chunk: number;
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal | undefined;
+}
+
+const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1, timeoutMs: 1, signal: 1 });
 
 /** Bounds on the chunks in flight per worker. Within them, `map` aims to keep `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
@@ -39,69 +54,149 @@ export interface MapPool {
   /** Submits a chunk. `list` comes from `listOf`, or is a snapshot of it. Returns a promise only if it must wait. */
   submit(items: readonly unknown[], list: unknown): ObjectRef | Promise<ObjectRef>;
   cancel(result: ObjectRef): void;
+  /** Cancels tasks, and kills the workers of those that ignore it. */
+  abort(results: readonly ObjectRef[]): void;
 }
 
-/** See `PoolClient.map`. */
-export async function runMap(pool: MapPool, items: Items, chunkSize: number): Promise<unknown[]> {
-  const { store } = pool;
-  const results: unknown[] = [];
-  const running: ObjectRef[] = [];
-  const { capacity, used } = store.stats();
-  const aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
-  let last = now();
-  let meanMs = AHEAD_MS;
-  const reader = new ResultReader(store, capacity - used);
-  const readNext = async () => {
-    for (const result of (await reader.read(running.shift()!)) as unknown[]) results.push(result);
-    const time = now();
-    meanMs += (time - last - meanMs) * SMOOTHING;
-    last = time;
+/** See `PoolClient.map`. `task` names the task in errors. */
+export async function runMap(pool: MapPool, task: string, items: Items, settings: MapSettings): Promise<unknown[]> {
+  const { chunk: chunkSize, timeoutMs, signal } = settings;
+  const { codec } = pool.store.internals;
+  const stopped = new AbortController();
+  const chunks = new RunningChunks(pool, stopped);
+  const cancel = (why: string) => {
+    chunks.isAborted = true;
+    stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
   };
-  const isBusy = () => {
-    const workers = Math.max(1, pool.workers());
-    return running.length >= Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, aheadMs / meanMs));
-  };
-  const catchUp = async () => {
-    while (isBusy()) await readNext();
-  };
-  const track = (result: ObjectRef) => {
-    running.push(result);
-    return isBusy() ? catchUp() : undefined;
-  };
+  const onAbort = () => cancel("its signal was aborted");
+  if (signal?.aborted) onAbort();
+  stopped.signal.throwIfAborted();
+  const forgetSignal = signal && whenAborted(signal, onAbort);
+  const timer =
+    timeoutMs === undefined
+      ? undefined
+      : startUserTimeout(() => cancel(`it took longer than ${timeoutMs} ms`), timeoutMs);
   const sink: ChunkSink = {
-    preserve: item => store.internals.codec.preserve(item),
-    snapshot: chunk => store.internals.codec.snapshot(pool.listOf(chunk)),
+    stopped: stopped.signal,
+    preserve: item => codec.preserve(item),
+    snapshot: chunk => codec.snapshot(pool.listOf(chunk)),
     send(chunk, snapshot) {
+      stopped.signal.throwIfAborted();
       const result = pool.submit(chunk, snapshot ?? pool.listOf(chunk));
-      return result instanceof Promise ? result.then(track) : track(result);
+      return result instanceof Promise ? result.then(ref => chunks.add(ref)) : chunks.add(result);
     },
   };
   try {
-    await sendChunks(items, chunkSize, sink);
-    while (running.length > 0) await readNext();
-    return results;
+    const results = sendChunks(items, chunkSize, sink).then(() => chunks.results());
+    return await race(results, { signal: stopped.signal });
   } finally {
-    // Cancel the newest task first. Cancelling the oldest would free a worker to start the next one.
-    while (running.length > 0 && !store.closed) pool.cancel(running.pop()!);
+    timer?.cancel();
+    forgetSignal?.();
+    chunks.close();
   }
 }
 
-/** Validates the arguments of `map` and returns the chunk size. @throws InvalidArgumentError */
-export function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
-  if (typeof (task as Task | undefined)?.run !== "function")
-    throw new InvalidArgumentError(`map needs a task, but got ${showValue(task)}`, {}, "define one with task()");
-  if (isGenerator((task as Task).run))
-    throw new InvalidArgumentError(
-      `map cannot run the generator "${(task as Task).name}"`,
-      {},
-      "submit it for each item, or return an array",
-    );
+/** Validates the items and options of `map`. @throws InvalidArgumentError */
+export function checkMap(items: unknown, options: MapOptions | undefined): MapSettings {
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
     throw new InvalidArgumentError(`the items are ${showValue(items)}`, {}, "pass an array or another iterable");
   checkOptionsStrict(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
   const chunk = options?.chunk ?? 1;
-  return chunk === Infinity ? chunk : checkInteger(chunk, "chunk", 1);
+  if (chunk !== Infinity) checkInteger(chunk, "chunk", 1);
+  checkSignal(options?.signal);
+  return { chunk, timeoutMs: normalizeTimeout(options?.timeoutMs), signal: options?.signal };
+}
+
+/** The submitted chunks of a `map`. Results are read in the order they finish, so a slow chunk holds up no others. */
+class RunningChunks {
+  readonly #pool: MapPool;
+  readonly #stopped: AbortController;
+  readonly #reader: ResultReader;
+  /** The unread results, with the index of each chunk. */
+  readonly #running = new Map<ObjectRef, number>();
+  readonly #results: unknown[][] = [];
+  readonly #aheadMs: number;
+  #meanMs = AHEAD_MS;
+  #lastReadAt = now();
+  #isReading = false;
+  /** The read that the timer has started, if any. */
+  #polling: Promise<unknown> | undefined;
+  #isClosed = false;
+  /** True if the caller's timeout or signal has stopped the `map`, which does not tolerate tasks that ignore that. */
+  isAborted = false;
+
+  /** `stopped` is aborted with a failure that is found while the caller is not waiting here. */
+  constructor(pool: MapPool, stopped: AbortController) {
+    const { capacity, used } = pool.store.stats();
+    this.#pool = pool;
+    this.#stopped = stopped;
+    this.#reader = new ResultReader(pool.store, capacity - used);
+    this.#aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
+  }
+
+  /** Adds a submitted chunk. Returns a promise if the next one must wait. */
+  add(result: ObjectRef): Promise<void> | undefined {
+    this.#running.set(result, this.#results.push([]) - 1);
+    // The submission may have been waiting for space when the `map` stopped.
+    if (this.#isClosed) return void this.close();
+    this.#pollLater();
+    return this.#isBusy() ? this.#readWhile(() => this.#isBusy()) : undefined;
+  }
+
+  /** Waits for all chunks and returns their results in order. */
+  async results(): Promise<unknown[]> {
+    await this.#readWhile(() => this.#running.size > 0);
+    return this.#results.flat();
+  }
+
+  /** Cancels the unfinished chunks. */
+  close(): void {
+    this.#isClosed = true;
+    // Cancel the newest task first. Cancelling the oldest would free a worker to start the next one.
+    const results = [...this.#running.keys()].reverse();
+    this.#running.clear();
+    if (this.#pool.store.closed) return;
+    if (this.isAborted) this.#pool.abort(results);
+    else for (const result of results) this.#pool.cancel(result);
+  }
+
+  #isBusy(): boolean {
+    const workers = Math.max(1, this.#pool.workers());
+    const limit = Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, this.#aheadMs / this.#meanMs));
+    return this.#running.size >= limit;
+  }
+
+  async #readWhile(isNeeded: () => boolean): Promise<void> {
+    this.#isReading = true;
+    if (this.#polling !== undefined) await this.#polling;
+    while (isNeeded()) await this.#readReady({ signal: this.#stopped.signal });
+    this.#isReading = false;
+  }
+
+  // Finds failures and frees results while the source has no next item, or the next chunk waits for space.
+  readonly #pollLater = coalesced(() => {
+    if (this.#running.size === 0) return;
+    this.#pollLater();
+    if (this.#isReading) return;
+    this.#polling ??= this.#readReady({ timeoutMs: 0 })
+      .catch(error => this.#stopped.abort(error))
+      .finally(() => (this.#polling = undefined));
+  }, MAP_POLL_MS);
+
+  // Waits until at least one chunk has finished, and reads all that have.
+  async #readReady(options: WaitOptions): Promise<void> {
+    const { ready } = await this.#pool.store.wait([...this.#running.keys()], { ...options, count: 1 });
+    for (const result of ready) {
+      const index = this.#running.get(result);
+      if (index === undefined) return;
+      this.#running.delete(result);
+      this.#results[index] = (await this.#reader.read(result)) as unknown[];
+      const time = now();
+      this.#meanMs += (time - this.#lastReadAt - this.#meanMs) * SMOOTHING;
+      this.#lastReadAt = time;
+    }
+  }
 }
 
 /** The fraction of free store space that zero-copy results may hold. */

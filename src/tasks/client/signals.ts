@@ -30,7 +30,7 @@ export class Signals {
 
   watch(signal: AbortSignal, result: ObjectRef): void {
     if (signal.aborted) {
-      this.#cancel([wordsOf(result)]);
+      this.cancel([wordsOf(result)]);
       return;
     }
     const watched = this.#watched.get(signal) ?? this.#listen(signal);
@@ -42,11 +42,12 @@ export class Signals {
   #listen(signal: AbortSignal): Watched {
     const watched: Watched = { results: [], limit: MIN_PRUNE_LENGTH };
     this.#watched.set(signal, watched);
-    signal.addEventListener("abort", () => this.#cancel(watched.results.splice(0)), { once: true });
+    signal.addEventListener("abort", () => this.cancel(watched.results.splice(0)), { once: true });
     return watched;
   }
 
-  #cancel(results: readonly RefWords[]): void {
+  /** Cancels tasks as an aborted signal does. */
+  cancel(results: readonly RefWords[]): void {
     const cancel = () => {
       for (const words of this.#pending(results)) this.#pool.cancel(refOf(words));
     };

@@ -6,7 +6,7 @@ import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 
 /** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
-function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
+export function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
   throw new InvalidArgumentError(`timeoutMs is ${showValue(timeoutMs)}`, {}, "pass a number of milliseconds");
@@ -18,6 +18,12 @@ export function checkResources(resources: unknown): void {
   throw new InvalidArgumentError(`resources is ${showValue(resources)}`, {}, "pass an object, such as { gpu: 1 }");
 }
 
+/** @throws InvalidArgumentError unless `signal` is an AbortSignal or undefined */
+export function checkSignal(signal: unknown): void {
+  if (signal === undefined || signal instanceof AbortSignal) return;
+  throw new InvalidArgumentError("signal is not an AbortSignal", {}, "pass the `signal` of an AbortController");
+}
+
 /** Shared by all calls with default options, to save an allocation per queued task. */
 const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 
@@ -25,8 +31,7 @@ const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions {
   const { idempotent = false } = task;
   if (call.near !== undefined) checkRef(call.near, "near");
-  if (call.signal !== undefined && !(call.signal instanceof AbortSignal))
-    throw new InvalidArgumentError("signal is not an AbortSignal", {}, "pass the `signal` of an AbortController");
+  checkSignal(call.signal);
   const retries = retriesOf(task);
   const timeoutMs = normalizeTimeout(call.timeoutMs);
   const cpus = call.cpus ?? task.cpus;

@@ -149,6 +149,27 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
+interface TaskWithOptions {
+  readonly task: Task;
+  readonly options: SubmitOptions;
+}
+
+/** The key under which a result of `Task.with` holds its task and options. */
+const BINDING = Symbol.for("plasmid.boundTask");
+
+/** Unwraps the task that was passed to `method`, which needs a task with one value. @throws InvalidArgumentError */
+export function unbind(given: unknown, method: "map" | "run"): TaskWithOptions {
+  const found = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING] ?? {
+    task: given as Task,
+    options: {},
+  };
+  if (typeof found.task?.run !== "function")
+    throw new InvalidArgumentError(`${method} needs a task, but got ${showValue(given)}`, {}, "define one with task()");
+  if (!isGenerator(found.task.run)) return found;
+  const advice = `submit it${method === "map" ? " for each item" : ""}, or return an array`;
+  throw new InvalidArgumentError(`${method} cannot run the generator "${found.task.name}"`, {}, advice);
+}
+
 /**
  * A function that runs in the workers of a pool.
  *
@@ -239,10 +260,12 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
       );
     const self = this as unknown as Task;
     const pool = () => options?.pool ?? taskPool();
-    return {
+    const bound: BoundTask<A, R, N> & { [BINDING]: TaskWithOptions } = {
       submit: (...args) => pool().submit(self, args, options) as Results<R, N>,
       submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, N>,
+      [BINDING]: { task: self, options: options ?? {} },
     };
+    return bound;
   }
 }
 

@@ -2,6 +2,7 @@ import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
 import { contextOf, runInContext } from "../client/context.ts";
+import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
@@ -75,7 +76,8 @@ async function callFunction(
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
-  const [...list] = (await store.get(args)) as unknown[];
+  const stored = (await store.get(args)) as ArgumentList;
+  const [...list] = stored;
   const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
   if (code) onSent(found);
   const { run, options } = found;
@@ -89,11 +91,12 @@ async function callFunction(
   const resultsOf = { task, results, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => ({ outcome: storeResults(store, resultsOf, value, isList) });
-  return await runInContext(contextOf(task, job, cancellation), () =>
+  const call = () =>
     each
       ? runEach(store, found, { args, list }, cancellation.signal, deliver)
-      : whenReturned(() => run(...values), deliver),
-  );
+      : whenReturned(() => run(...values), deliver);
+  const { context } = stored;
+  return await runInContext(contextOf(task, job, cancellation), context ? () => restoreContext(context, call) : call);
 }
 
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
