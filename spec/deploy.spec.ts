@@ -27,6 +27,10 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd finds no problems in
   }
 });
 
+test("the unit file leaves the workers to the server", () => {
+  expect(textOf("plasmid.service").split("\n")).toContainValues(["KillMode=mixed", "OOMPolicy=continue"]);
+});
+
 test("the Dockerfile and the unit file use existing commands and options", async () => {
   const dockerfile = [...textOf("Dockerfile").matchAll(/ \["\/usr\/local\/bin\/plasmid", (.*)\]$/gm)];
   const lines = [

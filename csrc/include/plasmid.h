@@ -620,6 +620,7 @@ PLASMID_API int32_t plasmid_block(plasmid_store *store, uint32_t slot, uint32_t 
 PLASMID_API int32_t plasmid_block_name(plasmid_store *store, uint32_t name_bytes, uint32_t timeout_ms);
 
 /* Kills this process when the thread that spawned it exits, or immediately if `parent` is no longer its parent.
+ * If this process leads a process group, the whole group is killed.
  * Meant for workers, which cannot otherwise notice the parent's exit while they are busy computing. */
 PLASMID_API int32_t plasmid_end_with(uint32_t parent);
 

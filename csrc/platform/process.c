@@ -30,10 +30,20 @@ void pm_process_stop(void) {
 	kill(getpid(), SIGSTOP);
 }
 
+static void kill_group(int number) {
+	(void)number;
+	kill(0, SIGKILL);
+}
+
 void pm_process_die_with_parent(uint32_t parent) {
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	/* The kernel signals only this process, so a handler has to pass the kill on to the group. No runtime uses this
+	 * real-time signal, and Valgrind reserves the one above it. */
+	const int relayed = SIGRTMAX - 1;
+	const struct sigaction action = {.sa_handler = kill_group};
+	int number = getpgrp() == getpid() && sigaction(relayed, &action, NULL) == 0 ? relayed : SIGKILL;
+	prctl(PR_SET_PDEATHSIG, number);
 	if ((uint32_t)getppid() != parent)
-		pm_process_kill();
+		kill(getpid(), number);
 }
 
 #ifdef __GLIBC__

@@ -22,7 +22,7 @@ void pm_process_kill(void);
 void pm_process_stop(void);
 
 /* Arranges for this process to be killed when the thread that spawned it exits. Kills it now if `parent` is no longer
- * its parent. */
+ * its parent. If this process leads a process group, the whole group is killed. */
 void pm_process_die_with_parent(uint32_t parent);
 
 /* Registers fork handlers, like pthread_atfork: `before` runs before each fork, and `parent` and `child` run after

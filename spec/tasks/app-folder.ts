@@ -24,16 +24,21 @@ export class AppFolder implements Disposable {
     }
   }
 
-  /** Runs Bun in the directory. Throws unless it reports a result and succeeds. */
-  // biome-ignore lint/suspicious/noExplicitAny: parsed JSON
-  async run(args: readonly string[], env: Record<string, string> = {}): Promise<{ result: any; stderr: string }> {
-    const child = Bun.spawn([process.execPath, ...args], {
+  /** Starts a command in the directory. */
+  spawn(command: readonly string[], env: Record<string, string> = {}): Bun.Subprocess<"ignore", "pipe", "pipe"> {
+    return Bun.spawn([...command], {
       cwd: this.path,
       env: { ...process.env, NODE_ENV: undefined, PLASMID_DIRECTORY: this.stores.path, ...env },
       stdio: ["ignore", "pipe", "pipe"],
       timeout: 50_000,
       killSignal: "SIGKILL",
     });
+  }
+
+  /** Runs Bun in the directory. Throws unless it reports a result and succeeds. */
+  // biome-ignore lint/suspicious/noExplicitAny: parsed JSON
+  async run(args: readonly string[], env: Record<string, string> = {}): Promise<{ result: any; stderr: string }> {
+    const child = this.spawn([process.execPath, ...args], env);
     const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     const lines = stdout.split("\n").filter(line => line.startsWith(MARK));
     if ((await child.exited) !== 0 || lines.length !== 1) throw new Error(`the program failed:\n${stdout}${stderr}`);

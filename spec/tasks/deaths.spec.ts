@@ -1,20 +1,11 @@
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ObjectLostError } from "../../src/base/errors.ts";
 import { Store } from "../../src/store/store.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { lives } from "./lives.ts";
 
 cleanUpAfterEach();
-
-/** Returns whether a process runs. An ended process may remain as a zombie, because its parent is gone here. */
-function lives(pid: number): boolean {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
-  } catch {
-    return false;
-  }
-}
 
 test("a killed program's workers exit, and its results are lost", async () => {
   const store = freshStore();

@@ -1,8 +1,10 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { isatty } from "node:tty";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { STDERR } from "../base/write-all.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
@@ -17,7 +19,8 @@ import { InlineRunner } from "./host/inline-runner.ts";
 import { registerPool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { checkWorkerScript, POOL_CLIENTS, WORKER_VARIABLE } from "./process/child.ts";
+import { checkWorkerScript, POOL_CLIENTS } from "./process/child.ts";
+import { checkNotWorker } from "./process/worker-mark.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
 import type { ActorAddress } from "./protocol/messages.ts";
 import { checkRef } from "./protocol/ref-words.ts";
@@ -102,7 +105,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       this.#inline = inline;
       this.#host.runInline = call => inline.add(call, true);
     }
-    if (options.progress && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (options.progress && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     beforeBlocking(store, missing => {
       if (missing.some(ref => this.#inline?.isWaiting(ref) ?? this.#host.scheduler.isWaiting(ref))) {
         const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
@@ -294,10 +297,4 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 function checkLimits(store: string, limits: Readonly<Record<string, number | undefined>>): void {
   for (const [option, value] of Object.entries(limits))
     if (value !== undefined) checkInteger(value, option, 1, Infinity, { store });
-}
-
-function checkNotWorker(store: string): void {
-  if (process.env[WORKER_VARIABLE] === undefined) return;
-  const what = "a worker imported a module that opens a pool";
-  throw new InvalidArgumentError(what, { store }, "open it only `if (import.meta.main)`");
 }

@@ -17,6 +17,9 @@ export const WORKER_STOP_GRACE_MS = 1000;
 /** How long an exiting process waits for its workers to die. */
 export const WORKER_EXIT_TIMEOUT_MS = 1000;
 
+/** How long a host waits for the end of an exited worker's stderr, which a detached subprocess may keep open. */
+export const STDERR_DRAIN_TIMEOUT_MS = 100;
+
 // Waiting for space in a full store
 
 /** How long the arguments of a call wait for space. */

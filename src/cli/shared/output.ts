@@ -1,22 +1,11 @@
-import { writeSync } from "node:fs";
 import { styleText } from "node:util";
 import { messageFor } from "../../base/advice.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
-
-const STDOUT = 1;
+import { STDOUT, writeAll } from "../../base/write-all.ts";
 
 /** Writes to standard output synchronously, so nothing is lost on exit. */
 export function write(bytes: Uint8Array): void {
-  let at = 0;
-  while (at < bytes.length) {
-    try {
-      at += writeSync(STDOUT, bytes, at);
-    } catch (error) {
-      // Retry on EAGAIN, which occurs if another process has made the pipe non-blocking.
-      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
-      Bun.sleepSync(1);
-    }
-  }
+  writeAll(STDOUT, bytes);
 }
 
 /** Prints a line. The caller must escape any names and values in it with `printable`. */

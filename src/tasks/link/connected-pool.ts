@@ -1,5 +1,7 @@
 import { join } from "node:path";
+import { isatty } from "node:tty";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { STDERR } from "../../base/write-all.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
@@ -57,7 +59,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     void link.connection.closed.then(() => this.#onDisconnect());
     this.#limit = limit;
     this.#logs = logs;
-    if (hasBar && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (hasBar && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     // Send batched calls before this thread blocks, so that the server can run them meanwhile.
     beforeBlocking(store, () => this.flush());
     this.#leave = enterPool(this);

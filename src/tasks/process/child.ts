@@ -6,15 +6,11 @@ import { PlatformError, VersionError } from "../../base/errors.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { launchOf } from "./launch.ts";
-
-/** Environment variable that marks a worker process. `Pool.open` checks it, and refuses to run in a worker. */
-export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
+import { StderrRelay } from "./stderr-relay.ts";
+import { childMark, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
 export const POOL_CLIENTS = 256;
-
-/** Lines of a worker's stderr included in the error that reports its death. */
-const STDERR_TAIL_LINES = 20;
 
 /** The script that workers run. */
 export interface WorkerProgram {
@@ -116,6 +112,14 @@ function killRunning(): void {
   for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
 }
 
+function killGroup(leader: number): void {
+  try {
+    process.kill(-leader, "SIGKILL");
+  } catch {
+    // The group is empty.
+  }
+}
+
 /** Whether a child process is still running, and so may still have the store open. */
 function isAlive(pid: number): boolean {
   try {
@@ -133,7 +137,7 @@ const THREAD_COUNT_FIELD = 16;
 /** A worker or actor process, and the IPC channel to it. */
 export class Child {
   readonly #child: Subprocess<"ignore", "inherit", "pipe">;
-  #stderrTail = "";
+  readonly #stderr: StderrRelay;
   #isEnding = false;
 
   /** `file` is a descriptor that the process inherits as fd 3. */
@@ -146,19 +150,22 @@ export class Child {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? []);
     this.#child = Bun.spawn(command, {
       ...(cwd !== undefined && { cwd }),
-      env: { ...env, ...program.environment, [WORKER_VARIABLE]: "1" },
+      env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
+      // In a process group of its own, it does not get the terminal's Ctrl-C, and can be killed with its subprocesses.
+      detached: true,
       stdio: ["ignore", "inherit", "pipe", ...(file === undefined ? [] : [file])],
       serialization: "json",
       ipc: message => onMessage(message as FromWorker),
-      onExit: () => {
+      onExit: child => {
         running.delete(this);
+        killGroup(child.pid);
         onExit();
       },
     });
+    this.#stderr = new StderrRelay(this.#child, open.forwardsLines === true);
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
     this.send({ open, inherited });
-    void this.#forwardStderr();
   }
 
   get pid(): number {
@@ -173,7 +180,7 @@ export class Child {
   get exitSummary(): string {
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
-    const lines = this.#stderrTail.trimEnd().split("\n").slice(-STDERR_TAIL_LINES).join("\n");
+    const lines = this.#stderr.tail;
     return lines === "" ? how : `${how}\n${lines}`;
   }
 
@@ -193,8 +200,9 @@ export class Child {
     }
   }
 
+  /** Kills the process and its subprocesses. */
   kill(): void {
-    this.#child.kill("SIGKILL");
+    if (!this.hasEnded) killGroup(this.pid);
   }
 
   /** Disconnects and waits for the exit. A process too busy to notice is killed after a grace period. */
@@ -204,13 +212,6 @@ export class Child {
     const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS);
     await this.#child.exited;
     timer.cancel();
-  }
-
-  async #forwardStderr(): Promise<void> {
-    const decoder = new TextDecoder();
-    for await (const part of this.#child.stderr) {
-      process.stderr.write(part);
-      this.#stderrTail = (this.#stderrTail + decoder.decode(part, { stream: true })).slice(-10_000);
-    }
+    await this.#stderr.ended;
   }
 }

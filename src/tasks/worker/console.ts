@@ -1,16 +1,44 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
+import { isatty } from "node:tty";
 import { now } from "../../base/clock.ts";
+import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
 
+/**
+ * Replaces Bun's buffered writers of standard output and error. They would lose output when the worker is stopped, and
+ * make the pipe that it shares with the application non-blocking.
+ */
+export function writeSynchronously(): void {
+  for (const [name, fd] of Object.entries({ stdout: STDOUT, stderr: STDERR })) {
+    // Writes to a terminal are synchronous already.
+    if (isatty(fd)) continue;
+    const stream = new Writable({
+      write(bytes: Buffer, _encoding, done) {
+        writeOutput(fd, bytes);
+        done();
+      },
+    });
+    // All tasks share the stream, so none may close it.
+    Object.assign(stream, { fd, destroy: () => stream });
+    // Assign it, because `defineProperty` would create Bun's own stream first.
+    Object.assign(process, { [name]: stream });
+  }
+  console.write = (...parts) => {
+    const bytes = Buffer.concat(parts.map(part => Buffer.from(part as string)));
+    writeOutput(STDOUT, bytes);
+    return bytes.length;
+  };
+}
+
 /** Patches `console` to prefix each line with the task and PID, because all workers share the same output. */
 export function prefixConsole(onLines: LineListener): void {
-  const prefixed = new Console(
-    prefixingStream(process.stdout, onLines),
-    prefixingStream(process.stderr, onLines),
-  ) as unknown as Record<string, unknown>;
+  const prefixed = new Console(prefixingStream(STDOUT, onLines), prefixingStream(STDERR, onLines)) as unknown as Record<
+    string,
+    unknown
+  >;
   for (const [name, method] of Object.entries(console)) {
     const own = prefixed[name];
     if (typeof method === "function" && typeof own === "function")
@@ -18,9 +46,7 @@ export function prefixConsole(onLines: LineListener): void {
   }
 }
 
-function prefixingStream(file: NodeJS.WriteStream, onLines: LineListener): Writable {
-  // Ignore write errors such as EPIPE, as Bun's own console does.
-  if (file.listenerCount("error") === 0) file.on("error", () => undefined);
+function prefixingStream(fd: number, onLines: LineListener): Writable {
   return new Writable({
     decodeStrings: false,
     write(text: string, _encoding, done) {
@@ -28,8 +54,8 @@ function prefixingStream(file: NodeJS.WriteStream, onLines: LineListener): Writa
       const name = context === undefined ? `(pid ${process.pid})` : `(${context.task}, pid ${process.pid})`;
       const lines = String(text).replace(/\n$/, "").split("\n");
       const prefixed = `${lines.map(line => `${name} ${line}`).join("\n")}\n`;
-      file.write(prefixed);
-      onLines(prefixed, file === process.stderr);
+      writeOutput(fd, prefixed);
+      onLines(prefixed, fd === STDERR);
       done();
     },
   });

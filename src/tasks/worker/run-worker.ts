@@ -1,6 +1,6 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
 import { symbols } from "../../native/symbols.ts";
-import { dispatcher } from "../../rpc/dispatch.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
 import { enterPool } from "../client/current.ts";
@@ -9,7 +9,7 @@ import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerComm
 import { WorkerStateView } from "../protocol/worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
-import { forwardLines, type LineListener, prefixConsole } from "./console.ts";
+import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { inherit } from "./inherit.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
@@ -38,6 +38,10 @@ export function runWorker(): void {
   process.on("message", receive);
   // Exit with the host, since nothing can use this worker's results without it.
   process.on("disconnect", () => process.exit());
+  // A service manager may signal every process of the service. The host decides when its workers stop. These are
+  // handlers, because subprocesses would inherit ignored signals.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, ignore);
+  writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
   collectProxies();
 }
@@ -45,7 +49,7 @@ export function runWorker(): void {
 async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
   settings = open;
   early = [];
-  // Have the kernel kill this process when its parent exits. A worker that is busy computing would not notice.
+  // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);

@@ -1,0 +1,30 @@
+/**
+ * Tells workers apart from their host, and from the programs that their tasks start. Those inherit the worker's
+ * environment, so the mark names the host, and counts only in its direct children.
+ */
+import { InvalidArgumentError } from "../../base/errors.ts";
+
+/** Its value is the host's pid, then the command line hashes of all hosts above this process. Older hosts set "1". */
+export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
+
+const mark = process.env[WORKER_VARIABLE];
+const [hostPid, ...hostCommands] = mark?.split(":") ?? [];
+const ownCommand = Bun.hash([process.execPath, Bun.main, ...process.argv].join("\0")).toString(36);
+
+/** Whether this process runs tasks or an actor for its parent. */
+export const isWorker: boolean = mark !== undefined && (hostCommands.length === 0 || hostPid === String(process.ppid));
+
+/** The value of `WORKER_VARIABLE` for the children of this process. */
+export const childMark: string = [process.pid, ...hostCommands, ownCommand].join(":");
+
+/** @throws InvalidArgumentError in a process whose workers would start processes without end */
+export function checkNotWorker(store: string): void {
+  if (isWorker) {
+    const what = "a worker imported a module that opens a pool";
+    throw new InvalidArgumentError(what, { store }, "open it only `if (import.meta.main)`");
+  }
+  if (hostCommands.includes(ownCommand)) {
+    const what = "a worker of this program started the same program again, which would repeat without end";
+    throw new InvalidArgumentError(what, { store }, "start it with other arguments, or after the pool is open");
+  }
+}
