@@ -3,10 +3,19 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
-import { ActorDiedError, type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import {
+  ActorDiedError,
+  ActorNameTakenError,
+  ActorNotFoundError,
+  type ConnectedPool,
+  Pool,
+  TaskCancelledError,
+} from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { Journal, linesOf, Plain } from "../tasks/actor-classes.ts";
 import { Counter } from "../tasks/defined.ts";
 import { FAST_DEATH, failureOf, TestCluster, type TestNode } from "./cluster.ts";
 
@@ -48,6 +57,33 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await (await Counter.lookup("raced"))[Symbol.asyncDispose]();
     await enter(winner % 2 === 0 ? b : a);
     await using _again = await Counter.create({ name: "raced" });
+  }, 60_000);
+
+  test("gives all callers of getOrCreate one actor, which any node can call with limits and dispose of", async () => {
+    using folder = temporaryFolder("journal");
+    const options = { name: "single", args: [join(folder.path, "journal")] as [string] };
+    const lines = () => linesOf(options.args[0]);
+    for (const node of [a, b, a, b]) await enter(node);
+    const own = pools.slice(-4);
+    const journals = await Promise.all(own.map(pool => Journal.getOrCreate({ ...options, pool })));
+    expect((await Promise.all(journals.map(journal => journal.add(1)))).sort()).toEqual([1, 2, 3, 4]);
+    expect(lines()).toEqual(["constructed"]);
+    for (const [i, pool] of own.slice(0, 2).entries()) {
+      for (const taken of [() => Journal.create({ ...options, pool }), () => Plain.getOrCreate({ ...options, pool })])
+        expect((await failureOf(taken())).error).toBeInstanceOf(ActorNameTakenError);
+      expect((await failureOf(Journal.lookup("missing", { pool }))).error).toBeInstanceOf(ActorNotFoundError);
+
+      const controller = new AbortController();
+      const running = failureOf(journals[i]!.with({ signal: controller.signal }).listen());
+      journals[i]!.with({ signal: controller.signal }).call.add(100);
+      await until(() => lines().at(-1) === "listening");
+      expect((await failureOf(journals[i]!.with({ timeoutMs: 20 }).add(10))).error).toBeInstanceOf(TaskCancelledError);
+      controller.abort();
+      expect((await running).error).toBeInstanceOf(TaskCancelledError);
+      await until(() => lines().at(-1) === "aborted");
+    }
+    await journals[0]![Symbol.asyncDispose]();
+    expect(lines().at(-1)).toBe("disposed at 4");
   }, 60_000);
 
   test("is released when its node is declared dead, and stays with the new actor when that node returns", async () => {

@@ -38,6 +38,18 @@ const APP = `
     console.log(JSON.stringify([await echo.echo(1), ...(await Promise.all(results))]));
   }`;
 
+/** Uses the actor features that the release lacks, as far as they can work with its server. */
+const ACTOR_APP = `
+  import { Actor, actor, Pool } from "plasmid-store/tasks";
+  const Counter = actor(import.meta, "Counter", class { count = 0; add() { return ++this.count; } wait() { return Bun.sleep(100); } });
+  if (import.meta.main) {
+    await using pool = await Pool.connect("main", { directory: process.argv[2] });
+    const counters = await Promise.all([1, 2].map(() => Counter.getOrCreate({ name: "one" })));
+    const failing = [Counter.create({ name: "one" }), Actor.list(), counters[0].with({ timeoutMs: 1 }).wait()];
+    const errors = await Promise.all(failing.map(work => work.catch(error => error.name)));
+    console.log(JSON.stringify([...errors, await counters[0].add(), await counters[1].add()]));
+  }`;
+
 /** Prints the result of a task that needs a resource, so that only the node that has it can run it. */
 const CLUSTER_APP = `
   import { Pool, task } from "plasmid-store/tasks";
@@ -155,6 +167,15 @@ for (const release of LATER_RELEASES) {
       },
       60_000,
     );
+
+    test("a server of the release shares an actor among callers of getOrCreate", async () => {
+      using app = createApp(root, ACTOR_APP);
+      using stores = new TestFolder();
+      await using _server = await serve(installed.path, stores.path, app.path);
+      const client = new Child([process.execPath, app.script, stores.path], env);
+      expect(await client.json<unknown>()).toEqual(["ActorNameTakenError", "VersionError", "TaskCancelledError", 1, 2]);
+      expect(await client.exited).toBe(0);
+    }, 60_000);
 
     // Without a channel, messages fall back to HTTP requests, so a working cluster does not prove that channels open.
     test("their nodes open channels to each other", async () => {

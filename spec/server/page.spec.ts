@@ -339,6 +339,16 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("marks an actor that runs outdated code", async () => {
+    await using opened = await open({}, READ);
+    const { page } = opened;
+    const report = (await (await server.fetch("/v1/stores/main/tasks")).json()) as { actors: object[] };
+    const actors = [...report.actors, { ...report.actors[0], name: "stale", isOutdated: true }];
+    await page.route("**/v1/stores/main/tasks", route => route.fulfill({ json: { ...report, actors } }));
+    await page.getByRole("link", { name: "Tasks" }).click();
+    expect(await page.getByRole("row", { name: "outdated code" }).textContent()).toContain("stale");
+  }, 60_000);
+
   test.skipIf(withoutDirectory)(
     "shows the nodes of a cluster, their links and the locations of an object",
     async () => {

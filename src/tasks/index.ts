@@ -2,16 +2,9 @@
 import "./client/names.ts";
 
 export { inspectSerializability } from "../codec/index.ts";
-export {
-  Actor,
-  type ActorCalls,
-  type ActorOptions,
-  type ActorProxy,
-  type ActorType,
-  actor,
-  actorProxy,
-  sentActor,
-} from "./client/actor.ts";
+export { Actor, type ActorOptions, type ActorPoolOptions, type ActorType, actor, sentActor } from "./client/actor.ts";
+export type { ActorCallOptions } from "./client/actor-call.ts";
+export { type ActorCalls, type ActorProxy, actorProxy, type BoundActor } from "./client/actor-proxy.ts";
 export { PoolClient } from "./client/client.ts";
 export { type TaskContext, taskContext } from "./client/context.ts";
 export type { MapOptions } from "./client/map.ts";
@@ -34,6 +27,8 @@ export { LinkedPool } from "./link/linked-pool.ts";
 export { Pool, type PoolOptions } from "./pool.ts";
 export {
   ActorDiedError,
+  ActorNameTakenError,
+  ActorNotFoundError,
   TaskCancelledError,
   TaskError,
   type TaskPlace,
@@ -42,4 +37,5 @@ export {
   WorkerDiedError,
 } from "./protocol/errors.ts";
 export { failedTask } from "./protocol/failure.ts";
+export type { ActorInfo } from "./protocol/messages.ts";
 export type { TraceEvent } from "./protocol/trace.ts";

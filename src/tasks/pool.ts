@@ -10,7 +10,8 @@ import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
-import type { ActorId, ActorOptions, ActorPool } from "./client/actor.ts";
+import type { ActorOptions, ActorPool, FoundActor } from "./client/actor.ts";
+import type { ActorId } from "./client/actor-proxy.ts";
 import { beforeBlocking, PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
@@ -22,7 +23,7 @@ import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import { checkWorkerScript, POOL_CLIENTS } from "./process/child.ts";
 import { checkNotWorker } from "./process/worker-mark.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
-import type { ActorAddress } from "./protocol/messages.ts";
+import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
 import { checkRef } from "./protocol/ref-words.ts";
 import type { TaskCall } from "./protocol/task-call.ts";
 import { type TraceEvent, traceOf } from "./protocol/trace.ts";
@@ -225,8 +226,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal See `Actor.lookup`. */
-  findActor(name: string): Promise<ActorId | undefined> {
+  findActor(name: string): Promise<FoundActor | undefined> {
     return this.#host.findActor(name);
+  }
+
+  /** @internal See `Actor.list`. */
+  async listActors(): Promise<ActorInfo[]> {
+    return [...this.#host.report.actors];
   }
 
   /** @internal */

@@ -2,7 +2,7 @@ import { sleep, startInterval, type Timeout } from "../../base/clock.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId } from "../../tasks/client/actor.ts";
+import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
 import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
@@ -20,7 +20,7 @@ import { NO_LOAD, Offers } from "./offers.ts";
 import { RemoteDispatcher } from "./remote-dispatcher.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 import { Sequencer } from "./sequencer.ts";
-import { ASK_LOAD, checkNumbers, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
+import { ASK_DETAILS, ASK_LOAD, checkFoundActors, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
 
 /** Places tasks across the cluster: on the node that holds their arguments, or on one with idle workers. */
 export class ClusterTasks implements Placement {
@@ -78,14 +78,15 @@ export class ClusterTasks implements Placement {
     return this.#offers.otherWorkers;
   }
 
-  async findActor(name: string): Promise<ActorId | undefined> {
+  async findActor(name: string): Promise<FoundActor | undefined> {
     for (;;) {
       const node = await this.#node.actorNames.nodeOfActor(name);
       if (node === undefined) return undefined;
       if (node === this.#node.number) return this.#host.findOwnActor(name);
       if (this.#node.peerIds.includes(node)) {
-        const [number] = checkNumbers(await this.#node.request(node, TaskPath.FIND_ACTOR, [name]));
-        return number === undefined ? undefined : { number, node };
+        const [found] = checkFoundActors(await this.#node.request(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
+        if (found === undefined) return undefined;
+        return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
       }
       // The node has only just joined. Wait for the next directory renewal to provide its address.
       await sleep(PEER_RETRY_MS);
@@ -159,7 +160,10 @@ export class ClusterTasks implements Placement {
     [TaskPath.CANCEL]: (calls, peer) => this.#executor.cancel(peer, calls),
     [TaskPath.ENDED]: (clients, peer) => this.#executor.endPrograms(peer, clients),
     [TaskPath.GATE]: ({ gate, goesOn }) => openGate(this.#store, ObjectRef.parse(gate), goesOn),
-    [TaskPath.FIND_ACTOR]: names => names.flatMap(name => this.#host.findOwnActor(name)?.number ?? []),
+    [TaskPath.FIND_ACTOR]: names => {
+      const found = names.flatMap(name => this.#host.findOwnActor(name) ?? []);
+      return names[1] === ASK_DETAILS ? found : found.map(({ number }) => number);
+    },
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#executor.callActors(peer, calls),
     [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
     [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(ObjectRef.parse(ref))),

@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { now } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { readSources } from "../../tasks/protocol/module-sources.ts";
 
 /** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */
 const PACKAGE = "plasmid-store";
@@ -128,36 +129,11 @@ function removeStaleDirectories(): void {
   }
 }
 
-/** Maps the paths of a module and its relative imports to their source. Empty if the module does not exist. */
-function readSources(module: string): Map<string, string> {
-  const sources = new Map<string, string>();
-  const open = [module];
-  for (let path = open.pop(); path !== undefined; path = open.pop()) {
-    if (sources.has(path)) continue;
-    try {
-      const text = readFileSync(path, "utf8");
-      sources.set(path, text);
-      open.push(...importsOf(path, text));
-    } catch {
-      if (path === module) return new Map();
-    }
-  }
-  return sources;
-}
-
 function versionOf(sources: ReadonlyMap<string, string>): string {
   if (sources.size === 0) return "";
   const hasher = new Bun.CryptoHasher("sha256");
   for (const [path, text] of [...sources].sort(([a], [b]) => (a < b ? -1 : 1))) hasher.update(`${path}\n${text}\n`);
   return hasher.digest("hex");
-}
-
-/** Returns the paths of a module's relative imports. Imported packages are ignored. */
-function importsOf(path: string, text: string): string[] {
-  const loader = /\.([cm]?[jt]sx?)$/.exec(path)?.[1]?.replace(/^[cm]/, "");
-  if (loader === undefined) return [];
-  const imports = new Bun.Transpiler({ loader: loader as "ts" }).scanImports(text);
-  return imports.filter(({ path }) => path.startsWith(".")).map(found => Bun.resolveSync(found.path, dirname(path)));
 }
 
 async function build(module: string): Promise<string> {

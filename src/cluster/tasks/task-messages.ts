@@ -1,7 +1,7 @@
 /** Messages about tasks between the servers of a cluster. Refs are sent as strings, which include the object's node. */
 
 import * as is from "../../rpc/schema.ts";
-import { isJobOptions } from "../../tasks/protocol/messages.ts";
+import { isActorDetails, isJobOptions } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 
 /** The URL path of each kind of message. */
@@ -22,7 +22,7 @@ export const TaskPath = {
   ENDED: "/v1/cluster/tasks/ended",
   /** Resumes or stops a generator task that is paused on the receiver. */
   GATE: "/v1/cluster/tasks/gate",
-  /** Looks up a named actor on the receiver. */
+  /** Looks up a named actor on the receiver. The reply lists its number or, after `ASK_DETAILS`, its description. */
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
   END_ACTOR: "/v1/cluster/tasks/end-actor",
@@ -31,6 +31,9 @@ export const TaskPath = {
 } as const;
 
 export const ASK_LOAD = "load";
+
+/** Follows the name in a `FIND_ACTOR` request. An older server takes it for a second name, which no actor has. */
+export const ASK_DETAILS = "\0details";
 
 const isStrings = is.array(is.string);
 const isNumbers = is.array(is.count);
@@ -146,6 +149,13 @@ export const checkStrings = validator("a list of strings", isStrings);
 export const checkReplies = validator("replies to calls", is.array(isReply));
 export const checkStates = validator("states of calls", is.array(isCallState));
 const checkCounts = validator("worker counts", isLoad);
+
+const isFoundActor = is.object({ number: is.count, hasWith: is.optional(is.boolean), details: isActorDetails });
+/** An older server replies with the actor's number only. */
+export const checkFoundActors = validator(
+  "a list of actors",
+  is.array(is.union<number | is.Shape<typeof isFoundActor>>(is.count, isFoundActor)),
+);
 
 /** Validates a peer's load. An older server sends only its number of idle workers. @throws ClusterProtocolError */
 export function checkLoad(message: unknown): Load {

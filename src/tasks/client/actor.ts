@@ -1,13 +1,18 @@
-import { checkOptionsStrict } from "../../base/arguments.ts";
+import { basename } from "node:path";
+import { checkOptions, checkOptionsStrict, showValue, warnOnce } from "../../base/arguments.ts";
+import { backoffDelay } from "../../base/backoff.ts";
+import { now, sleep } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
-import type { ObjectRef } from "../../object/ref.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
-import type { ActorAddress } from "../protocol/messages.ts";
+import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
+import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
+import { sourceVersionOf } from "../protocol/module-sources.ts";
+import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
+import { type ActorId, type ActorProxy, createProxy, type ProxyPool } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
-import { currentPool, findPool } from "./current.ts";
-import type { Submitted } from "./task.ts";
+import { currentPool } from "./current.ts";
 
 /**
  * A class that can be used as an actor.
@@ -17,11 +22,21 @@ import type { Submitted } from "./task.ts";
 export type ActorType = new (...args: never[]) => object;
 
 /**
+ * Selects the pool in which an actor is created or looked up.
+ *
+ * @example `const options: ActorPoolOptions = { pool: Pool.current };`
+ */
+export interface ActorPoolOptions {
+  /** The pool to use. Default: `Pool.current`. */
+  pool?: PoolClient;
+}
+
+/**
  * Options for creating an actor.
  *
  * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
  */
-export interface ActorOptions<A extends unknown[] = unknown[]> {
+export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
   /** The constructor's arguments. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
@@ -34,129 +49,50 @@ export interface ActorOptions<A extends unknown[] = unknown[]> {
   detached?: boolean;
 }
 
-const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", {
-  args: 1,
-  name: 1,
-  restarts: 1,
-  concurrency: 1,
-  detached: 1,
-});
+const ACTOR_OPTIONS = { args: 1, name: 1, restarts: 1, concurrency: 1, detached: 1, pool: 1 } as const;
+const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", ACTOR_OPTIONS);
+const GET_OR_CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("getOrCreate", ACTOR_OPTIONS);
+const LOOKUP_OPTION_NAMES = new OptionNames<ActorPoolOptions>("lookup", { pool: 1 });
+const LIST_OPTION_NAMES = new OptionNames<ActorPoolOptions>("list", { pool: 1 });
 
 /** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
   ? [options?: ActorOptions<A>]
   : [options: ActorOptions<A> & { args: A }];
 
-/** Identifies an actor in messages. */
-export interface ActorId extends ActorAddress {
-  /** The name of the store that the actor's pool uses. */
-  readonly store?: string;
-  /** An object that every proxy of an unnamed actor holds a ref to. The actor stops when no such ref is left. */
-  readonly token?: ObjectRef;
+/** The options of `Actor.getOrCreate`: a name, and `args` unless the constructor needs none. */
+type NamedOptions<A extends unknown[]> = ActorOptions<A> & { name: string } & ([] extends A ? unknown : { args: A });
+
+/** The reply to a lookup. Hosts of earlier releases send no details. */
+export interface FoundActor extends ActorId {
+  readonly details?: ActorDetails;
 }
-
-type Method = (...args: never[]) => unknown;
-
-type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
-
-/**
- * An actor's methods, in the form that returns refs to future results.
- *
- * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
- */
-export type ActorCalls<T> = {
-  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
-    : never;
-};
-
-/**
- * A handle to an actor. Its methods return promises; the same methods under `call` return refs.
- *
- * @example
- * ```ts
- * await using counter = await Counter.create();
- * console.log(await counter.add(2)); // 2
- * ```
- */
-export type ActorProxy<T> = {
-  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => Promise<Awaited<R>>
-    : never;
-} & { readonly call: ActorCalls<T> } & AsyncDisposable;
 
 /** The pool operations that actors need. */
-export interface ActorPool extends PoolClient {
+export interface ActorPool extends ProxyPool {
   createActor(module: string, type: string, options: ActorOptions): Promise<ActorId>;
-  findActor(name: string): Promise<ActorId | undefined>;
-  endActor(actor: ActorAddress): Promise<void>;
+  findActor(name: string): Promise<FoundActor | undefined>;
+  listActors(): Promise<ActorInfo[]>;
 }
 
-const actorPool = () => currentPool() as unknown as ActorPool;
-
-const poolOf = ({ store, token }: ActorId) => findPool(store, token) as unknown as ActorPool;
-
-const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
-
-/** The target of an actor proxy. It is a class because the codec recognizes values by class. */
-class Reference {
-  readonly #actor: ActorId;
-
-  constructor(actor: ActorId) {
-    this.#actor = actor;
-  }
-
-  [REDUCE] = () => [actorProxy, [this.#actor]];
-
-  // Without this, string conversion would call the remote `toString` and `valueOf`, which return promises.
-  [Symbol.toPrimitive] = () => `actor ${this.#actor.number}`;
-
-  [Symbol.asyncDispose] = () => poolOf(this.#actor).endActor(addressOf(this.#actor));
+function poolOf(options: ActorPoolOptions | undefined): ActorPool {
+  const pool = (options?.pool ?? currentPool()) as ActorPool;
+  if (typeof pool.createActor === "function") return pool;
+  throw new InvalidArgumentError(`pool is ${showValue(pool)}`, {}, "pass the result of await Pool.open(name)");
 }
 
-// Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
-function rejectIteration(this: Promise<unknown>): never {
-  this.catch(() => undefined);
-  const advice = "return an array, or use a generator task";
-  throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
+function checkName(name: unknown): void {
+  if (typeof name !== "string")
+    throw new InvalidArgumentError(`the actor's name is ${showValue(name)}`, {}, "pass a string");
 }
 
-/** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
-export const proxyCounts = { created: 0, live: 0 };
-
-const dropped = new FinalizationRegistry(() => proxyCounts.live--);
-
-/** @internal Creates or deserializes an actor proxy. Encoded data refers to this function by name. */
-export function actorProxy(actor: ActorId): object {
-  const pool = poolOf(actor);
-  const refMethod =
-    (method: string) =>
-    (...args: readonly unknown[]) =>
-      pool.callActor(addressOf(actor), method, args, actor.token);
-  const promiseMethod =
-    (method: string) =>
-    (...args: readonly unknown[]) =>
-      Object.assign(pool.get(refMethod(method)(...args)), { [Symbol.asyncIterator]: rejectIteration });
-  // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
-  const calls = new Proxy(promiseMethod("call"), {
-    get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),
-  });
-  const reference = new Reference(actor);
-  if (actor.token !== undefined) {
-    proxyCounts.created++;
-    proxyCounts.live++;
-    dropped.register(reference, undefined);
-  }
-  return new Proxy(reference, {
-    get(target, name) {
-      if (name === "call") return calls;
-      if (typeof name !== "string") return Reflect.get(target, name);
-      // `await` and JSON.stringify probe for these names, so they must not be treated as remote methods.
-      if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
-      return promiseMethod(name);
-    },
-  });
+function checkArgs({ args }: ActorOptions): void {
+  if (!Array.isArray(args ?? []))
+    throw new InvalidArgumentError("args is not an array", {}, "write create({ args: [first, second] })");
 }
+
+/** Whether this is an actor's process that is still importing the actor's module. */
+export const actorProcess = { isImporting: false };
 
 /**
  * A class whose instances each run in their own process. Use it for state that cannot be stored, such as a connection
@@ -188,32 +124,107 @@ export class Actor<C extends ActorType> {
   }
 
   /**
+   * Lists the live actors of a pool or server. In a cluster, lists those of the local node.
+   *
+   * @throws (rejects) VersionError if the server is of a release that cannot list them.
+   * @example `for (const { name, isOutdated } of await Actor.list()) console.log(name, isOutdated);`
+   */
+  static async list(options?: ActorPoolOptions): Promise<ActorInfo[]> {
+    checkOptionsStrict(options, "{ pool }", LIST_OPTION_NAMES);
+    return await poolOf(options).listActors();
+  }
+
+  /**
    * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken;
-   * DirectoryUnavailableError if the cluster cannot check the name.
+   * @throws (rejects) TaskError if the constructor throws; ActorNameTakenError; DirectoryUnavailableError if the
+   * cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
     checkOptionsStrict(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
-    if (!Array.isArray(options.args ?? []))
-      throw new InvalidArgumentError("args is not an array", {}, "write create({ args: [first, second] })");
-    const actor = await actorPool().createActor(this.module, this.identity.key, options);
-    return actorProxy(actor) as ActorProxy<InstanceType<C>>;
+    checkArgs(options);
+    return await this.#create(poolOf(options), options);
   }
 
   /**
-   * Finds a named actor, from any process of the pool.
+   * Returns the actor with this name, and creates it if there is none. Of any number of concurrent callers on a pool,
+   * server or cluster, exactly one creates it, and only that caller's options apply. Set `detached` if the actor must
+   * outlive that caller.
    *
-   * @throws (rejects) InvalidArgumentError if not found; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
+   * @throws (rejects) ActorNameTakenError if an actor of another class has the name; the other errors of `create`.
+   * @example `const counter = await Counter.getOrCreate({ name: "requests", detached: true });`
+   */
+  async getOrCreate(options: NamedOptions<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
+    checkOptionsStrict(options, '{ name: "counter" }', GET_OR_CREATE_OPTION_NAMES);
+    checkName(options?.name);
+    checkArgs(options);
+    const pool = poolOf(options);
+    const { name } = options;
+    let deadline: number | undefined;
+    for (let attempt = 0; ; attempt++) {
+      const found = await pool.findActor(name);
+      if (found === undefined) {
+        try {
+          return await this.#create(pool, options);
+        } catch (error) {
+          // Another caller won. Its actor cannot be found until it starts, and holds the name until it has stopped.
+          deadline ??= now() + ACTOR_NAME_TIMEOUT_MS;
+          if (!(error instanceof ActorNameTakenError) || now() > deadline) throw error;
+        }
+      } else if (found.details?.isStarting && !actorProcess.isImporting) {
+        // Wait for the constructor, which may fail. An import must not wait: the constructor may be waiting for it.
+        deadline = undefined;
+      } else {
+        const { type = this.name } = found.details ?? {};
+        if (type === this.name) return this.#attach(pool, name, found);
+        const what = `the name ${JSON.stringify(name)} belongs to an actor of class "${type}", not "${this.name}"`;
+        throw new ActorNameTakenError(what, { store: pool.store.name }, "use another name");
+      }
+      await sleep(backoffDelay(ACTOR_LOOKUP_BACKOFF_MS, attempt));
+    }
+  }
+
+  /**
+   * Finds a named actor, from any process of the pool. Warns if the actor is detached and runs outdated code.
+   *
+   * @throws (rejects) ActorNotFoundError; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
-  async lookup(name: string): Promise<ActorProxy<InstanceType<C>>> {
-    if (typeof name !== "string") throw new InvalidArgumentError(`the actor's name is ${name}`, {}, "pass a string");
-    const found = await actorPool().findActor(name);
-    if (found === undefined)
-      throw new InvalidArgumentError(`no actor is named ${JSON.stringify(name)}`, {}, "create it first");
-    return actorProxy(found) as ActorProxy<InstanceType<C>>;
+  async lookup(name: string, options?: ActorPoolOptions): Promise<ActorProxy<InstanceType<C>>> {
+    checkName(name);
+    // Not strict, because `names.map(Counter.lookup, Counter)` passes an index.
+    checkOptions(options, "{ pool }", LOOKUP_OPTION_NAMES);
+    const pool = poolOf(options);
+    const found = await pool.findActor(name);
+    if (found !== undefined) return this.#attach(pool, name, found);
+    const advice = "create it first, or use getOrCreate. Each Pool.open has its own names";
+    throw new ActorNotFoundError(`no actor is named ${JSON.stringify(name)}`, { store: pool.store.name }, advice);
+  }
+
+  async #create(pool: ActorPool, { pool: _, ...options }: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
+    return this.#proxyOf(pool, await pool.createActor(this.module, this.identity.key, options));
+  }
+
+  #attach(pool: ActorPool, name: string, { details, ...actor }: FoundActor): ActorProxy<InstanceType<C>> {
+    if (details !== undefined && this.#isOutdated(details)) {
+      const what = `The actor ${JSON.stringify(name)} was started from another version of ${this.module}`;
+      const advice = "If its code is outdated, dispose of the actor and create it again";
+      warnOnce(`actor ${actor.number}`, () => `${what}. ${advice}.`);
+    }
+    return this.#proxyOf(pool, actor);
+  }
+
+  // The host only sees edits of the actor's own files, but a new release may be in another directory or on another node.
+  #isOutdated({ isOutdated, module, version }: ActorDetails): boolean {
+    if (isOutdated || version === undefined || basename(module) !== basename(this.module)) return isOutdated;
+    return (sourceVersionOf(this.module) ?? version) !== version;
+  }
+
+  #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {
+    // The host knows about `with` only once the actor is constructed, and not at all if it is of an earlier release.
+    const id = this.type.prototype?.with === undefined ? actor : { ...actor, hasWith: true };
+    return createProxy(id, pool) as ActorProxy<InstanceType<C>>;
   }
 }
 

@@ -1,5 +1,6 @@
 import { now, sleep } from "../../base/clock.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments } from "../protocol/arguments.ts";
@@ -73,8 +74,8 @@ export abstract class PoolClient implements TaskPool {
   readonly #functions = new SentFunctions();
   /** For each actor, a promise for the sending of its last `DelayedCall`. Later calls wait for it, to stay in order. */
   readonly #delayed = new Map<string, Promise<void>>();
-  /** All delayed calls that have not been cancelled. */
-  readonly #unsent = new Set<DelayedCall>();
+  /** All delayed calls that have not been cancelled, each with a function that ends its wait for space. */
+  readonly #unsent = new Map<DelayedCall, () => void>();
   readonly #signals = new Signals(this);
   /** `submitAsync` calls waiting for space in the queue. */
   readonly #waiting: (() => void)[] = [];
@@ -222,14 +223,16 @@ export abstract class PoolClient implements TaskPool {
     storedArgs: ObjectRef | Promise<ObjectRef>,
     previous?: Promise<void>,
   ): Promise<void> {
-    this.#unsent.add(call);
-    const [args] = await Promise.allSettled([storedArgs, previous]);
-    const isWanted = this.#unsent.delete(call);
+    const { promise: stored, resolve, reject } = Promise.withResolvers<ObjectRef>();
+    Promise.resolve(storedArgs).then(resolve, reject);
+    this.#unsent.set(call, reject);
+    const [args] = await Promise.allSettled([stored, previous]);
     const { actor, method, result } = call;
     try {
-      if (args.status === "rejected") throw args.reason;
-      if (isWanted) this.sendCall(actor, method, args.value, result);
-      else freeArguments(this.store, args.value);
+      if (!this.#unsent.delete(call))
+        void Promise.resolve(storedArgs).then(ref => freeArguments(this.store, ref), ignore);
+      else if (args.status === "rejected") throw args.reason;
+      else this.sendCall(actor, method, args.value, result);
     } catch (error) {
       rejectResults(this.store, [result], failureOf(error, { task: method, pid: process.pid }));
     }
@@ -237,9 +240,10 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Cancels the unsent actor call with this result. Returns false if there is none. */
   protected cancelDelayed(result: ObjectRef): boolean {
-    const call = this.#unsent.values().find(call => call.result.equals(result));
+    const call = this.#unsent.keys().find(call => call.result.equals(result));
     if (call === undefined) return false;
     rejectResults(this.store, [call.result], cancelledCall(call.method));
+    this.#unsent.get(call)!();
     return this.#unsent.delete(call);
   }
 

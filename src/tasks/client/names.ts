@@ -1,7 +1,8 @@
 /** Registers the functions that encoded data refers to by name. */
 import { registerModule } from "../../codec/index.ts";
 import { failedTask } from "../protocol/failure.ts";
-import { actorProxy, sentActor } from "./actor.ts";
+import { sentActor } from "./actor.ts";
+import { actorProxy } from "./actor-proxy.ts";
 import { refStream } from "./stream.ts";
 import { sentTask } from "./task.ts";
 

@@ -1,3 +1,5 @@
+import { race } from "../../base/race.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -6,12 +8,23 @@ import type { Store } from "../../store/store.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, Failure } from "../protocol/failure.ts";
-import type { ActorSource, FromClient, FromWorker, WorkerReports } from "../protocol/messages.ts";
+import type {
+  ActorDetails,
+  ActorInfo,
+  ActorSource,
+  ActorTraits,
+  FromClient,
+  FromWorker,
+  WorkerReports,
+} from "../protocol/messages.ts";
+import { sourceVersionOf } from "../protocol/module-sources.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
+import { type Call, PendingCalls } from "./pending-calls.ts";
 
 /** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
 const MAX_UNSENT = 256;
@@ -22,14 +35,7 @@ export interface ActorSettings extends ActorSource {
   readonly args: ObjectRef;
   readonly restarts: number;
   readonly concurrency: number;
-}
-
-interface Call {
-  readonly number: number;
-  readonly method: string;
-  readonly args: ObjectRef;
-  readonly result: ObjectRef;
-  isCancelled: boolean;
+  readonly detached: boolean;
 }
 
 /** An actor's process, or its in-process stand-in. */
@@ -41,7 +47,7 @@ export class ActorHost {
   readonly #workers: WorkerSettings;
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
-  readonly #calls = new Map<number, Call>();
+  readonly #calls = new PendingCalls();
   /** Counts the pending calls while `end` waits for them to finish. */
   readonly #draining = new WaitGroup();
   readonly #unsent: Call[] = [];
@@ -50,6 +56,15 @@ export class ActorHost {
   /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
   #child: ActorProcess;
+  /** Aborted when the current process exits. */
+  #exit = new AbortController();
+  /** Resolves when the current process has constructed the actor, has failed to, or has exited. */
+  #constructing: Promise<void> | undefined;
+  readonly #disposed = Promise.withResolvers<void>();
+  /** Undefined until the actor has been constructed for the first time. */
+  #traits: ActorTraits | undefined;
+  /** See `ActorDetails`. */
+  #version: string | undefined;
   #lastNumber = 0;
   #restarts: number;
   #hasEnded = false;
@@ -75,13 +90,37 @@ export class ActorHost {
     this.#child = this.#start(made, false);
   }
 
-  get hasEnded(): boolean {
-    return this.#hasEnded;
+  get callCount(): number {
+    return this.#calls.size;
   }
 
-  get report(): { type: string; pid: number; calls: number; restarts: number } {
-    const { type, restarts } = this.#settings;
-    return { type, pid: this.#child.pid, calls: this.#calls.size, restarts: restarts - Math.max(0, this.#restarts) };
+  /** See `ActorId`. */
+  get hasWith(): boolean {
+    return this.#traits?.hasWith === true;
+  }
+
+  get details(): ActorDetails {
+    const { type, module } = this.#settings;
+    const version = this.#version;
+    return {
+      type: withoutFingerprints(type),
+      module,
+      isStarting: this.#traits === undefined,
+      ...(version !== undefined && { version }),
+      isOutdated: version !== undefined && sourceVersionOf(module) !== version,
+    };
+  }
+
+  get report(): Omit<ActorInfo, "name"> {
+    const { type, isOutdated } = this.details;
+    const restarts = this.#settings.restarts - Math.max(0, this.#restarts);
+    return { type, pid: this.#child.pid, calls: this.#calls.size, restarts, isOutdated };
+  }
+
+  /** Waits for the constructor. @throws (rejects) TaskError, ActorDiedError */
+  async constructed(): Promise<void> {
+    await this.#store.get(this.#made);
+    await this.#constructing;
   }
 
   get endedActor(): EndedActor {
@@ -90,11 +129,7 @@ export class ActorHost {
 
   call(method: string, args: ObjectRef, result: ObjectRef): void {
     const call = { number: ++this.#lastNumber, method, args, result, isCancelled: false };
-    if (this.#hasEnded) {
-      this.#fail(call, this.#why);
-      return;
-    }
-    this.#calls.set(call.number, call);
+    this.#calls.add(call);
     // Send all calls made in the current tick as one message.
     const count = this.#unsent.push(call);
     if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
@@ -103,7 +138,7 @@ export class ActorHost {
 
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
   cancel(result: ObjectRef): boolean {
-    const call = this.#calls.values().find(call => call.result.equals(result));
+    const call = this.#calls.find(result);
     if (call === undefined) return false;
     call.isCancelled = true;
     // Drop an unsent call here. If it were sent, the actor could start it before reading the cancellation.
@@ -118,16 +153,27 @@ export class ActorHost {
     this.#finish(number);
   }
 
-  /** Stops the process after a grace period for pending calls. `why` is the reason reported to later calls. */
+  /** Gives pending calls a grace period, disposes of the actor, and stops its process. Later calls report `why`. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
     const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
     this.#hasEnded = true;
     this.#send(this.#unsent.splice(0));
     this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);
-    await this.#draining.wait(graceMs);
+    // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
+    await Promise.all([this.#draining.wait(graceMs), race(this.#constructing, { timeoutMs: graceMs })]);
+    if (this.#traits?.isDisposable && !this.#child.hasEnded) await this.#dispose();
     await this.#child.end();
     freeArguments(this.#store, this.#settings.args);
+  }
+
+  async #dispose(): Promise<void> {
+    const timeoutMs = timeouts.actorDisposeMs;
+    const what = `Actor "${withoutFingerprints(this.#settings.type)}" was stopped by force`;
+    const onTimeout = () =>
+      process.emitWarning(`${what}: its dispose method did not finish within ${timeoutMs} ms.`, "PlasmidWarning");
+    this.#child.send({ dispose: true });
+    await race(this.#disposed.promise, { timeoutMs, onTimeout, signal: this.#exit.signal, onAbort: ignore });
   }
 
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
@@ -136,9 +182,21 @@ export class ActorHost {
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
       : new Child(this.#workers, onMessage, onExit);
-    const { args, restarts: _, ...settings } = this.#settings;
+    const { args, restarts: _, detached, ...settings } = this.#settings;
+    // A restart loads the current files. A bundle from another node has no files here to compare it with.
+    if (detached && settings.file === undefined) this.#version = sourceVersionOf(settings.module);
     child.send({ actor: { ...settings, args: wordsOf(args), made: wordsOf(made), isRestart } });
+    this.#exit = new AbortController();
+    this.#constructing = this.#readTraits(made, this.#exit.signal);
     return child;
+  }
+
+  async #readTraits(made: ObjectRef, signal: AbortSignal): Promise<void> {
+    try {
+      this.#traits = (await this.#store.get(made, { signal })) as ActorTraits;
+    } catch {
+      // `constructed` reports a failed start, and the calls report a failed restart.
+    }
   }
 
   #send(calls: readonly Call[]): void {
@@ -158,6 +216,7 @@ export class ActorHost {
       called: ({ called }) => {
         for (const number of called) this.#finish(number);
       },
+      disposed: () => this.#disposed.resolve(),
       ready: ignore,
       isBlocked: ignore,
       blocked: ignore,
@@ -169,8 +228,7 @@ export class ActorHost {
   );
 
   #finish(number: number): void {
-    const call = this.#calls.get(number);
-    this.#calls.delete(number);
+    const call = this.#calls.take(number);
     if (this.#calls.size === 0) this.#draining.set(0);
     if (call === undefined) return;
     freeArguments(this.#store, call.args);
@@ -180,29 +238,30 @@ export class ActorHost {
   // Restarts the actor if allowed and resends its calls, except the oldest `concurrency`, which may have started.
   #onExit(child: ActorProcess): void {
     this.#draining.set(0);
+    this.#exit.abort();
     if (this.#store.closed) return;
     this.#unsent.length = 0;
     const isPending = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
-    const pending = [...this.#calls.values()].filter(isPending);
-    this.#calls.clear();
-    const mayRestart = !this.#hasEnded && this.#restarts-- > 0;
+    const pending = this.#calls.takeAll().filter(isPending);
+    const wasStopped = this.#hasEnded;
+    const mayRestart = !wasStopped && this.#restarts-- > 0;
     const versionError = mayRestart ? workerVersionError(this.#workers.program) : undefined;
     const why = versionError === undefined ? child.reason : `${child.reason}\n${versionError.message}`;
     const willRestart = mayRestart && versionError === undefined;
-    if (!willRestart && !this.#hasEnded) this.#why = why;
+    if (!willRestart && !wasStopped) this.#why = why;
     this.#hasEnded ||= !willRestart;
     const isConstructed = !isPending({ result: this.#made });
     const started = willRestart ? pending.splice(0, this.#settings.concurrency) : pending.splice(0);
     for (const call of started) this.#fail(call, why);
     if (!willRestart) {
-      this.onEnd();
       if (!isConstructed) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
+      if (!wasStopped) this.onEnd();
       return;
     }
     this.#child = isConstructed
       ? this.#start(this.#store.internals.refs.promise(), true)
       : this.#start(this.#made, false);
-    for (const call of pending) this.#calls.set(call.number, call);
+    for (const call of pending) this.#calls.add(call);
     for (const call of pending) if (call.isCancelled) this.#drop(call);
     this.#send(pending.filter(({ isCancelled }) => !isCancelled));
   }

@@ -3,15 +3,18 @@ import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId } from "../client/actor.ts";
+import type { FoundActor } from "../client/actor.ts";
+import type { ActorId } from "../client/actor-proxy.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import type { ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
+import { nameTakenError } from "../protocol/failure.ts";
+import type { ActorInfo, ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
+import { announceName } from "./name-use.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
 const MAX_DEPTH = 5;
@@ -25,6 +28,8 @@ const MAX_ENDED = 1000;
 interface Entry {
   readonly host: ActorHost;
   readonly name: string | undefined;
+  /** Undoes `announceName`. */
+  readonly withdrawName: (() => void) | undefined;
   /** The client whose disconnect stops a named actor; undefined if the actor is detached. */
   readonly owner: number | undefined;
   /** True once the owner has disconnected. Pending calls then don't keep the actor alive, as they may never finish. */
@@ -38,10 +43,10 @@ interface Entry {
   isAsking: boolean;
 }
 
-/** An actor whose constructor may still be running. `made` is fulfilled when it returns. */
+/** An actor whose constructor may still be running. */
 interface Started {
   readonly number: number;
-  readonly made: ObjectRef;
+  readonly host: ActorHost;
   readonly token: ObjectRef | undefined;
 }
 
@@ -64,14 +69,10 @@ export interface OtherNodes {
   releaseName(name: string): Promise<void>;
 }
 
-/** A snapshot of an actor's status. */
-export interface ActorReport {
-  readonly type: string;
+/** An actor that is stopping. It holds its name until then, so that it never overlaps with its successor. */
+interface Ending {
   readonly name: string | undefined;
-  readonly pid: number;
-  /** The number of pending calls. */
-  readonly calls: number;
-  readonly restarts: number;
+  readonly ended: Promise<void>;
 }
 
 /** Creates and tracks a host's actors, and stops those that become unreachable. */
@@ -80,15 +81,16 @@ export class Actors {
   readonly #workers: WorkerSettings;
   readonly #onMessage: ActorListener;
   readonly #entries = new Map<number, Entry>();
-  /** Names that new actors are in the process of claiming cluster-wide, with the client that creates each actor. */
+  /** Names that new actors are waiting for or claiming cluster-wide, with the client that creates each actor. */
   readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
-  /** Shutdowns of actors that are still in progress. The store must stay open until these promises settle. */
-  readonly #ending = new Set<Promise<void>>();
+  /** By actor number. The store must stay open until these actors have stopped. */
+  readonly #ending = new Map<number, Ending>();
   // Start at a random number, so a proxy from an earlier host cannot reach an unrelated actor.
   #lastNumber = Math.floor(Math.random() * 2 ** 40);
   #timer: Timeout | undefined;
+  #isClosed = false;
   /** Undefined outside a cluster. */
   others: OtherNodes | undefined;
   /** Called when a call has finished. */
@@ -100,8 +102,8 @@ export class Actors {
     this.#onMessage = onMessage;
   }
 
-  get reports(): ActorReport[] {
-    return [...this.#live].map(([, { host, name }]) => ({ ...host.report, name }));
+  get reports(): ActorInfo[] {
+    return [...this.#entries.values()].map(({ host, name }) => ({ ...host.report, name }));
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
@@ -112,60 +114,72 @@ export class Actors {
     checkInteger(restarts, "restarts", 0, Infinity, { store: this.#store.name });
     checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
     if (detached && name === undefined) throw this.#invalid("a detached actor needs a name", "set the name option");
-    if (name !== undefined && this.#isUsed(name)) throw this.#nameTakenError(name);
+    if (this.#isClosed) throw this.#invalid("the pool is closing", "create actors before closing it");
+    if (name !== undefined && this.#isUsed(name)) throw nameTakenError(name, this.#store.name);
     const versionError = workerVersionError(this.#workers.program);
     if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
     let started: Started;
     try {
       // Claim the name first, so the loser of a race never runs its constructor.
-      if (name !== undefined && this.others !== undefined) await this.#claim(name, creator);
-      started = this.#start({ ...source, args, restarts, concurrency }, name, creator);
+      if (name !== undefined) await this.#claim(name, creator);
+      started = this.#start({ ...source, args, restarts, concurrency, detached }, name, creator);
     } finally {
       if (name !== undefined) this.#claims.delete(name);
       void this.#release(name);
     }
-    const { number, made, token } = started;
+    const { number, host, token } = started;
     try {
-      await this.#store.get(made);
+      await host.constructed();
     } catch (error) {
       await this.end(number);
       throw error;
     }
     this.#watch();
-    return { number, ...(token !== undefined && { token }) };
+    return { ...idOf(number, host), ...(token !== undefined && { token }) };
   }
 
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#lastNumber;
     const made = this.#store.internals.refs.promise();
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
-    host.onEnd = this.#release.bind(this, name);
+    host.onEnd = this.end.bind(this, number);
     host.onResult = this.onResult;
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // Use a non-owning ref, so the host can detect when the last proxy is gone.
     const held = token && refOf(wordsOf(token));
     const retention = { token: held, retainer: held, denials: 0, isAsking: false };
-    const entry = { host, name, owner: creator, isOrphan: false, ...retention };
+    const withdrawName = name === undefined ? undefined : announceName(this.#store, name);
+    const entry = { host, name, withdrawName, owner: creator, isOrphan: false, ...retention };
     this.#entries.set(number, entry);
-    return { number, made, token };
+    return { number, host, token };
   }
 
   async #claim(name: string, owner: number | undefined): Promise<void> {
     const claim = { owner, isAbandoned: false };
     this.#claims.set(name, claim);
-    if (!(await this.others!.claimName(name))) throw this.#nameTakenError(name);
+    await this.#endingOf(name);
+    if ((await this.others?.claimName(name)) === false) throw nameTakenError(name, this.#store.name);
     if (claim.isAbandoned)
       throw this.#invalid("the actor's creator has exited or its pool has closed", "create it again");
   }
 
   #isUsed(name: string): boolean {
-    return this.#claims.has(name) || this.find(name) !== undefined;
+    return this.#claims.has(name) || this.#named(name) !== undefined;
+  }
+
+  #named(name: string): [number, Entry] | undefined {
+    return this.#entries.entries().find(([, entry]) => entry.name === name);
+  }
+
+  #endingOf(name: string): Promise<void> | undefined {
+    return this.#ending.values().find(ending => ending.name === name)?.ended;
   }
 
   // Releases the cluster-wide claim on an actor name, unless a new local actor has taken the name meanwhile.
   async #release(name: string | undefined): Promise<void> {
-    if (name !== undefined && !this.#isUsed(name)) await this.others?.releaseName(name);
+    if (name === undefined || this.#isUsed(name) || this.#endingOf(name) !== undefined) return;
+    await this.others?.releaseName(name);
   }
 
   // A separate method, because a closure created in `#start` would capture `token` and keep the actor alive forever.
@@ -176,9 +190,9 @@ export class Actors {
     return (message, child) => this.#onMessage(message, child, owner, file);
   }
 
-  find(name: string): ActorId | undefined {
-    for (const [number, entry] of this.#live) if (entry.name === name) return { number };
-    return undefined;
+  find(name: string): FoundActor | undefined {
+    const [number, entry] = this.#named(name) ?? [];
+    return entry && { ...idOf(number!, entry.host), details: entry.host.details };
   }
 
   call(actor: number, method: string, args: ObjectRef, result: ObjectRef): void {
@@ -200,14 +214,17 @@ export class Actors {
   /** Stops an actor. `why` overrides the reason reported to later calls. */
   async end(actor: number, why?: string): Promise<void> {
     const entry = this.#entries.get(actor);
-    if (entry === undefined) return;
+    if (entry === undefined) return await this.#ending.get(actor)?.ended;
     this.#entries.delete(actor);
-    const ended = entry.host.end(why);
+    const ended = entry.host.end(why).finally(() => {
+      this.#ending.delete(actor);
+      entry.withdrawName?.();
+    });
+    this.#ending.set(actor, { name: entry.name, ended });
     this.#ended.set(actor, entry.host.endedActor);
     if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
-    this.#ending.add(ended);
-    await Promise.all([ended, this.#release(entry.name)]);
-    this.#ending.delete(ended);
+    await ended;
+    await this.#release(entry.name);
   }
 
   /** Stops a disconnected client's named actors. Unnamed ones stay, because other clients may hold proxies to them. */
@@ -218,14 +235,11 @@ export class Actors {
   }
 
   async endAll(): Promise<void> {
+    this.#isClosed = true;
     this.#timer?.cancel();
     for (const claim of this.#claims.values()) claim.isAbandoned = true;
     await this.#endWhere(() => true);
-    await Promise.all(this.#ending);
-  }
-
-  get #live(): IterableIterator<[number, Entry]> {
-    return this.#entries.entries().filter(([, { host }]) => !host.hasEnded);
+    await Promise.all(this.#ending.values().map(({ ended }) => ended));
   }
 
   async #endWhere(matches: (entry: Entry) => boolean): Promise<void> {
@@ -248,8 +262,7 @@ export class Actors {
     // Reap dead processes first, because their refs would still keep actors alive.
     this.#store.internals.server.reap();
     for (const [number, entry] of this.#entries) {
-      const { host, token } = entry;
-      if (host.hasEnded) void this.end(number);
+      const { token } = entry;
       if (token === undefined || isRetainedByCall(entry) || this.#isRetained(entry.retainer)) continue;
       const needed: ObjectRef[] = [];
       entry.retainer = this.#findRetainer(token, needed);
@@ -302,10 +315,6 @@ export class Actors {
     }
   }
 
-  #nameTakenError(name: string): InvalidArgumentError {
-    return this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "use lookup, or another name");
-  }
-
   #invalid(what: string, advice: string): InvalidArgumentError {
     return new InvalidArgumentError(what, { store: this.#store.name }, advice);
   }
@@ -313,5 +322,9 @@ export class Actors {
 
 // A pending call keeps its actor alive, even after the calling proxy is dropped.
 function isRetainedByCall({ host, isOrphan }: Entry): boolean {
-  return !isOrphan && host.report.calls > 0;
+  return !isOrphan && host.callCount > 0;
+}
+
+function idOf(number: number, { hasWith }: ActorHost): ActorId {
+  return { number, ...(hasWith && { hasWith }) };
 }

@@ -37,6 +37,7 @@ export class InlineActor {
     },
     call: ({ call }) => this.#runner?.add(call),
     cancel: ({ cancel }) => this.#runner?.cancel(cancel),
+    dispose: () => void this.#runner?.dispose(),
   });
 
   /** Stops the actor. A running call cannot be interrupted, so its result is ignored. */

@@ -3,12 +3,14 @@ import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId } from "../client/actor.ts";
+import type { FoundActor } from "../client/actor.ts";
+import type { ActorId } from "../client/actor-proxy.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
 import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
 import type {
   ActorAddress,
+  ActorInfo,
   ActorRequest,
   ActorRules,
   ActorSource,
@@ -27,7 +29,7 @@ import { Scheduler } from "../scheduler/scheduler.ts";
 import { TaskHistory } from "../scheduler/task-history.ts";
 import type { WorkerLimits } from "../scheduler/worker-set.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
-import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
+import { Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 import type { ModuleRules } from "./module-rules.ts";
 
@@ -73,7 +75,7 @@ export interface HostReport {
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
   /** The oldest unfinished tasks, up to `MAX_REPORTED_TASKS`. */
   readonly tasks: readonly TaskReport[];
-  readonly actors: readonly ActorReport[];
+  readonly actors: readonly ActorInfo[];
 }
 
 /** Routes task and actor calls to the nodes of a cluster. */
@@ -91,7 +93,7 @@ export interface Placement extends OtherNodes {
   /** This node's ID. */
   readonly node: string;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
-  findActor(name: string): Promise<ActorId | undefined>;
+  findActor(name: string): Promise<FoundActor | undefined>;
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
   /** Cancels the call with this result, if it was sent to an actor on another node. */
   cancelCall(result: ObjectRef): void;
@@ -118,7 +120,6 @@ export class TaskHost {
   readonly #released: ObjectRef[] | undefined;
   /** Called whenever a job finishes. */
   onEnd: () => void = () => undefined;
-  #isClosed = false;
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
 
@@ -254,12 +255,12 @@ export class TaskHost {
     return this.#withNode(await this.#actors.create(source, rules, args, owner));
   }
 
-  async findActor(name: string): Promise<ActorId | undefined> {
+  async findActor(name: string): Promise<FoundActor | undefined> {
     return this.placement === undefined ? this.findOwnActor(name) : await this.placement.findActor(name);
   }
 
   /** Like `findActor`, but searches only this node. */
-  findOwnActor(name: string): ActorId | undefined {
+  findOwnActor(name: string): FoundActor | undefined {
     const found = this.#actors.find(name);
     return found && this.#withNode(found);
   }
@@ -296,7 +297,6 @@ export class TaskHost {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
   }
 
@@ -321,6 +321,7 @@ export class TaskHost {
     printed: ({ job = 0, ...lines }, _, owner) => this.print(this.scheduler.jobs.get(job)?.owner ?? owner, lines),
     trace: ({ answer }) => void this.#answer(answer, Promise.resolve(traceOf(this.history))),
     findActor: ({ findActor, answer }) => void this.#answer(answer, this.findActor(findActor)),
+    listActors: ({ answer }) => void this.#answer(answer, Promise.resolve(this.#actors.reports)),
     endActor: ({ endActor, answer }) => void this.#answer(answer, this.endActor(endActor)),
   });
 
@@ -391,7 +392,7 @@ export class TaskHost {
     return await this.createActor(source, rules, this.#store.internals.refs.bind(refOf(args)), job?.owner ?? owner);
   }
 
-  #withNode(actor: ActorId): ActorId {
+  #withNode(actor: FoundActor): FoundActor {
     const found = { ...actor, store: this.#store.name };
     return this.placement === undefined ? found : { ...found, node: this.placement.node };
   }
@@ -429,7 +430,7 @@ export class TaskHost {
       value = requestFailure(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
-    else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
+    else if (!this.#store.closed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
     // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);

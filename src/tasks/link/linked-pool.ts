@@ -1,10 +1,20 @@
+import { VersionError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId, ActorOptions, ActorPool } from "../client/actor.ts";
+import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
+import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
 import { Failure } from "../protocol/failure.ts";
-import type { ActorAddress, FromClient, HostEvents, RefWords, SubmitMessage, Welcome } from "../protocol/messages.ts";
+import type {
+  ActorAddress,
+  ActorInfo,
+  FromClient,
+  HostEvents,
+  RefWords,
+  SubmitMessage,
+  Welcome,
+} from "../protocol/messages.ts";
 import { checkRef, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -75,8 +85,16 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  async findActor(name: string): Promise<ActorId | undefined> {
-    return ((await this.ask(answer => this.#send({ findActor: name, answer }))) as ActorId | null) ?? undefined;
+  async findActor(name: string): Promise<FoundActor | undefined> {
+    return ((await this.ask(answer => this.#send({ findActor: name, answer }))) as FoundActor | null) ?? undefined;
+  }
+
+  /** @internal */
+  async listActors(): Promise<ActorInfo[]> {
+    const actors = await this.ask(answer => this.#send({ listActors: true, findActor: "", answer }));
+    if (Array.isArray(actors)) return actors;
+    const advice = "Upgrade the server, or use `plasmid actors`.";
+    throw new VersionError("the server's release cannot list actors for a client", { store: this.store.name }, advice);
   }
 
   /** @internal */

@@ -1,5 +1,5 @@
 import { nameErrors } from "../../base/error-names.ts";
-import { PlasmidError } from "../../base/errors.ts";
+import { InvalidArgumentError, PlasmidError } from "../../base/errors.ts";
 import { storedError } from "../../codec/wire/errors.ts";
 
 /**
@@ -72,6 +72,20 @@ export class ActorDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
+ * No live actor has the name.
+ *
+ * @example `await Counter.lookup("nobody"); // throws an ActorNotFoundError`
+ */
+export class ActorNotFoundError extends InvalidArgumentError {}
+
+/**
+ * Another actor has the name.
+ *
+ * @example `await Counter.create({ name: "counter" }); // throws an ActorNameTakenError`
+ */
+export class ActorNameTakenError extends InvalidArgumentError {}
+
+/**
  * The pool's `queue` limit is reached. Use `submitAsync` to wait for space.
  *
  * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
@@ -121,4 +135,13 @@ export class TaskUnknownError extends PlasmidError implements TaskPlace {
   }
 }
 
-nameErrors({ ActorDiedError, TaskError, TaskQueueFullError, WorkerDiedError, TaskCancelledError, TaskUnknownError });
+nameErrors({
+  ActorDiedError,
+  ActorNameTakenError,
+  ActorNotFoundError,
+  TaskError,
+  TaskQueueFullError,
+  WorkerDiedError,
+  TaskCancelledError,
+  TaskUnknownError,
+});

@@ -11,6 +11,7 @@ import { storedError } from "../../codec/wire/errors.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {
   ActorDiedError,
+  ActorNameTakenError,
   TaskCancelledError,
   TaskError,
   type TaskPlace,
@@ -36,6 +37,15 @@ const REFUSALS = {
 
 type Refusal = keyof typeof REFUSALS;
 
+/** Hosts of all releases refuse a taken actor name as "invalid", so only the message identifies that case. */
+const NAME_TAKEN = /^The name ".*" belongs to another actor/s;
+
+/** The error with which a host refuses an actor name. */
+export function nameTakenError(name: string, store: string): ActorNameTakenError {
+  const what = `the name ${JSON.stringify(name)} belongs to another actor`;
+  return new ActorNameTakenError(what, { store }, "use getOrCreate or lookup, or another name");
+}
+
 /** The serialized form of a task failure. */
 export interface FailureData extends TaskPlace {
   /** "lost" means that the task succeeded, but its result no longer exists. */
@@ -50,6 +60,7 @@ export function failedTask({ kind, message: text, task: key, pid, cause }: Failu
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
   // The message already includes its advice.
+  if (kind === "invalid" && NAME_TAKEN.test(message)) throw storedError(new ActorNameTakenError(message, {}, ""));
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   throw new Failure(message, { task, pid }, cause);
@@ -114,9 +125,9 @@ export function cancelledMessage(task: string, timeoutMs: number | undefined): s
   return `task "${task}" was cancelled${timeoutMs === undefined ? "" : `: it took longer than ${timeoutMs} ms`}`;
 }
 
-/** The failure of a cancelled call. `pid` is the process it started in, if any. */
-export function cancelledCall(task: string, pid = 0): Failure {
-  return new Failure({ kind: "cancelled", message: cancelledMessage(task, undefined), task, pid });
+/** The failure of a cancelled call. `pid` is the process it started in, if any; `timeoutMs` the limit it exceeded. */
+export function cancelledCall(task: string, pid = 0, timeoutMs?: number): Failure {
+  return new Failure({ kind: "cancelled", message: cancelledMessage(task, timeoutMs), task, pid });
 }
 
 /** Makes a thrown value encodable. Refs in its properties are kept, because a failure is stored like any result. */

@@ -120,6 +120,47 @@ export interface ActorMessage extends ActorSource {
   readonly isRestart: boolean;
 }
 
+/** What an actor's process writes into `made`. Earlier releases write `true`. */
+export interface ActorTraits {
+  /** See `ActorId`. */
+  readonly hasWith?: boolean;
+  /** Whether the actor has a dispose method, and so needs a `dispose` message before its process is stopped. */
+  readonly isDisposable?: boolean;
+}
+
+/** Describes a named actor in the reply to a lookup. */
+export type ActorDetails = is.Shape<typeof isActorDetails>;
+export const isActorDetails = is.object({
+  type: is.string,
+  module: is.string,
+  /** True until the constructor has returned. */
+  isStarting: is.boolean,
+  /** For a detached actor, the `sourceVersionOf` its module when its process started. */
+  version: is.optional(is.string),
+  /** See `ActorInfo`. */
+  isOutdated: is.boolean,
+});
+
+/**
+ * The status of a live actor.
+ *
+ * @example `const outdated: ActorInfo[] = (await Actor.list()).filter(({ isOutdated }) => isOutdated);`
+ */
+export interface ActorInfo {
+  /** The name of its class. */
+  readonly type: string;
+  /** The name under which `lookup` finds it, if any. */
+  readonly name: string | undefined;
+  /** The ID of its process. */
+  readonly pid: number;
+  /** The number of pending calls. */
+  readonly calls: number;
+  /** How often it has restarted after a crash. */
+  readonly restarts: number;
+  /** Whether it is detached, and its module or one of the module's relative imports has changed since it started. */
+  readonly isOutdated: boolean;
+}
+
 export interface CallMessage {
   readonly job: number;
   readonly method: string;
@@ -156,6 +197,8 @@ export interface ActorCommands {
   actor: { actor: ActorMessage };
   call: { call: readonly CallMessage[] };
   cancel: { cancel: number };
+  /** Abandons all calls and runs the actor's dispose method. The reply is `disposed`. */
+  dispose: { dispose: true };
 }
 
 /** Messages from a host to any child process. */
@@ -235,8 +278,10 @@ export interface ClientRequests {
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
   printed: Printed & { job?: number };
   createActor: { createActor: ActorRequest };
-  /** The reply is an `ActorId`, or null. */
+  /** The reply is a `FoundActor`, or null. */
   findActor: { findActor: string; answer: RefWords };
+  /** The reply is a list of `ActorInfo`s. Earlier releases, which disconnect on an unknown request, see a lookup. */
+  listActors: { listActors: true; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
   callActor: { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
@@ -251,6 +296,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   printed: is.never,
   createActor: is.object({ createActor: isActorRequest }),
   findActor: is.object({ findActor: is.string, answer: isRef }),
+  listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRef }),
   trace: is.object({ trace: is.oneOf(true), answer: isRef }),
   callActor: is.object({
     callActor: is.object({ actor: isActorAddress, method: is.string, args: isRef, result: isRef }),
@@ -268,6 +314,8 @@ export interface WorkerReports {
   isFull: { isFull: boolean };
   /** Calls that an actor has finished. */
   called: { called: readonly number[] };
+  /** An actor's dispose method has returned or thrown. */
+  disposed: { disposed: true };
   /** Whether a task is blocking the worker's thread while it waits for an object. */
   isBlocked: { isBlocked: boolean };
   /** The number of the worker's tasks that are idle, awaiting objects. */

@@ -479,6 +479,7 @@ export class Scheduler {
         else if (job !== undefined) this.#retry(job);
       },
       called: ignore,
+      disposed: ignore,
     },
     (request, worker) => this.#events.onRequest(request, worker),
   );

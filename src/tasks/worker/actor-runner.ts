@@ -1,9 +1,10 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
-import { actorConflictOf, findActorType } from "../client/actor.ts";
+import { actorConflictOf, actorProcess, findActorType } from "../client/actor.ts";
 import { resolveArguments } from "../protocol/arguments.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
-import type { ActorMessage, CallMessage, FromWorker } from "../protocol/messages.ts";
+import type { ActorMessage, ActorTraits, CallMessage, FromWorker } from "../protocol/messages.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
@@ -15,6 +16,14 @@ import { isIterator } from "./send-stream.ts";
 /** Maximum number of finished calls batched into one report. */
 const MAX_UNREPORTED = 256;
 
+type Instance = Record<string | symbol, unknown>;
+
+/** Returns the method that `await using` would call, if there is one. */
+function disposerOf(object: Instance): (() => unknown) | undefined {
+  const method = object[Symbol.asyncDispose] ?? object[Symbol.dispose];
+  return typeof method === "function" ? method.bind(object) : undefined;
+}
+
 /** Constructs one actor and runs its calls in order. */
 export class ActorRunner {
   readonly #store: Store;
@@ -22,7 +31,8 @@ export class ActorRunner {
   readonly #message: ActorMessage;
   readonly #onFailure: () => void;
   readonly #queue: CallMessage[] = [];
-  #object: Record<string, unknown> | undefined;
+  /** Undefined until the actor is constructed, and again once it is stopping. */
+  #object: Instance | undefined;
   readonly #running = new Map<number, Cancellation>();
   /** When incoming messages were last read. */
   #polledAt = 0;
@@ -49,32 +59,55 @@ export class ActorRunner {
   /** Drops the call if it is queued, or aborts its signal if it is running. */
   cancel(job: number): void {
     this.#running.get(job)?.abort();
-    const at = this.#queue.findIndex(call => call.job === job);
+    // Timeouts cancel the oldest calls first and signals the newest, so search from the nearer end of the queue.
+    const isOld = 2 * job < (this.#queue[0]?.job ?? 0) + (this.#queue.at(-1)?.job ?? 0);
+    const at = this.#queue[isOld ? "findIndex" : "findLastIndex"](call => call.job === job);
     if (at < 0) return;
     const [{ method, result }] = this.#queue.splice(at, 1) as [CallMessage];
     rejectResults(this.#store, [refOf(result)], cancelledCall(`${this.#message.type}.${method}`));
     this.#report(job);
   }
 
-  /** Discards the queued calls and starts no new ones. */
+  /** Discards the queued calls, aborts the running ones, and starts no new ones. The host fails them all. */
   end(): void {
     this.#queue.length = 0;
     this.#object = undefined;
+    for (const cancellation of this.#running.values()) cancellation.abort();
+  }
+
+  /** Ends the calls, runs the actor's dispose method, and notifies the host. */
+  async dispose(): Promise<void> {
+    const object = this.#object;
+    this.end();
+    try {
+      if (object !== undefined) await disposerOf(object)?.();
+    } catch (error) {
+      // Only logged, because often nobody is waiting for the actor to stop.
+      console.error(`The dispose method of actor "${withoutFingerprints(this.#message.type)}" failed:`, error);
+    }
+    this.#send({ disposed: true });
   }
 
   async #construct(): Promise<void> {
     const { module, type, file, args, made, isRestart } = this.#message;
     try {
-      if (findActorType(module, type) === undefined) await importModule(file ?? module);
+      if (findActorType(module, type) === undefined) {
+        actorProcess.isImporting = true;
+        await importModule(file ?? module).finally(() => (actorProcess.isImporting = false));
+      }
       const Type = findActorType(module, type);
       if (Type === undefined)
         throw new Error(
           `the module ${module} ${actorConflictOf(module, type) ?? `does not define the actor "${type}"`}`,
         );
-      const object = new Type(...(await this.#resolve(args))) as Record<string, unknown>;
+      const object = new Type(...(await this.#resolve(args))) as Instance;
       if (isRestart && typeof object.onRestart === "function") await object.onRestart();
       this.#object = object;
-      this.#store.internals.writer.fulfil(refOf(made), true);
+      const traits: ActorTraits = {
+        hasWith: typeof object.with === "function",
+        isDisposable: disposerOf(object) !== undefined,
+      };
+      this.#store.internals.writer.fulfil(refOf(made), traits);
       this.#next();
     } catch (error) {
       rejectResults(this.#store, [refOf(made)], failureOf(error, { task: type, pid: process.pid }));
@@ -102,7 +135,7 @@ export class ActorRunner {
     this.#next();
   }
 
-  async #call(object: Record<string, unknown>, { job, method, args, result }: CallMessage): Promise<void> {
+  async #call(object: Instance, { job, method, args, result }: CallMessage): Promise<void> {
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -118,12 +151,17 @@ export class ActorRunner {
       args: this.#store.internals.refs.borrow(args),
       results: [this.#store.internals.refs.borrow(result)],
       mayRetry: false,
+      // A caller that gives up fails the result first. Its cancellation may still be on the way.
+      mayStart: () => this.#store.internals.node.isPromised(result),
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
-    if ((await runCall(this.#store, call, cancellation)) === "cancelled")
-      rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
+    const outcome = await runCall(this.#store, call, cancellation);
     this.#running.delete(job);
+    if (outcome === "cancelled") {
+      if (this.#object === undefined) return; // The host reports why the actor has stopped.
+      rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
+    }
     this.#report(job);
     this.#next();
   }

@@ -1,6 +1,6 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { startInterval } from "../../base/clock.ts";
-import { proxyCounts } from "../client/actor.ts";
+import { proxyCounts } from "../client/actor-proxy.ts";
 import { PROXY_POLL_MS } from "../timeouts.ts";
 
 /** The number of polls between two forced garbage collections, which grows from `initial` to `max`. */

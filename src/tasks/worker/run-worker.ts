@@ -79,6 +79,7 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   },
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
+  dispose: () => void actor.dispose(),
   taken: message => pool.onTaken(message),
 });
 

@@ -16,7 +16,7 @@ export interface TaskReport {
   failed: number;
   workers: { pid: number; tasks: number; finished: number; rss: number }[];
   tasks: { task: string; state: string; pid: number }[];
-  actors: { type: string; name?: string; pid: number; calls: number; restarts: number }[];
+  actors: { type: string; name?: string; pid: number; calls: number; restarts: number; isOutdated: boolean }[];
 }
 
 export interface ClusterNode {

@@ -90,13 +90,14 @@ function drawReport({ waiting, running, done, failed, workers, tasks: found, act
       ? el("p", {}, "No actors.")
       : table(
           "Actors",
-          ["Class", "Name", "Process", "Calls", "Restarts"],
-          actors.map(({ type, name, pid, calls, restarts }) => [
+          ["Class", "Name", "Process", "Calls", "Restarts", "Note"],
+          actors.map(({ type, name, pid, calls, restarts, isOutdated }) => [
             type,
             name ?? "–",
             String(pid),
             String(calls),
             String(restarts),
+            isOutdated ? "outdated code" : "",
           ]),
         ),
   ];

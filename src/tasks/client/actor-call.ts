@@ -1,0 +1,71 @@
+import { checkOptionsStrict } from "../../base/arguments.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import { whenAborted } from "../../base/race.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { cancelledCall } from "../protocol/failure.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
+import type { PoolClient } from "./client.ts";
+import { checkSignal, normalizeTimeout } from "./submit-options.ts";
+
+/**
+ * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
+ * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
+ *
+ * @example `const options: ActorCallOptions = { timeoutMs: 5000, signal: new AbortController().signal };`
+ */
+export interface ActorCallOptions {
+  /** Maximum time for each call in milliseconds, including its wait behind other calls. Default: no limit. */
+  timeoutMs?: number;
+  /** Cancels the calls when it is aborted. No default. */
+  signal?: AbortSignal;
+}
+
+const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeoutMs: 1, signal: 1 });
+
+/** Returns the validated options. @throws InvalidArgumentError */
+export function checkCallOptions(options: ActorCallOptions | undefined): ActorCallOptions {
+  checkOptionsStrict(options, "{ timeoutMs: 5000 }", CALL_OPTION_NAMES);
+  const { timeoutMs, signal } = options ?? {};
+  checkSignal(signal);
+  return {
+    ...(timeoutMs !== undefined && { timeoutMs: normalizeTimeout(timeoutMs) ?? Infinity }),
+    ...(signal !== undefined && { signal }),
+  };
+}
+
+const cancellations: (() => void)[] = [];
+
+// Newest first. Otherwise aborting a running call could start a queued one that the same signal has cancelled.
+function sendCancellations(): void {
+  for (const cancel of cancellations.splice(0).reverse()) cancel();
+}
+
+/** Sends a call, unless its signal is already aborted, and cancels it if it exceeds the limits. Returns its result. */
+export function callWithin(
+  pool: PoolClient,
+  method: string,
+  { timeoutMs = Infinity, signal }: ActorCallOptions,
+  send: () => ObjectRef,
+): ObjectRef {
+  const { store } = pool;
+  if (signal?.aborted) {
+    const unsent = store.internals.refs.promise();
+    rejectResults(store, [unsent], cancelledCall(method));
+    return unsent;
+  }
+  const result = send();
+  const cancel = (exceededMs?: number) => {
+    // The caller stores the failure itself, because the actor may be blocked, or may ignore its signal.
+    rejectResults(store, [result], cancelledCall(method, 0, exceededMs));
+    if (cancellations.push(() => pool.cancel(result)) === 1) queueMicrotask(sendCancellations);
+  };
+  const unsubscribe = signal && whenAborted(signal, cancel);
+  store
+    .wait([result], { timeoutMs })
+    .then(({ pending }) => pending.length > 0 && cancel(timeoutMs))
+    // An error here, such as a closed store, also reaches whoever reads the result.
+    .catch(ignore)
+    .finally(unsubscribe);
+  return result;
+}

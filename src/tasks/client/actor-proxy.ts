@@ -1,0 +1,140 @@
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { REDUCE } from "../../codec/classes/serializers.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { ActorAddress } from "../protocol/messages.ts";
+import { type ActorCallOptions, callWithin, checkCallOptions } from "./actor-call.ts";
+import type { PoolClient } from "./client.ts";
+import { findPool } from "./current.ts";
+import type { Submitted } from "./task.ts";
+
+/** Identifies an actor in messages. */
+export interface ActorId extends ActorAddress {
+  /** The name of the store that the actor's pool uses. */
+  readonly store?: string;
+  /** An object that every proxy of an unnamed actor holds a ref to. The actor stops when no such ref is left. */
+  readonly token?: ObjectRef;
+  /** True if the actor has a method named `with`, which then takes precedence over the proxy's own. */
+  readonly hasWith?: boolean;
+}
+
+type Method = (...args: never[]) => unknown;
+
+type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
+
+/**
+ * An actor's methods, in the form that returns refs to future results.
+ *
+ * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
+ */
+export type ActorCalls<T> = {
+  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
+    ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
+    : never;
+};
+
+/**
+ * An actor's methods, which return promises. The same methods under `call` return refs.
+ *
+ * @example `const hurried: BoundActor<{ add(by: number): number }> = (await Counter.create()).with({ timeoutMs: 500 });`
+ */
+export type BoundActor<T> = {
+  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
+    ? (...args: Submitted<A>) => Promise<Awaited<R>>
+    : never;
+} & { readonly call: ActorCalls<T> };
+
+/**
+ * A handle to an actor: its methods, and `with`, which applies a timeout or a signal to calls. Disposing of any handle
+ * stops the actor.
+ *
+ * @example
+ * ```ts
+ * await using counter = await Counter.create();
+ * console.log(await counter.add(2)); // 2
+ * console.log(await counter.with({ timeoutMs: 5000 }).add(1)); // 3
+ * ```
+ */
+export type ActorProxy<T> = BoundActor<T> &
+  AsyncDisposable &
+  ("with" extends Methods<T> ? unknown : { with(options: ActorCallOptions): BoundActor<T> });
+
+/** The pool operations that a proxy needs. */
+export interface ProxyPool extends PoolClient {
+  endActor(actor: ActorAddress): Promise<void>;
+}
+
+const poolOf = ({ store, token }: ActorId) => findPool(store, token) as unknown as ProxyPool;
+
+const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
+
+/** The target of an actor proxy. It is a class because the codec recognizes values by class. */
+class Reference {
+  readonly #actor: ActorId;
+  readonly #pool: ProxyPool;
+
+  constructor(actor: ActorId, pool: ProxyPool) {
+    this.#actor = actor;
+    this.#pool = pool;
+  }
+
+  [REDUCE] = () => [actorProxy, [this.#actor]];
+
+  // Without this, string conversion would call the remote `toString` and `valueOf`, which return promises.
+  [Symbol.toPrimitive] = () => `actor ${this.#actor.number}`;
+
+  // A detached actor outlives the connection that found it, and a later connection can still stop it.
+  [Symbol.asyncDispose] = () =>
+    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).endActor(addressOf(this.#actor));
+}
+
+// Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
+function rejectIteration(this: Promise<unknown>): never {
+  this.catch(() => undefined);
+  const advice = "return an array, or use a generator task";
+  throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
+}
+
+/** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
+export const proxyCounts = { created: 0, live: 0 };
+
+const dropped = new FinalizationRegistry(() => proxyCounts.live--);
+
+/** @internal Deserializes an actor proxy. Encoded data refers to this function by name. */
+export function actorProxy(actor: ActorId): object {
+  return createProxy(actor, poolOf(actor));
+}
+
+/** Creates a proxy that calls the actor through `pool`. `limits` apply to each of its calls. */
+export function createProxy(actor: ActorId, pool: ProxyPool, limits?: ActorCallOptions): object {
+  const refMethod =
+    (method: string) =>
+    (...args: readonly unknown[]) => {
+      if (limits === undefined) return pool.callActor(addressOf(actor), method, args, actor.token);
+      return callWithin(pool, method, limits, () => pool.callActor(addressOf(actor), method, args, actor.token));
+    };
+  const promiseMethod =
+    (method: string) =>
+    (...args: readonly unknown[]) =>
+      Object.assign(pool.get(refMethod(method)(...args)), { [Symbol.asyncIterator]: rejectIteration });
+  // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
+  const calls = new Proxy(promiseMethod("call"), {
+    get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),
+  });
+  const reference = new Reference(actor, pool);
+  if (actor.token !== undefined) {
+    proxyCounts.created++;
+    proxyCounts.live++;
+    dropped.register(reference, undefined);
+  }
+  return new Proxy(reference, {
+    get(target, name) {
+      if (name === "call") return calls;
+      if (name === "with" && !actor.hasWith)
+        return (options?: ActorCallOptions) => createProxy(actor, pool, { ...limits, ...checkCallOptions(options) });
+      if (typeof name !== "string") return Reflect.get(target, name);
+      // `await` and JSON.stringify probe for these names, so they must not be treated as remote methods.
+      if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
+      return promiseMethod(name);
+    },
+  });
+}
