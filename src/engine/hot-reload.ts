@@ -32,3 +32,11 @@ export function isOfOtherCopy(value: unknown, prototype: object): boolean {
   const [mark, own] = [markOf(value), markOf(prototype)!];
   return mark?.name === own.name && mark.path !== own.path;
 }
+
+/** Returns state that all reloads of this copy of the package share. Only the first calls `create`. */
+export function keptAcrossReloads<T>(name: string, create: () => T): T {
+  const key = Symbol.for(`plasmid.${name} ${import.meta.path}`);
+  const shared = globalThis as Record<symbol, T | undefined>;
+  shared[key] ??= create();
+  return shared[key];
+}

@@ -114,7 +114,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       }
     });
     this.#leave = enterPool(this);
-    this.#unregister = registerPool(join(directory, store.name), () => this.#host.scheduler.rest());
+    this.#unregister = registerPool(join(directory, store.name), this.#host.scheduler);
   }
 
   /**

@@ -1,12 +1,16 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { type CallSite, callSite } from "../../engine/call-site.ts";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
+import { isOwnName } from "./module-name.ts";
 
 /** Registered classes and functions by module specifier, then by name. `register` uses the module key `null`. */
 const valuesByModule = new Map<string | null, Map<string, Callable>>([[null, new Map()]]);
 const namesByValue = new Map<Callable, Name>();
+/** This package's own functions from every load, because a store kept across `bun --hot` encodes newer values. */
+const ownNames = keptAcrossReloads("names", () => new WeakMap<Callable, Name>());
 /** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
 const classes = new WeakMap<object, Callable>();
 /** Prototypes for which `registeredClass` found no class. */
@@ -135,6 +139,7 @@ export function registerModule(specifier: string, namespace: object): void {
   if (before !== undefined) renameAll(before.values());
   for (const [name, value] of bindings) {
     assignName(value, { name, module: specifier });
+    if (isOwnName(name, specifier)) ownNames.set(value, { name, module: specifier });
   }
 }
 
@@ -157,7 +162,7 @@ export function nameOf(value: Callable): Name | undefined {
 
 /** Like `nameOf`, but ignores the runtime's own classes. */
 export function registeredName(value: Callable): Name | undefined {
-  const name = namesByValue.get(value);
+  const name = namesByValue.get(value) ?? ownNames.get(value);
   if (name !== undefined) return name;
   const former = formerNames.get(value);
   return former !== undefined && findNamed(former, null) !== undefined ? { name: former, module: null } : undefined;

@@ -5,6 +5,7 @@ import { now, sleep } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
 import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
@@ -228,7 +229,7 @@ export class Actor<C extends ActorType> {
   }
 }
 
-const actors = new Definitions<Actor<ActorType>>();
+const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType>>());
 
 /**
  * Defines an actor class. Actor processes import the module, so define it at the top level.

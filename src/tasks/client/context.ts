@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 
 /**
@@ -23,7 +24,7 @@ export interface JobContext extends TaskContext {
   readonly job: number | undefined;
 }
 
-const running = new AsyncLocalStorage<JobContext>();
+const running = keptAcrossReloads("context", () => new AsyncLocalStorage<JobContext>());
 
 /**
  * Returns the context of the current task, or undefined outside a task.

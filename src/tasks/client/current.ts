@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 
@@ -10,7 +11,7 @@ export interface OpenPool {
   openGate(gate: ObjectRef, shouldContinue: boolean): void;
 }
 
-const pools: OpenPool[] = [];
+const pools = keptAcrossReloads("pools", (): OpenPool[] => []);
 
 /** The most recently opened pool that is still open. @throws InvalidArgumentError if there is none */
 export function currentPool(): OpenPool {

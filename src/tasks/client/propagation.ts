@@ -1,6 +1,8 @@
 /** Carries context, such as a trace, from the code that makes a call to the function that the call runs. */
+
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { type TaskContext, taskContext } from "./context.ts";
 
 /**
@@ -27,7 +29,7 @@ export type Captured = readonly (readonly [name: string, value: unknown])[];
  */
 export type ArgumentList = readonly unknown[] & { readonly context?: Captured };
 
-const propagators = new Map<string, ContextPropagator>();
+const propagators = keptAcrossReloads("propagators", () => new Map<string, ContextPropagator>());
 
 /**
  * Carries context from `submit`, `run`, `map` and actor calls into the functions that they run, until the result is

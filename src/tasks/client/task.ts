@@ -3,6 +3,7 @@ import { startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
 import { MAX_RESULTS } from "../protocol/messages.ts";
@@ -269,7 +270,7 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 }
 
-const tasks = new Definitions<Task>();
+const tasks = keptAcrossReloads("tasks", () => new Definitions<Task>());
 
 /** The task functions defined in the current event loop turn, to detect duplicate names. */
 const definedThisTurn = new Map<string, unknown>();

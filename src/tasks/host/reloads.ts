@@ -1,24 +1,23 @@
-interface OpenPool {
-  /** Identifies the evaluation of this module that opened the pool. */
-  readonly load: object;
-  readonly store: string;
-  readonly rest: () => void;
+/** `bun --hot` evaluates all modules again, including this one, without closing the pools that are open. */
+import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+
+interface Workers {
+  /** Replaces each worker once it has finished its current tasks. */
+  replaceWorkers(): void;
+  /** Retires all workers, and starts new ones only on demand. */
+  rest(): void;
 }
 
-/** This thread's open pools. Global, because `bun --hot` reloads all modules without closing the earlier pools. */
-const KEY = Symbol.for(`plasmid.pools ${import.meta.path}`);
-const shared = globalThis as unknown as Record<symbol, Set<OpenPool> | undefined>;
-shared[KEY] ??= new Set();
-const pools = shared[KEY];
-const load = {};
+/** This thread's open pools, with the paths of their stores. */
+const pools = keptAcrossReloads("hosts", () => new Map<Workers, string>());
+const earlier = new WeakSet(pools.keys());
 
-/**
- * Registers an open pool until the returned function is called. If a hot reload opens the same store again, `rest` is
- * called to retire this pool's workers.
- */
-export function registerPool(store: string, rest: () => void): () => void {
-  for (const pool of pools) if (pool.load !== load && pool.store === store) pool.rest();
-  const own = { load, store, rest };
-  pools.add(own);
-  return () => pools.delete(own);
+// The application may keep using these pools, whose workers have imported the old code.
+for (const workers of pools.keys()) workers.replaceWorkers();
+
+/** Registers an open pool until the returned function is called. It supersedes those of earlier loads on its store. */
+export function registerPool(store: string, workers: Workers): () => void {
+  for (const [other, path] of pools) if (earlier.has(other) && path === store) other.rest();
+  pools.set(workers, store);
+  return () => pools.delete(workers);
 }
