@@ -28,7 +28,12 @@ __attribute__((no_sanitize("thread"), noinline, unused)) static bool pm_racy_equ
 static inline void pm_racy_copy(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 	memcpy(to, from, bytes);
 }
+/* Most names are short. Compare those as two overlapping words, which the compiler does without calling memcmp. */
 static inline bool pm_racy_equal(const uint8_t *a, const uint8_t *b, uint64_t bytes) {
+	if (bytes >= 4 && bytes <= 8)
+		return memcmp(a, b, 4) == 0 && memcmp(a + bytes - 4, b + bytes - 4, 4) == 0;
+	if (bytes > 8 && bytes <= 16)
+		return memcmp(a, b, 8) == 0 && memcmp(a + bytes - 8, b + bytes - 8, 8) == 0;
 	return memcmp(a, b, bytes) == 0;
 }
 #endif

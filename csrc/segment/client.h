@@ -163,11 +163,12 @@ typedef struct pm_client_truncation {
 /* The token table; see object/holders/token.h. The store's lock guards all fields except `released`. */
 typedef struct pm_client_tokens {
 	pm_token *chunks[PM_TOKEN_CHUNKS];
-	uint32_t high;     /* the lowest token number that has never been allocated */
-	uint32_t free;     /* head of the free list */
-	uint32_t live;     /* number of tokens that still hold a lease, handle or draft */
-	uint32_t draining; /* head of the list of tokens taken from `released` that still need processing */
-	uint32_t released; /* stack of tokens whose deallocator has run; any thread pushes without a lock */
+	uint32_t high;      /* the lowest token number that has never been allocated */
+	uint32_t free;      /* head of the free list */
+	uint32_t free_tail; /* valid only while the free list is not empty */
+	uint32_t live;      /* number of tokens that still hold a lease, handle or draft */
+	uint32_t draining;  /* head of the list of tokens taken from `released` that still need processing */
+	uint32_t released;  /* stack of tokens whose deallocator has run; any thread pushes without a lock */
 } pm_client_tokens;
 
 /* This process's open stores on the segment. Guarded by pm_registry_mutex. */

@@ -172,12 +172,29 @@ void pm_token_end(pm_client *client, uint32_t token) {
 	}
 }
 
-void pm_token_recycle(pm_client *client, uint32_t token) {
-	pm_token *at = pm_token_at(client, token);
+static void mark_free(pm_token *at, uint32_t next) {
 	PM_ASSERT(at->slot == 0 && at->viewed == 0 && at->kind != PM_TOKEN_FREE);
 	at->kind = PM_TOKEN_FREE;
-	at->next = client->tokens.free;
+	at->next = next;
+}
+
+void pm_token_recycle(pm_client *client, uint32_t token) {
+	mark_free(pm_token_at(client, token), client->tokens.free);
+	if (client->tokens.free == 0)
+		client->tokens.free_tail = token;
 	client->tokens.free = token;
+}
+
+/* Like pm_token_recycle, but appends to the free list. The garbage collector releases thousands of tokens, roughly in
+ * reverse allocation order. Reusing them in that order keeps neighbors together, which the CPU's prefetcher exploits.
+ * Prepending would shuffle them more with each collection, because allocations alternate with batches of releases. */
+static void recycle_last(pm_client *client, uint32_t token) {
+	mark_free(pm_token_at(client, token), 0);
+	if (client->tokens.free == 0)
+		client->tokens.free = token;
+	else
+		pm_token_at(client, client->tokens.free_tail)->next = token;
+	client->tokens.free_tail = token;
 }
 
 void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
@@ -189,8 +206,7 @@ void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
 	pm_token_recycle(client, token);
 }
 
-/* Prefetches the memory needed to end a token. The garbage collector releases tokens in random order, so it is rarely
- * cached. */
+/* Prefetches the memory needed to end a token. It was last used before a garbage collection, so it is rarely cached. */
 static void prefetch_end(const pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	if (at->kind == PM_TOKEN_GROUP)
@@ -218,7 +234,8 @@ static uint32_t end_released(pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	uint32_t ended = at->kind == PM_TOKEN_GROUP && at->slot != 0 ? at->count : 1;
 	end_view(client, token);
-	pm_token_drop(client, token, true);
+	pm_token_end(client, token);
+	recycle_last(client, token);
 	return ended;
 }
 
