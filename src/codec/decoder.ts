@@ -19,6 +19,7 @@ import * as c from "./wire/constants.ts";
 import { isStoredError } from "./wire/errors.ts";
 import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
 import type { StepTable } from "./wire/locate.ts";
+import { isAsciiAt } from "./wire/text.ts";
 
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
@@ -268,7 +269,7 @@ export class Decoder extends BackReferenceReader {
       const size = this.bytes[p]! - c.FIXSTR;
       const guess = recentKeys[previous.next]!;
       let key: string | null;
-      if (size === guess.text.length && p + size < this.end && guess.matchesAt(this.bytes, p + 1)) {
+      if (size === guess.text.length && p + size < this.end && isAsciiAt(guess.text, this.bytes, p + 1)) {
         this.p = p + 1 + size;
         previous = guess;
         key = guess.text;

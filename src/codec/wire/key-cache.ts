@@ -1,4 +1,4 @@
-import { latin1Slice } from "./text.ts";
+import { asciiSlot, isAsciiAt, latin1Slice } from "./text.ts";
 
 /** Longer keys are not cached. */
 const MAX_KEY_BYTES = 31;
@@ -17,13 +17,6 @@ export class Key {
     readonly text: string,
     readonly slot: number,
   ) {}
-
-  /** Whether the bytes at `p` match this key. The caller has already compared the lengths. */
-  matchesAt(bytes: Uint8Array, p: number): boolean {
-    const { text } = this;
-    for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[p + i]) return false;
-    return true;
-  }
 }
 
 /** Cached ASCII keys by hash. A collision overwrites the slot. Unused slots hold the empty key. */
@@ -36,17 +29,10 @@ export const keyHeads: readonly Key[] = Array.from({ length: 16 }, () => new Key
 export function findKey(bytes: Uint8Array, start: number, end: number): Key | null {
   const size = end - start;
   if (size > MAX_KEY_BYTES) return null;
-  let hash = size;
-  let union = 0;
-  for (let i = start; i < end; i++) {
-    const byte = bytes[i]!;
-    union |= byte;
-    hash = (Math.imul(hash, 31) + byte) | 0;
-  }
-  if (union >= 0x80) return null;
-  const slot = (hash ^ (hash >>> 10)) & (SLOTS - 1);
+  const slot = asciiSlot(bytes, start, end, SLOTS);
+  if (slot < 0) return null;
   const known = recentKeys[slot]!;
-  if (known.text.length === size && known.matchesAt(bytes, start)) return known;
+  if (known.text.length === size && isAsciiAt(known.text, bytes, start)) return known;
   const key = new Key(latin1Slice.call(bytes, start, end), slot);
   recentKeys[slot] = key;
   return key;

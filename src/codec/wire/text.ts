@@ -40,24 +40,31 @@ export function readText(bytes: Uint8Array, start: number, end: number): string 
 function readShort(bytes: Uint8Array, start: number, end: number): string | null {
   const size = end - start;
   if (size === 0) return "";
-  let hash = size;
+  const slot = asciiSlot(bytes, start, end, SLOTS);
+  if (slot < 0) return readUtf8(bytes, start, end);
+  const known = recent[slot]!;
+  if (known.length === size && isAsciiAt(known, bytes, start)) return known;
+  const text = latin1Slice.call(bytes, start, end);
+  recent[slot] = text;
+  return text;
+}
+
+/** Hashes bytes `[start, end)` to one of `slots` cache slots, a power of two. Returns -1 if they are not ASCII. */
+export function asciiSlot(bytes: Uint8Array, start: number, end: number, slots: number): number {
+  let hash = end - start;
   let union = 0;
   for (let i = start; i < end; i++) {
     const byte = bytes[i]!;
     union |= byte;
     hash = (Math.imul(hash, 31) + byte) | 0;
   }
-  if (union >= 0x80) return readUtf8(bytes, start, end);
-  const slot = (hash ^ (hash >>> 11)) & (SLOTS - 1);
-  const known = recent[slot]!;
-  if (known.length === size) {
-    let i = 0;
-    while (i < size && known.charCodeAt(i) === bytes[start + i]) i++;
-    if (i === size) return known;
-  }
-  const text = latin1Slice.call(bytes, start, end);
-  recent[slot] = text;
-  return text;
+  return union < 0x80 ? (hash ^ (hash >>> 11)) & (slots - 1) : -1;
+}
+
+/** Whether the bytes at `p` start with the ASCII string `text`. */
+export function isAsciiAt(text: string, bytes: Uint8Array, p: number): boolean {
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[p + i]) return false;
+  return true;
 }
 
 function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
