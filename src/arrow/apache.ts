@@ -1,11 +1,12 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
-import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
-import { describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
+import { parseFormat, Type } from "./format.ts";
+import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
   type Elements,
   type ElementsConstructor,
   emptyArray,
+  nameBuffers,
   type StoredArray,
   type StoredBatch,
   type StoredField,
@@ -111,9 +112,8 @@ export class Apache implements Library {
   }
 
   #type(field: StoredField): LibraryType {
-    const { typeId, signed, bitWidth, precision, scale, unit, timezone, stride, mode, typeIds } = parseFormat(
-      field.format,
-    );
+    const facts = parseFormat(field.format);
+    const { typeId, signed, bitWidth, precision, scale, stride, mode, typeIds } = facts;
     if (field.dictionary !== undefined) {
       const indexes = this.#type({ ...field, dictionary: undefined });
       return this.#create("Dictionary", this.#type(field.dictionary), indexes, null, field.ordered);
@@ -122,15 +122,9 @@ export class Apache implements Library {
     const [child] = children;
     // Constructor arguments by type. Types that are not listed take only their child field, if they have one.
     const args: Record<number, unknown[]> = {
+      ...commonArgs(facts),
       [Type.Int]: [signed, bitWidth],
-      [Type.Float]: [precision],
       [Type.Decimal]: [scale, precision, bitWidth],
-      [Type.Date]: [unit],
-      [Type.Time]: [unit, bitWidth],
-      [Type.Timestamp]: [unit, timezone],
-      [Type.Interval]: [unit],
-      [Type.Duration]: [unit],
-      [Type.FixedSizeBinary]: [stride],
       [Type.FixedSizeList]: [stride, child],
       [Type.Map]: [child, field.keysSorted],
       [Type.Union]: [mode, typeIds, children],
@@ -143,15 +137,12 @@ export class Apache implements Library {
   #data(
     type: LibraryType,
     field: StoredField,
-    { length, nullCount, buffers, children = [], dictionary }: StoredArray,
+    array: StoredArray,
     dictionaries: Map<readonly StoredArray[], object>,
   ): object {
-    const facts = parseFormat(field.format);
-    const [validity, ...rest] = (hasValidity(facts) ? buffers : [null, ...buffers]) as (Elements | null)[];
+    const { length, nullCount, children = [], dictionary } = array;
+    const { validity, typeIds, offsets, values, dataBuffers } = nameBuffers(parseFormat(field.format), array);
     const { ArrayType, OffsetArrayType } = (type.indices ?? type) as unknown as Record<string, ElementsConstructor>;
-    const typeIds = facts.typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
-    const offsets = hasOffsets(facts) ? rest.shift()! : undefined;
-    const values = rest.shift();
     const childData = children.map((child, i) =>
       this.#data(type.children![i]!.type, field.children![i]!, child, dictionaries),
     );
@@ -166,10 +157,10 @@ export class Apache implements Library {
     const parts = [
       offsets && viewAs(OffsetArrayType!, offsets),
       values && viewAs(ArrayType!, values),
-      validity ?? new Uint8Array(0),
+      validity,
       typeIds,
     ];
-    return new this.#arrow.Data(type, 0, length, nullCount, parts, childData, vector, rest) as object;
+    return new this.#arrow.Data(type, 0, length, nullCount, parts, childData, vector, dataBuffers) as object;
   }
 }
 

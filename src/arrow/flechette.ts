@@ -1,10 +1,11 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
-import { hasOffsets, hasValidity, isListView, isView, parseFormat, Type } from "./format.ts";
-import { describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
+import { isView, parseFormat, Type } from "./format.ts";
+import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
   type Elements,
   type ElementsConstructor,
+  nameBuffers,
   type StoredArray,
   type StoredBatch,
   type StoredField,
@@ -149,9 +150,8 @@ export class FlechetteLibrary implements Library {
   }
 
   #type(field: StoredField): LibraryType {
-    const { typeId, signed, bitWidth, precision, scale, unit, timezone, stride, mode, typeIds } = parseFormat(
-      field.format,
-    );
+    const facts = parseFormat(field.format);
+    const { typeId, signed, bitWidth, precision, scale, stride, mode, typeIds } = facts;
     if (field.dictionary !== undefined) {
       const indexes = this.#type({ ...field, dictionary: undefined });
       return this.#create("dictionary", this.#type(field.dictionary), indexes, field.ordered);
@@ -163,50 +163,36 @@ export class FlechetteLibrary implements Library {
       return { typeId, keysSorted: field.keysSorted, children, offsets: Int32Array } as LibraryType;
     // Factory arguments by type. Types that are not listed take only their child fields.
     const args: Record<number, unknown[]> = {
+      ...commonArgs(facts),
       [Type.Int]: [bitWidth, signed],
-      [Type.Float]: [precision],
       [Type.Decimal]: [precision, scale, bitWidth],
-      [Type.Date]: [unit],
-      // Older versions of flechette do not derive the bit width from the unit.
-      [Type.Time]: [unit, bitWidth],
-      [Type.Timestamp]: [unit, timezone],
-      [Type.Interval]: [unit],
-      [Type.Duration]: [unit],
-      [Type.FixedSizeBinary]: [stride],
       [Type.FixedSizeList]: [children[0], stride],
       [Type.Union]: [mode, children, typeIds],
     };
     return this.#create(nameOf(typeId), ...(args[typeId] ?? children));
   }
 
-  #batch(
-    type: LibraryType,
-    field: StoredField,
-    { length, nullCount, buffers, children, dictionary }: StoredArray,
-    dictionaries: Dictionaries,
-  ): Batch {
+  #batch(type: LibraryType, field: StoredField, array: StoredArray, dictionaries: Dictionaries): Batch {
+    const { length, nullCount, children, dictionary } = array;
     const facts = parseFormat(field.format);
     const { typeId } = facts;
-    const [validity, ...rest] = (hasValidity(facts) ? buffers : [null, ...buffers]) as (Elements | null)[];
     const own = (type.indices ?? type) as unknown as { values?: ElementsConstructor; offsets: ElementsConstructor };
-    const typeIds = typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
-    const offsets = hasOffsets(facts) ? viewAs(own.offsets, rest.shift()!) : undefined;
-    const sizes = isListView(facts) ? viewAs(own.offsets, rest.shift()!) : undefined;
-    const data = rest.shift();
+    const { validity, typeIds, offsets, sizes, values: data, dataBuffers } = nameBuffers(facts, array);
     const values = data && viewAs(own.values ?? Uint8Array, data);
     const BatchType = this.#flechette.batchType(type, this.#options, field.metadata) as Constructor;
     // flechette rejects a negative decimal scale, so build the batch with scale 0 and multiply its values by `factor`.
     const factor = typeId === Type.Decimal && facts.scale! < 0 ? 10 ** -facts.scale! : undefined;
     const batch = new BatchType({
-      ...{ length, nullCount, typeIds, offsets, sizes },
+      ...{ length, nullCount, validity, typeIds },
+      offsets: offsets && viewAs(own.offsets, offsets),
+      sizes: sizes && viewAs(own.offsets, sizes),
       type: factor === undefined ? type : { ...type, scale: 0 },
-      validity: validity ?? new Uint8Array(0),
       // Trim the padding of integer arrays: they may hold run ends, and flechette searches the whole array.
       values: typeId === Type.Int && values && values.length > length ? values.subarray(0, length) : values,
       children: field.children?.map((child, i) =>
         this.#batch(type.children![i]!.type, child, children![i]!, dictionaries),
       ),
-      ...(isView(facts) && { data: rest }),
+      ...(isView(facts) && { data: dataBuffers }),
     }) as Batch;
     if (factor !== undefined) {
       const unscaled = batch.value.bind(batch);

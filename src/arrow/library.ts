@@ -57,5 +57,19 @@ function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typ
   return { typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds };
 }
 
+/** Returns the constructor arguments of the types for which both libraries take the same ones, by type id. */
+export function commonArgs({ precision, unit, bitWidth, timezone, stride }: TypeInfo): Record<number, unknown[]> {
+  return {
+    [Type.Float]: [precision],
+    [Type.Date]: [unit],
+    // Older versions of flechette do not derive the bit width from the unit.
+    [Type.Time]: [unit, bitWidth],
+    [Type.Timestamp]: [unit, timezone],
+    [Type.Interval]: [unit],
+    [Type.Duration]: [unit],
+    [Type.FixedSizeBinary]: [stride],
+  };
+}
+
 /** Maps each type id to its name. apache-arrow and flechette name their type constructors after these names. */
 export const TYPE_NAMES = new Map<number, string>(Object.entries(Type).map(([name, id]) => [id, name]));

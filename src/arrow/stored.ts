@@ -1,5 +1,5 @@
 import { hasBit } from "./bits.ts";
-import { bufferCount, hasValidity, parseFormat } from "./format.ts";
+import { bufferCount, hasOffsets, hasValidity, isListView, parseFormat, Type, type TypeInfo } from "./format.ts";
 
 /** The typed arrays of Arrow's buffers. */
 export type Elements =
@@ -66,6 +66,22 @@ export function emptyArray({ format, children, dictionary }: StoredField): Store
     buffers: Array.from({ length: bufferCount(type) }, (_, i) => buffer(i)),
     children: children?.map(emptyArray),
     dictionary: dictionary && [emptyArray(dictionary)],
+  };
+}
+
+type NamedBuffers = Partial<Record<"validity" | "typeIds" | "offsets" | "sizes" | "values", Elements>>;
+
+/** Splits an array's buffers by purpose. `dataBuffers` are those that the values of a view type point into. */
+export function nameBuffers(type: TypeInfo, { buffers }: StoredArray): NamedBuffers & { dataBuffers: Elements[] } {
+  const rest = [...buffers] as Elements[];
+  const nextIf = (isPresent: boolean) => (isPresent ? rest.shift() : undefined);
+  return {
+    validity: nextIf(hasValidity(type)) ?? new Uint8Array(0),
+    typeIds: type.typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined,
+    offsets: nextIf(hasOffsets(type)),
+    sizes: nextIf(isListView(type)),
+    values: rest.shift(),
+    dataBuffers: rest,
   };
 }
 
