@@ -95,3 +95,13 @@ test("each awaited name resolves when its object is put, and the others keep wai
   for (let i = 1; i < 300; i += 2) other.put(i, { name: `later/${i}` });
   await Promise.all(gets);
 });
+
+test.each(["a draft ", "made by a draft of mine", "x".repeat(512)])("advice depends on what has the name: %#", name => {
+  const store = freshStore();
+  const put = () => store.put(1, { name, pin: true });
+  using draft = store.allocate(Uint8Array, 8, { name });
+  expect(put).toThrow("Seal or abort the draft");
+  draft.abort();
+  put();
+  expect(put).toThrow("replace: true");
+});

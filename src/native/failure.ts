@@ -2,7 +2,7 @@ import * as errors from "../base/errors.ts";
 import { Code } from "./code.ts";
 import { symbols } from "./symbols.ts";
 
-type ErrorClass = new (what: string, context?: errors.FailureContext) => errors.StoreError;
+type ErrorClass = new (what: string, context?: errors.FailureContext, advice?: string) => errors.StoreError;
 
 /** Maps each error code that has no class of its own to the code whose class it uses. */
 const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY" };
@@ -33,22 +33,17 @@ const WITHOUT_DETAIL = new Set<number>([
   Code.DRAFT_BUSY,
 ]);
 
-/** Advice for system errors, keyed by the errno that appears in the core's error message. */
-const ADVICE: readonly [errno: string, advice: string][] = [
-  ["(errno 24)", "Each store uses five file descriptors: close some, or raise the limit with ulimit -n."],
-  ["(errno 27)", "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
-  ["(errno 30)", "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
+/** Advice for causes that share an error code. The core distinguishes them only in its detail message. */
+const ADVICE: readonly [code: number, detail: RegExp, advice: string][] = [
+  [Code.NAME_TAKEN, /^a draft /, "Seal or abort the draft, or wait until its process has exited."],
+  [
+    Code.SYSTEM,
+    /\(errno 24\)/,
+    "Each store uses five file descriptors: close some, or raise the limit with ulimit -n.",
+  ],
+  [Code.SYSTEM, /\(errno 27\)/, "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
+  [Code.SYSTEM, /\(errno 30\)/, "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
 ];
-
-/** Returns an error with advice specific to the core's detail message, or undefined if there is no such advice. */
-function knownFailure(code: number, detail: string, context: errors.FailureContext): errors.StoreError | undefined {
-  if (code === Code.NAME_TAKEN && detail.includes(" by a draft ")) {
-    const advice = "Seal or abort the draft, or wait until its process has exited.";
-    return new errors.NameTakenError(detail, context, advice);
-  }
-  const advice = code === Code.SYSTEM ? ADVICE.find(([errno]) => detail.includes(errno))?.[1] : undefined;
-  return advice === undefined ? undefined : new errors.SystemError(detail, context, advice);
-}
 
 /**
  * Builds the error for a negative result code.
@@ -63,10 +58,8 @@ export function failure(
   const core = symbols();
   const detail = detailed ? String(core.plasmid_detail()) : "";
   const Class = classOf(String(core.plasmid_error_name(code)));
-  return (
-    knownFailure(code, detail, context) ??
-    new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context)
-  );
+  const advice = ADVICE.find(([known, pattern]) => known === code && pattern.test(detail))?.[2];
+  return new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context, advice);
 }
 
 /** Whether a write failed for lack of heap space, table slots or file system space. */
