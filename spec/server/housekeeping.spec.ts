@@ -112,12 +112,13 @@ test("the server checks its stores periodically, reports a fault, and repairs it
   log.write = (event, details) => event === "check failed" && faults.push(details);
   await using server = await TestServer.start({ "check-every": "0.2" }, log);
   using store = Store.open("main", { directory: server.directory });
-  // Without the large object, 77 would also be the number of granules, which is only a hint.
-  store.put(new Uint8Array(100_000), { name: "large", pin: true });
-  for (let i = 1; i < 77; i++) store.put(i, { name: `${i}`, pin: true });
-  damageCount(server.directory, store, 77);
+  // Only the count of names may be 47. The unnamed object changes the counts of objects and granules. With 64 names or
+  // more, the bucket count would match too, and a smaller bucket count is valid if the dropped buckets are empty.
+  store.put(new Uint8Array(100_000), { pin: true });
+  for (let i = 0; i < 47; i++) store.put(i, { name: `${i}`, pin: true });
+  damageCount(server.directory, store, 47);
   await until("the log has the fault", () => faults.length > 0);
-  expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("does not hold the expected 77 names") }]);
+  expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("does not hold the expected 39 names") }]);
   store.internals.verify();
 }, 60_000);
 
@@ -161,7 +162,7 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   worker.onmessage = ({ data }) => reports.push(data);
   const settings = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
   worker.postMessage({ configs: ["bad", "good"].map(name => ({ store: name, ...settings })) } satisfies Command);
-  worker.postMessage({ id: 7, request: { store: "good", evict: "missing" } } satisfies Command);
+  worker.postMessage({ id: 7, store: "good", evict: "missing" } satisfies Command);
   await until("both are reported", () => reports.length === 2);
   expect(reports).toEqual([
     { delayed: { store: "bad", reason: expect.stringContaining("too short for a store") } },

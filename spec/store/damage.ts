@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync, readSync, writeSync } from "node:fs"
 import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
 
-/** Damages a count in the superblock: turns a bit of the first word with this value, behind the first lines. */
+/** Damages a count in the superblock: flips bit 3 of the first word that has this value, from byte 256 on. */
 export function damageCount(directory: string, store: Store, value: number): void {
   const file = openSync(join(directory, `${encodeURIComponent(store.name)}.plasmid`), "r+");
   const page = new Uint32Array(1024);

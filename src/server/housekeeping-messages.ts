@@ -16,14 +16,16 @@ export interface Listing {
 }
 
 /** Work offloaded from an HTTP request: evicting an object by name or ref, listing objects, or probing the lock. */
-export type HousekeepingRequest = { store: string; evict: string } | Listing | { store: string };
+export type HousekeepingRequest = { store: string; evict: string } | Listing | { store: string; probe: true };
 
 /** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
   configs: { configs: StoreConfig[] };
   sweep: { sweep: Sweep };
   thresholds: { thresholds: SpillThresholds };
-  request: { id: number; request: HousekeepingRequest };
+  evict: { id: number; store: string; evict: string };
+  list: { id: number } & Listing;
+  probe: { id: number; store: string; probe: true };
   /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }

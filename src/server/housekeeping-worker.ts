@@ -8,7 +8,7 @@ import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
-import type { Commands, HousekeepingRequest, Report, Sweep } from "./housekeeping-messages.ts";
+import type { Commands, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";
@@ -60,21 +60,21 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-async function run(id: number, request: HousekeepingRequest): Promise<void> {
+/** Runs a request's work on its store, and reports the result. `work` returns a page of objects as JSON, or nothing. */
+async function run(
+  request: { id: number; store: string; memory?: SharedArrayBuffer },
+  work: (store: Store, signal: AbortSignal) => Promise<string> | undefined,
+): Promise<void> {
+  const { id } = request;
   const cancelled = new AbortController();
   running.set(id, cancelled);
   try {
     // Fail if the served store was destroyed. Otherwise `Store.open` could open an unrelated store with the same name.
     housekeepers.get(request.store)?.requireStore();
     using store = Store.open(request.store, { directory, mustExist: true });
-    if ("list" in request) {
-      reportPage(id, await listObjects(store, new URLSearchParams(request.list), cancelled.signal), request.memory);
-      return;
-    }
-    // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
-    if ("evict" in request) store.internals.server.evict(parseTarget(ObjectRef, request.evict));
-    else store.stats();
-    report({ id });
+    const page = work(store, cancelled.signal);
+    if (page === undefined) report({ id });
+    else reportPage(id, await page, request.memory);
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);
     report({ id, error: { status, code, message } });
@@ -92,7 +92,10 @@ const dispatch = dispatcher<Commands>({
   thresholds: ({ thresholds }) => {
     for (const housekeeper of housekeepers.values()) housekeeper.setThresholds(thresholds);
   },
-  request: ({ id, request }) => void run(id, request),
+  list: request => run(request, (store, signal) => listObjects(store, new URLSearchParams(request.list), signal)),
+  // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
+  evict: request => run(request, store => void store.internals.server.evict(parseTarget(ObjectRef, request.evict))),
+  probe: request => run(request, store => void store.stats()),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });
 

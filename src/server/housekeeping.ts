@@ -103,7 +103,7 @@ export class Housekeeping {
 
   /** Checks that a store's lock is available, by acquiring and releasing it. @throws HttpError */
   async probe(store: string): Promise<void> {
-    await this.#run({ store });
+    await this.#run({ store, probe: true });
   }
 
   stop(): void {
@@ -118,7 +118,7 @@ export class Housekeeping {
     const id = ++this.#lastId;
     const result = Promise.withResolvers<Body | undefined>();
     this.#pending.set(id, result);
-    this.#worker.postMessage({ id, request } satisfies Command);
+    this.#worker.postMessage({ id, ...request } satisfies Command);
     const cancel = () => this.#pending.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Command);
     if (signal?.aborted) cancel();
     else signal?.addEventListener("abort", cancel);
