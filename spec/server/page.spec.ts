@@ -11,7 +11,7 @@ import { SECRET, TestNode } from "../cluster/cluster.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../support/directory.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { Counter, fail, sleep } from "../tasks/defined.ts";
+import { Counter, fail, gated } from "../tasks/defined.ts";
 import { TestServer } from "./client.ts";
 
 const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
@@ -324,18 +324,21 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
   test("shows workers, actors and a chart of the latest tasks", async () => {
     await using opened = await open({}, READ);
     const { page, faults } = opened;
-    const running = sleep.submit(3000);
+    using folder = temporaryFolder("page-gate");
+    const gate = join(folder.path, "open");
+    const running = gated.submit(gate, "done");
     fail.submit("<b>no</b>");
     await page.getByRole("link", { name: "Tasks" }).click();
-    await page.getByRole("cell", { name: "sleep" }).waitFor();
+    await page.getByRole("cell", { name: "gated" }).waitFor();
     await page.getByRole("cell", { name: "<i>visits</i>" }).waitFor();
+    writeFileSync(gate, "");
     await pool!.get(running);
     await page.getByLabel(/^The last 10 seconds: 2 tasks in 1 worker/).waitFor();
     await page.getByText("2, 1 of them failed").waitFor();
     const saved = page.waitForEvent("download");
     await page.getByRole("button", { name: "Save the trace" }).click();
     const trace = JSON.parse(readFileSync(await (await saved).path(), "utf8"));
-    expect(trace.map(({ name }: { name: string }) => name)).toEqual(["sleep", "fail"]);
+    expect(trace.map(({ name }: { name: string }) => name)).toEqual(["gated", "fail"]);
     expect(faults).toEqual([]);
   }, 60_000);
 
