@@ -64,7 +64,6 @@ export class Checksum {
   value = 0;
 
   add(bytes: Uint8Array): void {
-    // `crc32` accepts at most 4 GiB, so callers must not pass more at a time.
     this.value = crc32(bytes, this.value);
   }
 }
