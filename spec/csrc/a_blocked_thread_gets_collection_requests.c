@@ -61,7 +61,7 @@ static void what_was_asked_before_counts(const char *name, plasmid_store *store)
 	CHECK(plasmid_collection_asked(late) == 0);
 	CHECK(block(other, 30000) == 1);
 	CHECK(block(other, 0) == PLASMID_E_TIMED_OUT);
-	/* An existing object comes first, because the collection can wait. */
+	/* An available object takes priority over a pending collection request. */
 	plasmid_item item = {.name = (uint64_t)(uintptr_t)NAME, .name_bytes = sizeof NAME};
 	WELL(plasmid_put_many(store, &item, 1));
 	CHECK(block(other, 30000) == 0);

@@ -1,10 +1,11 @@
-/* An object counts as bound exactly while its name leads to it. Two names with one hash are both read without the lock. */
+/* An object counts as bound exactly while its name resolves to it. Two names with the same hash can both be read
+ * without the lock. */
 #include "support.h"
 
 #include "object/table/name_index.h"
 #include "segment/lock.h"
 
-#define TRIED (1u << 19) /* names; about 32 pairs of them have one hash */
+#define TRIED (1u << 19) /* names; about 32 pairs of them collide */
 #define LABEL_BYTES 8u
 
 static plasmid_ref put(plasmid_store *store, const char *name, uint32_t flags) {

@@ -1,5 +1,6 @@
-/* In a store with checksums, every sealed object has one, however it was made. A changed byte of a payload is found by a check and by a spill, which
- * quarantine the object, unless its bytes are also on disk or on another node. Shared structures may change. */
+/* In a store with checksums, every sealed object has one, however it was created. Checks and spills detect a corrupted
+ * payload byte and quarantine the object, unless it has a copy on disk or on another node. Shared structures may
+ * change. */
 #include <fcntl.h>
 
 #include "object/table/payload_sum.h"
@@ -76,7 +77,7 @@ static uint32_t open_structure(plasmid_store *store, plasmid_structure *structur
 	return (uint32_t)token;
 }
 
-/* Makes an object in every way. Each gets a checksum, which finds a changed byte. */
+/* Creates objects by every method. Each gets a checksum that detects a corrupted byte. */
 static void every_object_has_a_checksum(plasmid_store *store) {
 	plasmid_ref refs[16];
 	uint32_t count = 0, token;
@@ -98,7 +99,7 @@ static void every_object_has_a_checksum(plasmid_store *store) {
 	memset(plasmid_exchange_of(store)->data, 5, 33);
 	WELL(plasmid_fulfil(store, REF(refs[count]), 33));
 	count++;
-	/* An object that is put in place of an evicted one has its slot, but a checksum of its own. */
+	/* An object that reuses an evicted object's slot gets its own checksum. */
 	for (uint32_t i = 0; i < 5000; i++)
 		WELL(plasmid_forget(store, (uint32_t)plasmid_put_small(store, 300)));
 	for (uint32_t i = 0; i < count; i++) {
@@ -108,7 +109,7 @@ static void every_object_has_a_checksum(plasmid_store *store) {
 		damage(store, refs[i], offset);
 		CHECK(check_all(store, false, &check, &row) == 1);
 		CHECK(memcmp(&row.ref, &refs[i], sizeof row.ref) == 0 && row.state == PLASMID_SEALED);
-		damage(store, refs[i], offset); /* the byte is right again */
+		damage(store, refs[i], offset); /* flips the byte back */
 		CHECK(check_all(store, false, &check, &row) == 0 && check.unchecked == 0);
 	}
 }
@@ -157,7 +158,7 @@ static void a_spill_verifies(plasmid_store *store) {
 	WELL(plasmid_spill(store, CAPACITY));
 	CHECK(plasmid_state(store, REF(worse)) == PLASMID_E_LOST && stats_of(store).quarantined_total == before + 2);
 	check_number(store, good, 70, 3000);
-	/* Its file still has the right bytes. */
+	/* Its spill file is still intact. */
 	check_number(store, restored, 73, 3000);
 	damage(store, restored, 9000);
 	CHECK(check_all(store, true, &check, &row) == 1 && row.state == PLASMID_SPILLED);
@@ -183,7 +184,7 @@ static void a_structure_may_change(plasmid_store *store) {
 	WELL(plasmid_free(store, REF(structure.ref)));
 }
 
-/* A process that opened the store without checksums computes them, too, once another one has asked for them. */
+/* A process that opened the store without checksums also computes them once another process has enabled them. */
 static void the_store_has_them_for_all(void) {
 	plasmid_payload_check check = {.bytes = 0};
 	plasmid_object_row row;

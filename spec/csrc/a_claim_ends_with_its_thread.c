@@ -1,5 +1,5 @@
-/* Permits belong to at most as many threads as there are permits. They go on in the order of arrival, and when their owner ends: with a
- * call, with its store, or by SIGKILL. */
+/* No more threads hold permits than there are permits. Permits are granted in arrival order, and are released by a
+ * call, by closing the store, or when their owner is killed. */
 #include <signal.h>
 
 #include "support.h"
@@ -71,7 +71,7 @@ static void the_first_waiter_is_next(void) {
 		CHECK(parties[i + 1].token > parties[i].token);
 	}
 	CHECK(plasmid_claim_awaited(parties[MOST - 1].store, parties[MOST - 1].structure, parties[MOST - 1].row) == 0);
-	/* A close ends a claim. */
+	/* Closing the store releases its claims. */
 	WELL(plasmid_close(parties[MOST - 1].store));
 	CHECK(claim(&other, 7, 1, 1, 0));
 	WELL(plasmid_check(other.store));
@@ -95,7 +95,7 @@ static void permits_are_counted(void) {
 		WELL(plasmid_close(parties[i].store));
 }
 
-/* It takes the lock again although another thread waits, but not for long. */
+/* A thread may reacquire the lock ahead of a waiter, but only for a short time. */
 static void a_turn_ends(void) {
 	party one = join(), other = join();
 	uint32_t times = 0;
@@ -113,7 +113,7 @@ static void a_turn_ends(void) {
 	WELL(plasmid_close(other.store));
 }
 
-/* The first waiter is a stopped process, and the owner ends without a release. */
+/* The first waiter is a stopped process, and the owner exits without releasing. */
 static void a_stopped_waiter_is_passed_over(void) {
 	party owner = join(), stopped = join(), other = join();
 	CHECK(claim(&owner, 0, 1, 1, 0));

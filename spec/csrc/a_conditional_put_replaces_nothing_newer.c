@@ -1,4 +1,5 @@
-/* A put with a condition replaces only the object that the caller has seen, and only while a shared word has not grown. */
+/* A conditional put replaces only the object that the caller has seen, and only while a shared word has not
+ * increased. */
 #include "support.h"
 
 #define WORD 3u
@@ -33,7 +34,7 @@ static int32_t put_if(uint32_t bytes, uint64_t most, plasmid_ref owner, plasmid_
 	return put(bytes, ref);
 }
 
-/* Large objects are copied without the lock, so they take another way. */
+/* Large objects are copied without the lock, so they take a different code path. */
 static void check(uint32_t bytes) {
 	plasmid_ref none = {0}, first, second, refused;
 	words[WORD] = 7;
@@ -43,7 +44,7 @@ static void check(uint32_t bytes) {
 	CHECK(plasmid_is_bound(store, REF(first)) == 1);
 	WELL(put_if(bytes, 7, first, &second));
 	CHECK(put_if(bytes, 7, first, &refused) == PLASMID_E_NAME_TAKEN);
-	/* The condition was for one put. */
+	/* The condition applied to one put only. */
 	WELL(put(bytes, &first));
 	WELL(plasmid_free(store, REF(first)));
 	WELL(plasmid_put_if(store, structure, WORD, 7, 1, REF(second)));

@@ -1,5 +1,5 @@
-/* Messages of a killed process come again, unless its program had taken them. Its place as a sender, or as a receiver of a channel that fans out,
- * holds up nobody. Senders that wait go on in the order of arrival. */
+/* A killed process's messages are redelivered, unless its application had taken them. A dead sender, or a dead receiver
+ * of a fan-out channel, blocks nobody. Waiting senders proceed in arrival order. */
 #include <signal.h>
 
 #include "support.h"
@@ -55,7 +55,8 @@ static int32_t receive(party *one, uint32_t limit) {
 	return plasmid_channel_receive(one->store, one->channel, one->row, limit, 1);
 }
 
-/* Returns the byte of a message that was received, and changes its state by PLASMID_MESSAGE_TAKEN or _LEASED. Messages of one byte take 56. */
+/* Returns the byte of a received message, and marks it PLASMID_MESSAGE_TAKEN or _LEASED. A one-byte message occupies 56
+ * bytes. */
 static uint8_t give(party *one, uint32_t index, uint32_t change) {
 	const plasmid_message *message =
 			(const plasmid_message *)(plasmid_exchange_of(one->store)->data + index * (sizeof *message + 8));
@@ -69,7 +70,7 @@ static uint32_t length(party *one) {
 	return ((const plasmid_channel_state *)plasmid_exchange_of(one->store)->data)->length;
 }
 
-/* Lets a process join the channel and do something, and kills it. */
+/* Starts a process that joins the channel and performs an action, then kills it. */
 static void kill_after(uint32_t mode, void (*act)(party *)) {
 	int pipes[2], status;
 	uint8_t byte = 0;
@@ -145,7 +146,7 @@ static void senders_go_on_in_order(void) {
 		join(&senders[i], 1);
 		CHECK(send_byte(&senders[i], 100 + i) == 0);
 	}
-	/* The first sender in the line is dead: a reap ends its place. */
+	/* The first sender in the queue is dead: reaping removes it. */
 	WELL(plasmid_reap(other.store));
 	join(&receiver, 0);
 	for (uint8_t i = 0; i < 3; i++) {

@@ -48,7 +48,7 @@ static void rebuild(plasmid_store *store) {
 	WELL(plasmid_check(store));
 }
 
-/* The bytes of an aborted draft are not free until its view has ended. */
+/* An aborted draft's bytes are not freed until its view is released. */
 static void aborted(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name);

@@ -1,4 +1,5 @@
-/* A call that fails, or a process that dies in a call, takes nothing from others: not the lock, not a name, and no cached object. */
+/* A failed call, or a process that dies during a call, costs other clients nothing: not the lock, a name, or a cached
+ * object. */
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -63,7 +64,7 @@ static void a_dead_ones_lock_is_never_given_on_as_it_is(void) {
 	plasmid_store *store = open_store(name);
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
-	wait_ms(20); /* the notifier thread looks at the record once, and sleeps */
+	wait_ms(20); /* the notifier thread checks the record once, then sleeps */
 	pm_store(&client->super->lock, pm_lock_word(5, 0));
 	pm_store(&record->epoch, record->epoch + 1);
 	CHECK(plasmid_put_small(store, 3) == PLASMID_E_CLOSED);
@@ -138,7 +139,7 @@ static void *hold_the_lock(void *argument) {
 	return NULL;
 }
 
-/* A put releases the lock while it copies the bytes. Another thread then takes the lock, and keeps it for too long. */
+/* A put releases the lock while it copies the bytes. Another thread then takes the lock and holds it too long. */
 static void a_put_that_finds_the_lock_taken_leaves_nothing(void) {
 	const char *name = fresh_name();
 	plasmid_options options = {.capacity = 96u << 20, .lock_timeout_ms = 50};

@@ -5,8 +5,8 @@
 #include "segment/client.h"
 
 #define OBJECTS 20u
-#define BATCH 100u     /* flips that a child does */
-#define BATCH_LIMIT 60 /* seconds for all of them */
+#define BATCH 100u     /* flips per child process */
+#define BATCH_LIMIT 60 /* seconds per batch */
 
 static plasmid_store *store;
 static plasmid_ref refs[OBJECTS];
@@ -76,7 +76,7 @@ static void fill(void) {
 static void turn(uint64_t *random) {
 	uint8_t *base = store->client->base;
 	uint64_t end = store->client->plan.heap_at, at;
-	/* The flip hits a word that is not zero, because most of the tables is not used yet. */
+	/* Flip a bit in a nonzero word, because most of the table space is still unused. */
 	do
 		at = roll(random) % end;
 	while (base[at] == 0 && roll(random) % 64 != 0);
@@ -107,7 +107,7 @@ static void look(uint32_t i) {
 	plasmid_release(NULL, (void *)(uintptr_t)row->context);
 }
 
-/* The bits flip in the tables, so every payload is right. */
+/* Bits flip only in the tables, so every payload is intact. */
 static void check_payloads(void) {
 	plasmid_payload_check check = {.bytes = 0};
 	plasmid_object_row row;
@@ -166,7 +166,7 @@ static void use(uint64_t *random) {
 		WELL(r);
 }
 
-/* If the store was refused, its own folder with files may be left. */
+/* If the store was rejected, its spill directory may remain. */
 static void remove_folder(const char *folder) {
 	char command[256];
 	snprintf(command, sizeof command, "rm -r '%s'", folder);

@@ -1,5 +1,5 @@
-/* A follower of a name learns that another object has it, and that none has it any more: by a replacement, a free, or an eviction. The object
- * itself tells without the lock whether it still has its name. */
+/* A follower is notified when its name is rebound, and when it is unbound by a replacement, free or eviction. Whether
+ * an object still has its name can be checked without the lock. */
 #include <poll.h>
 #include <stdbool.h>
 #include <unistd.h>
@@ -17,7 +17,7 @@ static plasmid_store *open_store(const char *name) {
 	return store;
 }
 
-/* Puts an object that nothing keeps. */
+/* Puts an unreferenced object. */
 static plasmid_ref put(plasmid_store *store, const char *name, uint64_t bytes) {
 	static uint8_t zeros[CAPACITY];
 	plasmid_span span = {.address = (uint64_t)(uintptr_t)zeros, .bytes = bytes};
@@ -72,13 +72,13 @@ int main(void) {
 	plasmid_ref third = put(writer, "model", 400);
 	CHECK(woken(store) && watch(store, &third) == SAME);
 	WELL(plasmid_lookup_done(store));
-	/* Without a look in between, which would count as a use. */
+	/* Without reading it in between, which would count as a use. */
 	for (int i = 0; i < 1000; i++)
 		put(writer, NULL, 10000);
 	CHECK(plasmid_is_bound(store, REF(third)) == 0);
 	CHECK(woken(store) && watch(store, &third) == UNBOUND);
 
-	/* An object without a name, and refs to nothing. */
+	/* An unnamed object, and refs to missing objects. */
 	plasmid_ref nameless = put(writer, NULL, 100), wrong = {.slot = UINT32_MAX};
 	CHECK(plasmid_is_bound(store, REF(nameless)) == 0 && plasmid_is_bound(store, REF(none)) == 0);
 	CHECK(plasmid_is_bound(store, REF(wrong)) == 0);

@@ -1,5 +1,5 @@
-/* The views of a process end in its forked child: an access ends the child with a message, and the child gets no other memory there. It can open
- * the store itself. */
+/* A forked child does not inherit views: an access terminates it with a message, and no other memory is mapped at their
+ * addresses. It can open the store itself. */
 #include <signal.h>
 #include <sys/mman.h>
 
@@ -63,7 +63,7 @@ static void opens_the_store(void) {
 	plasmid_store *own = open_store();
 	plasmid_buffer_row again = lease(own);
 	CHECK(first_byte(&again) == 7 && again.address != view.address);
-	plasmid_release(NULL, (void *)(uintptr_t)view.context); /* as a collector does that knows nothing of the fork */
+	plasmid_release(NULL, (void *)(uintptr_t)view.context); /* like a garbage collector that is unaware of the fork */
 	plasmid_release(NULL, (void *)(uintptr_t)again.context);
 	WELL(plasmid_close(own));
 	_exit(0);

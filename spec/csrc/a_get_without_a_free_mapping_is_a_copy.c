@@ -19,7 +19,7 @@ typedef struct view {
 
 typedef int32_t lease_call(plasmid_store *, uint32_t, uint32_t, uint32_t, uint32_t, uint32_t);
 
-static char name[64]; /* fresh_name gives the same memory each time */
+static char name[64]; /* fresh_name reuses its buffer */
 static plasmid_store *store;
 static view views[VIEWS_MOST];
 
@@ -147,7 +147,7 @@ static void no_mapping_is_left(plasmid_ref ref) {
 	let_go(copy);
 }
 
-/* Mapping the file again at the end of a view also needs a mapping. */
+/* Remapping the file when a view is released also needs a mapping. */
 static void no_mapping_is_left_at_the_end(plasmid_ref ref) {
 	uint32_t turned, before = mappings(&turned);
 	view v;
@@ -168,7 +168,7 @@ static void no_mapping_is_left_at_the_end(plasmid_ref ref) {
 	nothing_is_left(before);
 }
 
-/* This runs in its own process, because the write cannot continue, and the process must end. */
+/* Runs in a separate process, because the write cannot complete and must terminate the process. */
 static void no_mapping_is_left_for_the_write(void) {
 	plasmid_options options = {.capacity = 1u << 20};
 	const char *theirs = fresh_name();

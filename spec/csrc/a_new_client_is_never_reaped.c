@@ -1,5 +1,5 @@
-/* A process takes the client slot of one that detached or died, or opens a store that another process is ending. No process mistakes the new
- * client for the old one. */
+/* A process takes over the client slot of one that detached or died, or opens a store that another process is closing.
+ * No process mistakes the new client for the old one. */
 #include <signal.h>
 
 #include "support.h"
@@ -35,7 +35,7 @@ static void await(int from) {
 	CHECK(read(from, &byte, 1) == 1);
 }
 
-/* Keeps the lock for a while, like a stopped owner. */
+/* Holds the lock for a while, like a stopped owner. */
 static pid_t holder(const char *name, int *pipes) {
 	CHECK(pipe(pipes) == 0);
 	pid_t child = fork();

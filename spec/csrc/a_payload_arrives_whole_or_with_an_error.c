@@ -1,5 +1,5 @@
-/* A node sends payloads of any size and in any encoding. It damages, cuts, delays and extends responses. A transfer ends with
- * the right bytes, or with an error and the number of right chunks, from which another transfer continues. */
+/* A node sends payloads of any size and encoding, and corrupts, truncates, delays and extends its responses. A transfer
+ * yields either the correct bytes, or an error and the number of valid chunks, from which another transfer resumes. */
 #include <sys/resource.h>
 
 #include "node.h"
@@ -65,7 +65,7 @@ static void a_wrong_checksum_ends_the_transfer_before_its_chunk(void) {
 		}
 }
 
-/* At each position around the border, and at some in the head. */
+/* At each offset around the boundary, and at some in the headers. */
 static void an_early_end_leaves_whole_chunks(void) {
 	uint64_t head = strlen("HTTP/1.1 200 OK\r\nContent-Length: 3150081\r\n\r\n");
 	for (int64_t at = -20; at < 20; at += scaled(100) == 100 ? 1 : 5) {
@@ -166,7 +166,7 @@ static void a_connection_serves_many_requests(void) {
 		CHECK(receive(how, 100, 0, 0) == (how.error == NULL ? 0 : PLASMID_E_TRANSFER));
 	}
 	CHECK(node_count(&server, &server.accepted) == accepted);
-	/* The node closes the kept connection each time, at once or when the next request arrives. */
+	/* The node closes the keep-alive connection each time, immediately or when the next request arrives. */
 	how = right();
 	how.bytes = 100;
 	how.closes = true;
@@ -189,7 +189,7 @@ static void a_missing_node_is_unavailable(void) {
 	CHECK(state.bytes == 0 && state.status == 0);
 }
 
-/* No connection is kept, and no other socket can be opened. */
+/* There is no pooled connection, and no new socket can be opened. */
 static void without_descriptors_there_is_an_error(void) {
 	static int taken[4096];
 	struct rlimit before, fewer;

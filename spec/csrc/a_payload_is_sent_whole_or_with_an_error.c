@@ -1,5 +1,6 @@
-/* Threads send payloads on connections of the program, in the form in which a node receives them. Connections end, stall and are
- * closed at any time, and the store's file becomes shorter. The other side never gets a wrong chunk with a right checksum. */
+/* Threads send payloads over the application's connections, in the format that nodes receive. Connections drop, stall
+ * and are closed at any time, and the store's file is truncated. The receiver never gets a corrupt chunk with a valid
+ * checksum. */
 #include <fcntl.h>
 
 #include "node.h"
@@ -34,7 +35,7 @@ static pair connected(bool six) {
 	it.own = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	CHECK(it.own >= 0 && getsockname(it.other, (struct sockaddr *)&near, &length) == 0);
 	close(listener);
-	/* The port has the same place for both families. */
+	/* The port is at the same offset in both address families. */
 	it.own_port = ntohs(any->sin6_port);
 	it.port = ntohs(((struct sockaddr_in6 *)&near)->sin6_port);
 	return it;
@@ -65,7 +66,7 @@ static int32_t begin_whole(plasmid_store *store, pair on, uint64_t *sums, uint32
 	return begin_send(store, on, "127.0.0.1", &all, 1, sums, 0, idle_ms);
 }
 
-/* Returns how the order has ended, and closes it. */
+/* Returns the transfer's result, and closes it. */
 static int32_t end_send(plasmid_store *store, int32_t order, uint64_t *sent) {
 	int32_t r;
 	CHECK(order > 0);
@@ -75,11 +76,11 @@ static int32_t end_send(plasmid_store *store, int32_t order, uint64_t *sent) {
 	return r;
 }
 
-/* Receives the payload on a thread, as far as it comes. */
+/* Receives as much of the payload as arrives, on a separate thread. */
 typedef struct reader {
 	pthread_t thread;
 	int socket;
-	uint64_t from, bytes, right; /* the payload is right up to here */
+	uint64_t from, bytes, right; /* the payload is valid up to this offset */
 } reader;
 
 static bool read_all(int socket, void *to, uint64_t bytes) {
@@ -95,7 +96,7 @@ static void *read_payload(void *argument) {
 		if (!read_all(it->socket, chunk, bytes))
 			break;
 		WELL(plasmid_checksum(chunk, bytes, &expected));
-		/* The program itself sends the last one. */
+		/* The application sends the last one itself. */
 		if (bytes < rest && (!read_all(it->socket, &sum, 8) || sum != expected))
 			break;
 		bool right = memcmp(chunk, payload + it->right, bytes) == 0;
@@ -214,7 +215,7 @@ static void a_lost_or_silent_node_ends_the_order(void) {
 	WELL(plasmid_close(store));
 }
 
-/* After the end of an order, its memory can have other contents, which are never sent. */
+/* Once a transfer has finished, its memory may be overwritten, and the new contents are never sent. */
 static void nothing_is_read_after_the_end(void) {
 	uint64_t seed = 9;
 	uint8_t *copy = malloc(PAYLOAD);
@@ -245,7 +246,7 @@ static void nothing_is_read_after_the_end(void) {
 	free(copy);
 }
 
-#ifndef __SANITIZE_THREAD__ /* it takes the new mapping of a truncated file for a race with its readers */
+#ifndef __SANITIZE_THREAD__ /* TSan reports remapping a truncated file as a race with its readers */
 static void a_truncated_store_confirms_no_chunk(void) {
 	for (uint32_t turn = 0; turn < scaled(40) + 4; turn++) {
 		plasmid_store *store;
@@ -285,7 +286,7 @@ static void a_truncated_store_confirms_no_chunk(void) {
 }
 #endif
 
-/* The connection ends with the parent's descriptors, and not with those of its child. */
+/* The connection closes with the parent's descriptors, not with the child's. */
 static void a_forked_child_keeps_no_connection(void) {
 	plasmid_store *store = open_for_receiving();
 	uint64_t sums[CHUNKS] = {0}, sent;

@@ -1,5 +1,5 @@
-/* Other code in the process closes a descriptor of the store, and another file gets its number. The core never touches that file, the store
- * continues to work, and no process takes this one for dead. */
+/* Other code in the process closes one of the store's descriptors, and another file reuses its number. The core never
+ * touches that file, the store keeps working, and no process mistakes this one for dead. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -56,7 +56,7 @@ static void put_large(plasmid_store *store, uint8_t fill) {
 	plasmid_buffer_row row = *(const plasmid_buffer_row *)(uintptr_t)plasmid_exchange_of(store)->rows;
 	volatile uint8_t *view = (volatile uint8_t *)(uintptr_t)row.address;
 	CHECK(view[0] == fill && view[LARGE - 1] == fill);
-	view[5] = (uint8_t)(fill + 1); /* gives this process pages of its own, by a mapping of the file */
+	view[5] = (uint8_t)(fill + 1); /* maps the file to give this process private pages */
 	CHECK(view[5] == (uint8_t)(fill + 1) && view[6] == fill);
 	plasmid_release(NULL, (void *)(uintptr_t)row.context);
 	WELL(plasmid_drain(store));
@@ -152,8 +152,9 @@ static void no_wake_goes_through_a_strangers_socket(void) {
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
-/* If the core cannot find the file again, only the calls that need a descriptor fail. Returns false if a thread of the core has
- * looked at the file before its descriptors were replaced: another file has its name then, so the store counts as destroyed. */
+/* If the core cannot reopen the file, only calls that need a descriptor fail. Returns false if a core thread checked
+ * the file before its descriptors were replaced: another file has its path by then, so the store counts as
+ * destroyed. */
 static bool a_store_that_was_moved_away_is_an_error(void) {
 	char path[256], away[300];
 	strcpy(name, fresh_name());
@@ -168,7 +169,7 @@ static bool a_store_that_was_moved_away_is_an_error(void) {
 	CHECK(other >= 0);
 	for (int i = 0; i < 3; i++)
 		CHECK(dup2(victim, numbers[i]) >= 0);
-	wait_ms(5); /* a look that has begun */
+	wait_ms(5); /* lets a check in progress finish */
 	bool seen = pm_load(&client->super->destroyed) != 0;
 	static uint8_t bytes[LARGE];
 	plasmid_span span = {.address = (uint64_t)(uintptr_t)bytes, .bytes = sizeof bytes};

@@ -23,7 +23,7 @@ static plasmid_store *open_store(const char *name, uint32_t lock_timeout_ms) {
 	return store;
 }
 
-/* Another process that has the store's lock from `begin` on, until it is killed. */
+/* Another process that holds the store's lock from `begin` until it is killed. */
 typedef struct holder {
 	pid_t pid;
 	int begin[2], begun[2];

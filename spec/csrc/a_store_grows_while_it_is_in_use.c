@@ -1,5 +1,6 @@
-/* A store gets more capacity while other processes have views, drafts and waiting puts. Each of them finds all objects, and uses the new
- * space. A death in the middle, a damaged mark and a truncation afterwards have no other effects than in a store that did not grow. */
+/* A store grows while other processes have views, drafts and waiting puts. Each of them finds all objects and uses the
+ * new space. A crash during the resize, a corrupt capacity field and a later truncation have the same effects as in a
+ * store that never grew. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -67,7 +68,7 @@ static uint64_t length_of(const char *name) {
 	return (uint64_t)info.st_size;
 }
 
-/* Runs `what` in a process of its own, and waits for its normal end. */
+/* Runs `what` in a separate process, and waits for it to exit normally. */
 static void in_child(void (*what)(const char *name), const char *name) {
 	int status;
 	pid_t pid = fork_beside_threads();
@@ -116,7 +117,7 @@ static void others_find_what_is_in_the_new_part(void) {
 	end_store(store, name);
 }
 
-/* A process reads an object behind the old end before it has taken the lock again. */
+/* A process reads an object beyond the old end of the heap before it has taken the lock again. */
 static void reads_need_no_new_capacity(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name, MIB);
@@ -190,7 +191,7 @@ static void the_table_grows_with_the_heap(void) {
 	end_store(store, name);
 }
 
-/* A process with a limit on its address space has mapped only the heap of that time. */
+/* A process with an address space limit has mapped only the heap's size at the time it opened the store. */
 static void a_limited_process_prevents_growth(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name, MIB);
@@ -238,7 +239,7 @@ static void make_within_a_limit(const char *name) {
 	end_store(store, name);
 }
 
-/* The tables of a store that can grow would be longer than this process may make a file. */
+/* The tables of a growable store would exceed this process's file size limit. */
 static void a_limit_on_files_prevents_growth(void) {
 	in_child(make_within_a_limit, fresh_name());
 }
@@ -255,7 +256,7 @@ static void a_damaged_mark_is_corrected(void) {
 	for (uint32_t bit = 0; bit < 64; bit++) {
 		*word = right ^ 1ull << bit;
 		CHECK(stats_of(store).capacity == 8 * MIB && *word == right);
-		/* A process that opens the store knows only the first capacity. */
+		/* A process that opens the store knows only the initial capacity. */
 		*word = right ^ 1ull << bit;
 		pm_capacity_set(store->client, MIB);
 		CHECK(stats_of(store).capacity == 8 * MIB && *word == right);
@@ -264,7 +265,7 @@ static void a_damaged_mark_is_corrected(void) {
 	end_store(store, name);
 }
 
-/* The mappings go on behind the end of the file. A damaged entry that leads there costs its own object. */
+/* The mappings extend past the end of the file. A corrupt entry that points there loses only its own object. */
 static void an_entry_behind_the_file_is_lost(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name, MIB);
@@ -286,7 +287,7 @@ static void an_entry_behind_the_file_is_lost(void) {
 	end_store(store, name);
 }
 
-/* A process died after it made the file longer, and before it published the capacity. */
+/* A process died after extending the file, but before publishing the capacity. */
 static void a_file_that_is_too_long_is_used(void) {
 	const char *name = fresh_name();
 	char path[256];

@@ -8,7 +8,7 @@ static plasmid_store *store, *other;
 static plasmid_ref ref;
 static int armed;
 
-/* Opens the structure, sets all of its bytes, and closes it. Returns its first byte from before. */
+/* Opens the structure, sets all of its bytes, and closes it. Returns the previous value of its first byte. */
 static uint8_t change(plasmid_store *by, uint8_t value) {
 	plasmid_structure structure = {.bytes = 8192, .flags = PLASMID_ITEM_PIN_NAME};
 	memcpy(plasmid_exchange_of(by)->name, "\xffXspill", 7);
@@ -53,7 +53,7 @@ int main(void) {
 	CHECK(armed == 0);
 	CHECK(change(store, 3) == 2);
 
-	/* One that nobody opens meanwhile goes to disk and comes back. */
+	/* A structure that nobody opens meanwhile is spilled and restored. */
 	WELL(plasmid_evict(store, REF(ref)));
 	CHECK(plasmid_peek(store, REF(ref)) == PLASMID_E_SPILLED && change(store, 4) == 3);
 	WELL(plasmid_check(store));

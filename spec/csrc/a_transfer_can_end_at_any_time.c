@@ -1,5 +1,5 @@
-/* Several threads receive payloads at once. They cancel transfers at any time, close their stores, and truncate the file that
- * the payload goes to. After the end of an order, nothing writes to its memory. */
+/* Several threads receive payloads concurrently. They cancel transfers at any time, close their stores, and truncate
+ * the destination file. Once a transfer has finished, nothing writes to its memory. */
 #include "node.h"
 
 #define PAYLOAD (2u * CHUNK + 99u)
@@ -37,7 +37,7 @@ static void there_are_so_many_orders_and_no_more(void) {
 		to[i] = allocate();
 	for (; begun < MAX_ORDERS; begun++)
 		CHECK((orders[begun] = begin_receive(store, &server, &to[begun], 1, 0, 0)) > 0);
-	/* The first end of an order wakes everybody who was refused. */
+	/* The first transfer to finish wakes all callers that were rejected. */
 	if (begin_receive(other, &server, &to[begun], 1, 0, 0) == 0) {
 		CHECK(plasmid_receive_poll(other, (uint32_t)orders[0], &state) == PLASMID_E_INVALID);
 		CHECK(end_receive(store, orders[ended], &state) == 0);
@@ -57,7 +57,7 @@ static void there_are_so_many_orders_and_no_more(void) {
 	WELL(plasmid_close(store));
 }
 
-/* Fails if anything was written after the end of the order. */
+/* Fails if anything was written after the transfer finished. */
 static void expect_untouched(const plasmid_span *to, uint64_t *seed) {
 	memset(memory_of(to), 0xee, PAYLOAD);
 	if (roll(seed) % 4 == 0)
@@ -89,7 +89,7 @@ static void *cancel_often(void *argument) {
 				expect_untouched(&to[j], &seed);
 			}
 		}
-		/* The last ones end with the store. */
+		/* Closing the store cancels the remaining transfers. */
 		for (uint32_t j = 0; j < 3; j++)
 			CHECK(begin_receive(store, &server, &to[j], 1, 0, 0) >= 0);
 		if (turn % 2 == 0)
@@ -112,7 +112,7 @@ static void nothing_is_written_after_the_end(void) {
 		pthread_join(threads[i], NULL);
 }
 
-/* The end does not wait for the node. */
+/* Cancelling does not wait for the node. */
 static void a_silent_node_delays_no_end(void) {
 	plasmid_span to[MAX_ORDERS];
 	for (uint32_t j = 0; j < MAX_ORDERS; j++)
@@ -183,8 +183,8 @@ static void orders_end_with_their_thread(void) {
 		free(memory_of(&to[i]));
 }
 
-#ifndef __SANITIZE_THREAD__ /* it takes the new mapping of a truncated file for a race with its readers */
-/* The payload goes to a draft, and the store's file becomes shorter meanwhile. */
+#ifndef __SANITIZE_THREAD__ /* TSan reports remapping a truncated file as a race with its readers */
+/* The payload is written to a draft while the store's file is truncated. */
 static void a_truncated_store_ends_the_transfer(void) {
 	answer how = right();
 	how.slice = 100000;
@@ -219,7 +219,7 @@ static void a_truncated_store_ends_the_transfer(void) {
 }
 #endif
 
-/* A child has no transfers of its parent, and can begin its own. */
+/* A child inherits no transfers, and can start its own. */
 static void a_forked_child_receives_for_itself(void) {
 	plasmid_store *store = open_for_receiving();
 	plasmid_received state;

@@ -15,7 +15,7 @@
 
 static char folder[128];
 
-/* Mounts a small file system for this process. False: the system does not allow it. */
+/* Mounts a small file system for this process. Returns false if that is not permitted. */
 static bool mounted(void) {
 	snprintf(folder, sizeof folder, "/tmp/plasmid-trimmed-%d", (int)getpid());
 	CHECK(mkdir(folder, 0700) == 0);

@@ -131,7 +131,7 @@ static void *wait_long(void *argument) {
 	int32_t r;
 	do
 		r = plasmid_block_name(store, 1, 1000 * SECONDS);
-	while (r == 0); /* the call that meets the missing part may read zeros */
+	while (r == 0); /* the call that hits the truncated part may read zeros */
 	CHECK(r == PLASMID_E_DESTROYED || r == PLASMID_E_LOCK_TIMEOUT);
 	plasmid_close(store);
 	return NULL;
@@ -147,7 +147,7 @@ static int process(int said) {
 	return 0;
 }
 
-/* Lengths at which something different is missing: all, a table, the heap or a part of it. */
+/* Lengths that cut off different parts: everything, a table, the heap, or part of it. */
 static off_t length(uint64_t *seed, off_t whole) {
 	uint32_t way = roll(seed) % 4;
 	if (way == 0)

@@ -1,5 +1,5 @@
-/* A wake socket receives only datagrams that begin with its key. Its name is public, but all other datagrams are dropped. An empty one is, too,
- * because a reader would take it for the end of the stream. */
+/* A wake socket's name is public, but it accepts only datagrams that start with its key. Empty datagrams are dropped
+ * too, because a reader would mistake them for the end of the stream. */
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>

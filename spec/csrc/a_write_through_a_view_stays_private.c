@@ -67,14 +67,14 @@ static void write_together(plasmid_store *store, uintptr_t self, uint32_t object
 	pthread_barrier_wait(&gate);
 }
 
-/* Each thread takes its own views, writes to some of them, and ends them in any order. */
+/* Each thread takes its own views, writes to some, and releases them in random order. */
 static void write_alone(plasmid_store *store, uint64_t *seed) {
 	view held[8] = {0};
 	uint8_t mark[8], object[8];
 	for (uint32_t i = 0; i < scaled(4000); i++) {
 		uint32_t n = roll(seed) % 8;
 		if (held[n].at != NULL) {
-			/* It may share its pages with other threads' views of the same get, so they all write the same there. */
+			/* The view may share pages with other threads' views from the same get, so all threads write the same values. */
 			CHECK(value(held[n], 4096) == mark[n] || value(held[n], 4096) == 55);
 			release_view(held[n]);
 			held[n].at = NULL;

@@ -13,7 +13,7 @@
 #define SMALL_WORDS 40u
 
 static spilling s;
-static uint32_t over; /* the workers have ended */
+static uint32_t over; /* set once the workers have finished */
 static plasmid_ref shared[SHARED];
 
 static void fill_small(plasmid_exchange *exchange, uint32_t seed) {
@@ -93,12 +93,13 @@ static void *look_around(void *argument) {
 	return NULL;
 }
 
-/* Pauses at least as long as the work since `from_ms` took. Under the sanitizer, it would leave the workers no time with the lock. */
+/* Pauses at least as long as the work since `from_ms` took. Otherwise the workers would starve for the lock under the
+ * sanitizer. */
 static void rest(uint64_t from_ms, uint32_t least_ms) {
 	wait_ms(least_ms + (uint32_t)(pm_monotonic_ms() - from_ms));
 }
 
-/* As after a death under the lock: the next call rebuilds all that is derived. */
+/* Simulates a death under the lock: the next call rebuilds all derived data. */
 static void *rebuild(void *unused) {
 	(void)unused;
 	plasmid_store *store = spilling_open(&s);

@@ -1,4 +1,4 @@
-/* The objects that contain an object are found, each once, also if they have more refs than one call reads. */
+/* Every container of an object is found exactly once, even if it has more refs than one call reads. */
 #include "support.h"
 
 #define MANY 30000u

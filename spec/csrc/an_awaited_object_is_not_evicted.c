@@ -123,7 +123,7 @@ static void a_note_counts_for_a_while(plasmid_store *producer, plasmid_store *st
 	WELL(plasmid_lookup_done(store));
 }
 
-/* An awaited object that is larger than half of the store stays while others can go. */
+/* An awaited object larger than half of the store is not evicted while other objects can be. */
 static void a_large_one_goes_last(plasmid_store *producer, plasmid_store *store) {
 	CHECK(plasmid_watch_name(store, set_name(store, "large")) == 1);
 	put(producer, "large", CAPACITY / 8 * 5);
@@ -135,7 +135,7 @@ static void a_large_one_goes_last(plasmid_store *producer, plasmid_store *store)
 	CHECK(!there(store, "large"));
 }
 
-/* If nothing else can go, awaited objects keep at most half of the store. */
+/* If nothing else is evictable, awaited objects retain at most half of the store. */
 static void it_takes_half_at_most(plasmid_store *producer, plasmid_store *store) {
 	CHECK(plasmid_watch_name(store, set_name(store, "large")) == 1);
 	put(producer, "large", CAPACITY / 8 * 5);
@@ -145,7 +145,7 @@ static void it_takes_half_at_most(plasmid_store *producer, plasmid_store *store)
 	WELL(plasmid_lookup_done(store));
 }
 
-/* The notifier thread closes a store that the program has dropped, and ends its wait. */
+/* The notifier thread closes a store that the application has dropped, and cancels its wait. */
 static void a_dropped_store_waits_no_longer(const char *name, const pm_client *client) {
 	const uint32_t *waiting = &client->records[client->slot].waiting;
 	uint32_t before = pm_load(waiting);

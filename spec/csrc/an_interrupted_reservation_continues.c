@@ -10,7 +10,7 @@
 #include "platform/file.h"
 
 #define BYTES (40u << 20)
-#define BETWEEN_SIGNALS 300000 /* bytes that the kernel reserves from one signal to the next */
+#define BETWEEN_SIGNALS 300000 /* bytes that the kernel reserves between two signals */
 
 enum system {
 	INTERRUPTED,

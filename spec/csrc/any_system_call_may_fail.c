@@ -170,7 +170,7 @@ static void fail_each_call_of_open(bool fresh, int error) {
 	}
 }
 
-/* With too few descriptors, or after any failure, a store that ends with its last close leaves no file. */
+/* After any failure, such as too few descriptors, a store with the last-close lifetime leaves no file behind. */
 static void an_open_that_fails_leaves_no_store(void) {
 	struct rlimit before, few;
 	CHECK(getrlimit(RLIMIT_NOFILE, &before) == 0);
@@ -199,7 +199,8 @@ static void an_open_that_fails_leaves_no_store(void) {
 	options.flags = 0;
 }
 
-/* The shell that runs the test may leak descriptors. They would leave gaps, and the test limits the greatest number of a descriptor. */
+/* The shell that runs the test may leak descriptors. They would leave gaps, and the test limits the highest descriptor
+ * number. */
 static void close_leaked_descriptors(void) {
 	DIR *folder = opendir("/proc/self/fd");
 	CHECK(folder != NULL);

@@ -1,5 +1,5 @@
-/* A checksum depends neither on the registers that the processor has, nor on the pieces in which the bytes arrive. Files and other machines
- * contain it, so it is also compared with a naive computation. */
+/* A checksum depends neither on the CPU's register width nor on how the input is split. It is stored in files and sent
+ * to other machines, so it is also compared with a naive implementation. */
 #include "base/checksum.h"
 #include "support.h"
 
@@ -11,7 +11,7 @@ static uint64_t mixed(uint64_t all, uint64_t word) {
 }
 
 static uint64_t naive(const uint8_t *bytes, uint32_t count) {
-	static const int columns[8] = {0, 2, 1, 3, 4, 6, 5, 7}; /* in the order in which the end mixes them */
+	static const int columns[8] = {0, 2, 1, 3, 4, 6, 5, 7}; /* in the order in which finalization mixes them */
 	uint64_t first[8] = {0}, second[8] = {0}, all = mixed(0, count + 1);
 	for (uint32_t step = 0; step < count; step += 32)
 		for (uint32_t column = 0; column < 8; column++) {
@@ -51,7 +51,7 @@ int main(void) {
 		CHECK(in_pieces(from, count, 1, &seed) == expected);
 		CHECK(in_pieces(from, count, 60, &seed) == expected);
 	}
-	/* The greatest sums of a chunk. */
+	/* The maximum sums of a chunk. */
 	uint8_t *chunk = malloc(PLASMID_CHUNK_BYTES);
 	CHECK(chunk != NULL);
 	memset(chunk, 255, PLASMID_CHUNK_BYTES);

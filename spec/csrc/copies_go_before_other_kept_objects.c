@@ -1,5 +1,5 @@
-/* When a store is full, copies of objects that other nodes have as well become promised again, before a put fails and before any object is
- * written to disk. A copy with views stays. The refs to the others stay valid, and the next reader fetches their bytes. */
+/* In a full store, copies of objects that other nodes also have revert to promised before a put fails or any object is
+ * spilled. Copies with views stay. Refs to the dropped copies remain valid, and the next reader fetches their bytes. */
 #include "promised.h"
 #include "spilling.h"
 
@@ -9,7 +9,7 @@
 static plasmid_ref copies[COPIES], inner;
 static uint32_t tokens[COPIES];
 
-/* Receives copies with handles. The first contains another one, which nothing else keeps. */
+/* Receives copies with handles. The first contains another object that nothing else retains. */
 static void receive_copies(plasmid_store *store) {
 	uint32_t token;
 	inner = promise(store, 99, ELSEWHERE, &token);
@@ -60,7 +60,7 @@ static void without_a_disk(void) {
 	CHECK(count_promised(store) == COPIES - 1 && view[COPY_BYTES - 1] == 3);
 	for (uint32_t i = 0; i < count; i++)
 		CHECK(state_of(store, refs[i]) == PLASMID_SEALED);
-	/* Nothing kept the object in the first copy but that copy. */
+	/* Only the first copy retained the object that it contained. */
 	CHECK(plasmid_state(store, REF(inner)) == PLASMID_E_LOST);
 	CHECK(plasmid_watch(store, REF(copies[0])) == 1);
 	WELL(plasmid_free(store, REF(refs[0])));
@@ -85,7 +85,7 @@ static void with_a_disk(void) {
 	for (uint32_t i = 0; i < 60; i++)
 		put_number(store, number++, 10000, 0, NULL, 0);
 	CHECK(stats_of(store).spilled_total > 0);
-	/* One that came back goes first again. */
+	/* A copy that was fetched again is again dropped first. */
 	WELL(plasmid_forget(store, receive(store, copies[5], 1000, 5, NULL, 0)));
 	uint64_t spilled = stats_of(store).spilled_total;
 	CHECK(plasmid_spill(store, 500) == 1);

@@ -1,7 +1,8 @@
-/* A process dies at each failpoint of each operation. Another opens the store, and dies at each failpoint of the recovery. A third finds every
- * sealed object unchanged, and nothing else of the dead processes but their pins. The checker finds no fault, and the store works.
+/* A process dies at each failpoint of each operation. A second one opens the store, and dies at each failpoint of the
+ * recovery. A third finds every sealed object unchanged, and nothing else left by the dead processes except their pins.
+ * The checker finds no fault, and the store works.
  *
- * Only debug builds have failpoints. Other builds skip the test, and print that. */
+ * Only debug builds have failpoints. Other builds report the test as skipped. */
 #include <errno.h>
 #include <signal.h>
 
@@ -65,7 +66,7 @@ static void put_and_drop(plasmid_store *store, uint32_t bytes, uint32_t times) {
 	}
 }
 
-/* Promises an object that this process makes itself. A third of the drafts is aborted. */
+/* Promises an object that this process creates itself. A third of the drafts are aborted. */
 static void keep_a_promise(plasmid_store *store, uint32_t number) {
 	uint32_t token;
 	plasmid_ref ref = promise(store, number, 0, &token);

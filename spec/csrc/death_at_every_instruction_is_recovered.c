@@ -15,7 +15,7 @@
 #include "object/structures/structure.h"
 
 #define MOST 160
-#define SURVIVOR 0u /* records are taken from the first on */
+#define SURVIVOR 0u /* client records are allocated in order */
 #define MAX_POINTS 4000u
 
 /* ---- the content of a store ------------------------------------------------------------------------ */
@@ -68,7 +68,7 @@ static uint32_t pins_of(const segment_view *view, uint32_t slot) {
 	return pins;
 }
 
-/* Promised objects count without their bytes, too: the survivor keeps them. */
+/* Promised objects count even without their bytes, because the survivor retains them. */
 static void take_picture(const segment_view *view, picture *out) {
 	out->count = 0;
 	for (uint32_t slot = 1; slot <= view->super->entries_reserved; slot++) {
@@ -101,7 +101,7 @@ static uint32_t token;
 
 static plasmid_options options;
 static bool told;     /* the survivor is subscribed to all events */
-static bool promises; /* the survivor is a server, and keeps promised objects */
+static bool promises; /* the survivor is a server, and retains promised objects */
 
 static void open_store(void) {
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
@@ -147,7 +147,7 @@ static uint32_t fetch(uint32_t number, uint32_t bytes, const plasmid_ref *refs, 
 	return receive(store, row_of(number, 0).ref, bytes, (uint8_t)bytes, refs, count);
 }
 
-/* Keeps two promised objects, and a copy that contains the first of them. */
+/* Retains two promised objects, and a copy that contains the first. */
 static void keep_promises(void) {
 	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
 	for (uint32_t i = 1; i <= 3; i++)
@@ -249,7 +249,7 @@ static void do_end_weak(void) {
 	CHECK(plasmid_end_weak_pins(store, PLASMID_SHORT_OF_SLOTS) == 1);
 }
 
-/* The pin that was made last. */
+/* The most recent pin. */
 static void do_adopt(void) {
 	const plasmid_ref pin = plasmid_exchange_of(store)->ref;
 	WELL(plasmid_adopt(store, REF(target), pin.slot, pin.id[0], pin.id[1]));
@@ -283,7 +283,7 @@ static void begin_leased(void) {
 	token = (uint32_t)((plasmid_buffer_row *)(uintptr_t)plasmid_exchange_of(store)->rows)[0].context;
 }
 
-/* Fills the table with cache, so that each put takes the slot of another object. */
+/* Fills the table with evictable objects, so that each put reuses a slot. */
 static void begin_full(void) {
 	open_store();
 	for (uint32_t i = 0; i < 70; i++) {
@@ -310,7 +310,7 @@ static void begin_before_preallocation(void) {
 		do_put_small();
 }
 
-/* Holes of several sizes between kept objects. */
+/* Holes of several sizes between retained objects. */
 static void begin_ragged(void) {
 	open_store();
 	uint32_t tokens[20];
@@ -342,7 +342,7 @@ static void do_unsubscribe(void) {
 	WELL(plasmid_unsubscribe(store, 1));
 }
 
-/* A client has used up its quota. Other clients have older cache. */
+/* One client has used up its quota. Other clients have older evictable objects. */
 static void begin_quota(void) {
 	options.quota = 20 * PM_GRANULE;
 	open_store();
@@ -462,7 +462,7 @@ static plasmid_ref put_room(uint32_t bytes) {
 	return plasmid_exchange_of(store)->ref;
 }
 
-/* Fills the store with objects. Only views keep two of them, and one more object fits only if both are removed. */
+/* Fills the store. Two objects are retained only by views, and one more object fits only if both are removed. */
 static void begin_viewed(void) {
 	open_store();
 	put_room(700000);
@@ -502,7 +502,8 @@ static void die_putting(void) {
 	do_put_container();
 }
 
-/* Long work lets others in twice: one that has given up its sleep, and one that was woken but never comes. */
+/* A long operation yields the lock twice: to a waiter that has stopped sleeping, and to one that is woken but never
+ * takes it. */
 static void do_give_turns(void) {
 	pm_client *client = store->client;
 	WELL(pm_lock(client));
@@ -643,7 +644,7 @@ static void begin_receiver(void) {
 static void do_fetch(void) {
 	CHECK(plasmid_channel_receive(store, token, receiver, 2, 1) == 2);
 }
-/* Gives the first message to the program: see PLASMID_MESSAGE_TAKEN. */
+/* Hands the first message to the application: see PLASMID_MESSAGE_TAKEN. */
 static uint32_t give_first(uint32_t change) {
 	const plasmid_message *message = (const plasmid_message *)plasmid_exchange_of(store)->data;
 	int32_t r;
@@ -699,7 +700,7 @@ static void receive_messages(uint32_t first, uint32_t least, uint32_t most) {
 	WELL(plasmid_close(store));
 	store = examiner;
 }
-/* Nobody else received the messages of a channel that fans out, so they end with the receiver. */
+/* No other receiver got the messages of the fan-out channel, so they are dropped with the receiver. */
 static void look_for_none(void) {
 	channel_mode = PLASMID_CHANNEL_FANOUT;
 	plasmid_store *examiner = store;
@@ -801,7 +802,7 @@ static void do_request(void) {
 static void do_fail(void) {
 	WELL(plasmid_fail(store, REF(target), PLASMID_E_LOST));
 }
-/* An object that the dead client was to make is lost with it, so the operation begins with the promise. */
+/* An object that the dead client had promised is lost with it, so the operation starts with the promise. */
 static void do_redirect(void) {
 	plasmid_home home = {.node = ELSEWHERE, .slot = 77};
 	plasmid_ref own = promise(store, 9, 0, &token);
@@ -828,13 +829,13 @@ typedef struct operation {
 	const char *what;
 	void (*prepare)(void), (*act)(void);
 	void (*dead)(void);        /* the operation of a client that died before */
-	uint32_t changes;          /* after how many changes under the lock; 0: when it paused */
+	uint32_t changes;          /* number of changes under the lock before it died; 0: when it paused */
 	uint32_t max_objects, mib; /* of the store, if not the smallest */
 	bool told;                 /* the survivor is subscribed to events */
-	bool promises;             /* the survivor keeps promised objects */
+	bool promises;             /* the survivor retains promised objects */
 	bool sums;                 /* the store has checksums */
 	bool repeats;              /* see is_stepped */
-	void (*look)(void);        /* checks more after the death */
+	void (*look)(void);        /* additional checks after the death */
 } operation;
 
 static const operation OPERATIONS[] = {
@@ -990,7 +991,7 @@ static void nothing_of_the_dead(const segment_view *view, uint32_t self) {
 	}
 }
 
-/* Counts the events in the ring that report the object's seal, or its end. */
+/* Counts the events in the ring that report the object's seal or removal. */
 static uint32_t times_told(const segment_view *view, const object *of, bool end) {
 	const pm_event *events = (const pm_event *)(view->base + view->super->plan.events_at);
 	uint32_t times = 0;
@@ -1098,7 +1099,7 @@ static void examine(const char *image, int survivor, const picture *before, int 
 
 /* ---- stepping ---------------------------------------------------------------------------------------- */
 
-static uint32_t living = SURVIVOR; /* whose byte is held in an image */
+static uint32_t living = SURVIVOR; /* the client whose lock byte is held in an image */
 
 static void stepped(void) {
 	if (now_stepped->prepare != NULL)
@@ -1199,7 +1200,7 @@ static void between(const findings *all, uint32_t points, const picture *before,
 	}
 }
 
-/* Starts a client that has leases and handles, or that has the lock and has made so many changes. */
+/* Starts a client that has leases and handles, or that holds the lock and has made the given number of changes. */
 static pid_t bring_near_death(const operation *what) {
 	segment_view view;
 	shadow last = {0};

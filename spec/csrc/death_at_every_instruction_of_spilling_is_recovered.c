@@ -22,7 +22,7 @@ static struct shared {
 	bool may_go[OBJECTS];
 } * shared;
 static uint32_t *values; /* of the object that is larger than the heap */
-static int32_t drafted;  /* its draft */
+static int32_t drafted;  /* the draft of that object */
 
 /* ---- operations ------------------------------------------------------------------------------------ */
 
@@ -31,7 +31,7 @@ static void make(uint32_t number, uint32_t words, int named, uint32_t contains) 
 	shared->refs[number] = put_number(store, number, words, named, &shared->refs[number - contains], contains);
 }
 
-/* Small ones, one in pages, with names and references and without. */
+/* Small and page-aligned objects, with and without names and references. */
 static void initialize(void) {
 	store = spilling_open(&s);
 	for (uint32_t i = 0; i < 6; i++)
@@ -198,11 +198,11 @@ static void do_compact(void) {
 typedef struct operation {
 	const char *what;
 	void (*prepare)(void), (*act)(void);
-	bool unsure;  /* object 5: there, or not */
+	bool unsure;  /* object 5 may or may not exist */
 	bool sums;    /* the store has checksums */
 	bool repeats; /* see is_stepped */
 	uint32_t
-			changes; /* if not 0, the process dies after so many changes under the lock, and the test steps through the recovery */
+			changes; /* if not 0, the process dies after this many changes under the lock, and the test steps through the recovery */
 } operation;
 
 static const operation OPERATIONS[] = {

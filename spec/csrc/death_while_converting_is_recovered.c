@@ -65,7 +65,7 @@ ssize_t __wrap_pwrite(int fd, const void *from, size_t bytes, off_t at) {
 	return -1;
 }
 
-/* ---- the kept store ------------------------------------------------------------------------------- */
+/* ---- the saved store ------------------------------------------------------------------------------ */
 
 typedef struct image {
 	const char *name;
@@ -115,7 +115,7 @@ static bool is_as_it_was(const image *it) {
 
 /* ---- the expected contents ------------------------------------------------------------------------ */
 
-/* Every object of the kept store that something keeps is in the open one: the same slot, id, pins, name and bytes. */
+/* Every retained object of the saved store is in the opened one, with the same slot, id, pins, name and bytes. */
 static void check_objects(const image *it, const pm_client *client) {
 	const pm5_superblock *old = (const pm5_superblock *)(const void *)it->bytes;
 	const pm5_entry *entries = (const pm5_entry *)(const void *)(it->bytes + old->plan.entries_at);
@@ -153,7 +153,7 @@ static void open_and_check(const image *it) {
 	WELL(plasmid_close(store));
 }
 
-/* Each process opens the store for itself, so that none of them forks beside threads. */
+/* Each process opens the store itself, so that none of them forks while it has threads. */
 static int in_a_process(void (*what)(const image *), const image *it) {
 	int status;
 	pid_t pid = fork();

@@ -54,7 +54,7 @@ static void operate(uint64_t seed) {
 	_exit(0);
 }
 
-/* Frees the pinned objects that a dead process had put, because no process knows them. */
+/* Frees the pinned objects of dead processes, because no other process knows their refs. */
 static void free_strangers(plasmid_store *store) {
 	plasmid_object_row rows[64];
 	uint32_t cursor = 1;

@@ -28,7 +28,7 @@ static void initialize(uint64_t unused) {
 	WELL(plasmid_close(store));
 }
 
-/* A draft that contains the first, with a name. */
+/* A named draft that contains the first object. */
 static void draft(plasmid_store *store, int how) {
 	plasmid_span span = {.bytes = WORDS * 4 + 100};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span,
@@ -47,7 +47,7 @@ static void draft(plasmid_store *store, int how) {
 		WELL(handle);
 		plasmid_release(NULL, (void *)(uintptr_t)item.context);
 		WELL(plasmid_forget(store, (uint32_t)handle));
-		WELL(plasmid_drain(store)); /* the view's lease ends with this, or in the notifier thread */
+		WELL(plasmid_drain(store)); /* releases the view's lease, unless the notifier thread has */
 		CHECK(plasmid_state(store, REF(item.ref)) == PLASMID_E_LOST);
 	} else {
 		WELL(plasmid_abort(store, (uint32_t)token));
@@ -130,7 +130,8 @@ static void die_writing(uint64_t unused) {
 	raise(SIGKILL);
 }
 
-/* There are three kinds of files: of a draft of this living process, of a dead process, and without a row. */
+/* There are three kinds of files: a draft of this live process, a file of a dead process, and one without a table
+ * row. */
 static void an_open_removes_orphaned_files(void) {
 	plasmid_store *store = spilling_open(&s);
 	plasmid_span span = {.bytes = WORDS * 4};
@@ -150,7 +151,8 @@ static void an_open_removes_orphaned_files(void) {
 	touch(former, "0000000000000001.making");
 	CHECK(spilling_files(&s, NULL) == OBJECTS + 6);
 	plasmid_store *again = spilling_open(&s);
-	/* While another process opens a store in the same directory, an open leaves the folders of former stores to a later one. */
+	/* While another process is opening a store in the same directory, cleanup of former stores' directories is left to a
+	 * later open. */
 	for (int attempt = 0; access(former, F_OK) == 0 && attempt < 1000; attempt++) {
 		WELL(plasmid_close(again));
 		again = spilling_open(&s);

@@ -1,4 +1,4 @@
-/* An entry whose parts cannot be where it says is damaged, also if its checksum is right. */
+/* An entry with impossible offsets or sizes is corrupt, even if its checksum matches. */
 #include "support.h"
 
 #include "segment/entry.h"

@@ -1,4 +1,4 @@
-/* When space is needed, expired objects go before all others, with both policies. Objects that somebody keeps stay. */
+/* When space is needed, both policies evict expired objects first. Retained objects stay. */
 #include "support.h"
 
 #include "segment/client.h"

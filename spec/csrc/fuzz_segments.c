@@ -33,7 +33,7 @@
 
 #define OBJECTS 48u
 #define CASE_LIMIT 30 /* seconds */
-#define ROUNDS 4u     /* of changes and calls on one store */
+#define ROUNDS 4u     /* rounds of changes and calls per store */
 #define NOTES 4096u
 
 /* The details of a case, which the parent prints after a failure. */
@@ -57,7 +57,7 @@ static uint64_t wide(void) {
 	return (uint64_t)roll(&random_state) << 33 ^ (uint64_t)roll(&random_state) << 11 ^ roll(&random_state);
 }
 
-/* Ids, hash keys and socket names follow from the seed, too. */
+/* Ids, hash keys and socket names are derived from the seed too. */
 int __wrap_pm_random(void *to, size_t bytes);
 int __wrap_pm_random(void *to, size_t bytes) {
 	for (size_t i = 0; i < bytes; i++)
@@ -97,7 +97,7 @@ static uint32_t words_of(uint32_t i) {
 	return words[i % 8];
 }
 
-/* Object i holds its own number over and over. Some have names of up to 512 bytes, some contain others. */
+/* Object i holds its own number, repeated. Some have names of up to 512 bytes, and some contain others. */
 static int32_t put_object(uint32_t i, uint32_t flags) {
 	static uint32_t words[700000];
 	char label[PLASMID_NAME_BYTES + 1];
@@ -279,7 +279,7 @@ static const field of_event[] = {F(pm_event, number), F(pm_event, slot), F(pm_ev
 typedef struct target {
 	uint8_t *base;
 	pm_superblock *super;
-	pm_plan plan; /* as it was */
+	pm_plan plan; /* the original plan */
 } target;
 
 static pm_entry *entry_at(const target *t, uint32_t slot) {
@@ -542,7 +542,7 @@ static void change_file(void) {
 
 /* ---- use ----------------------------------------------------------------------------------------- */
 
-/* Every byte that a view shows is there. */
+/* Every byte of a view must be readable. */
 static void touch(const uint8_t *at, uint64_t bytes) {
 	uint8_t sum = 0;
 	for (uint64_t i = 0; i < bytes; i += 512)
@@ -878,7 +878,7 @@ static void clean_up(void) {
 	rmdir(folder);
 }
 
-/* False: the case failed, and its changes are printed. */
+/* Returns false if the case failed, after printing its changes. */
 static bool case_passes(uint64_t seed, bool talk) {
 	int status;
 	memset(shared, 0, sizeof *shared);

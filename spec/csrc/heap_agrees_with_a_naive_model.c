@@ -55,7 +55,7 @@ enum {
 
 typedef struct model {
 	uint32_t limit, maximum, count, reserved, pad;
-	pm_used live[LIVE_MOST]; /* by start */
+	pm_used live[LIVE_MOST]; /* sorted by start */
 } model;
 
 typedef struct gap {
@@ -111,7 +111,7 @@ static void check_all(void) {
 		EXPECT(nodes[i].link[0] == 0xabababab, "a slot not reserved was touched", i);
 }
 
-/* The address list is what the model says, the gaps merged. */
+/* The address list matches the model, with adjacent gaps merged. */
 static void check_extents(void) {
 	uint32_t node = nodes[0].next, gaps = 0, largest = 0, used = 0;
 	for (uint32_t i = 0; i <= truth.count; i++) {
@@ -180,7 +180,7 @@ static void do_allocate(uint32_t size, uint32_t align) {
 		EXPECT(!rank && !gap_fits(top, size, align), "failed though it fits", size);
 		EXPECT(pm_heap_wanted_limit(&heap, nodes, size, align) == (wanted <= truth.maximum ? wanted : 0), "wants wrong",
 		       size);
-		/* After the caller has grown the heap by exactly that, the allocation must succeed. */
+		/* Once the caller has grown the heap by exactly that amount, the allocation must succeed. */
 		if (wanted > truth.maximum || below(3))
 			return;
 		pm_heap_grow(&heap, nodes, truth.limit = (uint32_t)wanted);
@@ -198,7 +198,7 @@ static void do_allocate(uint32_t size, uint32_t align) {
 		EXPECT(start == victim.start, "not from the victim", start);
 	else
 		EXPECT(!from.top && rank_of(from) == rank, "not from the best", start);
-	/* At one end of the gap, or the first or last place there that is aligned: never in the middle. */
+	/* The extent is at one end of the gap, or at its first or last aligned position: never in the middle. */
 	uint64_t end = (uint64_t)from.start + from.size;
 	EXPECT(start == aligned_up(from.start, align) || start + (uint64_t)size == end / align * align, "in the middle",
 	       start);
@@ -261,7 +261,7 @@ static void do_empty(void) {
 typedef struct profile {
 	const char *name;
 	uint32_t limit, maximum; /* granules */
-	uint32_t small_most;     /* of unaligned requests */
+	uint32_t small_most;     /* maximum size of unaligned requests */
 	uint32_t page_octaves;   /* of requests for pages: 1 to 2^octaves pages; 0 = none */
 	uint32_t small_percent;
 	uint32_t free_percent;

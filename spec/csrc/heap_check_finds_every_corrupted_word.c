@@ -33,7 +33,7 @@ enum {
 };
 
 static pm_heap sound, heap;
-static pm_extent *sound_nodes, *nodes; /* of just NODES slots, for ASan's sake */
+static pm_extent *sound_nodes, *nodes; /* exactly NODES slots, so that ASan detects overruns */
 static uint64_t random_state = 7;
 static int failures;
 
@@ -119,7 +119,7 @@ static void plant_gap(void) {
 	nodes[node].size--, heap.used--, heap.free++;
 }
 
-static void plant_lost_extent(void) { /* out of the list, its neighbour covering it, every count right */
+static void plant_lost_extent(void) { /* unlinked and covered by its neighbour, with all counts correct */
 	uint32_t node = used_before_used(), gone = nodes[node].next;
 	nodes[node].size += nodes[gone].size;
 	nodes[node].next = nodes[gone].next;
@@ -127,7 +127,7 @@ static void plant_lost_extent(void) { /* out of the list, its neighbour covering
 	heap.used_count--;
 }
 
-static void plant_two_free(void) { /* a free extent cut in two, both binned */
+static void plant_two_free(void) { /* a free extent split in two, both binned */
 	uint32_t node = find(IN_BIN, 0), slot = heap.node_high++;
 	while (nodes[node].size < 5 || heap.small[nodes[node].size] != node || nodes[node].link[NEXT])
 		node = find(IN_BIN, node);
@@ -181,7 +181,7 @@ static void plant_swapped_children(void) {
 	nodes[node].link[LEFT] = nodes[node].link[RIGHT], nodes[node].link[RIGHT] = left;
 }
 
-static void plant_twin_in_tree(void) { /* of a ring's member, a child */
+static void plant_twin_in_tree(void) { /* makes a ring member a tree child */
 	uint32_t node = find_tree(NEXT), twin = nodes[node].link[NEXT], next = nodes[twin].link[NEXT], side = 0, at = node;
 	nodes[node].link[NEXT] = next, nodes[next].link[UP] = node;
 	uint64_t first = (nodes[node].start + 63ull) / 64, end = ((uint64_t)nodes[node].start + nodes[node].size) / 64;
@@ -230,7 +230,7 @@ static void plant_used_in_tree(void) {
 	heap.tree[__builtin_ctzll(heap.tree_map)] = find(IS_USED, 0);
 }
 
-static void plant_small_in_tree(void) { /* out of its bin, the only one of a tree */
+static void plant_small_in_tree(void) { /* moved from its bin to be a tree's only node */
 	uint32_t bin = (uint32_t)__builtin_ctzll(heap.small_map[0]), node = heap.small[bin], tree = 0;
 	plant_binless();
 	while (heap.tree[tree])
@@ -385,7 +385,7 @@ static void check_word(uint32_t *word, const char *what, uint32_t index) {
 	*word = right;
 }
 
-/* Which links mean something, by the table in heap/heap.h. */
+/* Which links are meaningful, according to the table in heap/heap.h. */
 static bool link_counts(int kind, uint32_t link) {
 	if (link == KIND || kind == IN_TREE)
 		return true;

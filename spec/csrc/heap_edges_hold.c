@@ -160,7 +160,7 @@ static void the_last_granule(void) {
 	EXPECT(start_of(high) == most && pm_heap_largest(&heap, nodes) == 0);
 	EXPECT(pm_heap_trim(&heap, nodes, 0) == 0);
 	EXPECT_SOUND();
-	pm_heap_free(&heap, nodes, low); /* the greatest key a tree can hold */
+	pm_heap_free(&heap, nodes, low); /* the largest key a tree can hold */
 	EXPECT_SOUND();
 	EXPECT(pm_heap_largest(&heap, nodes) == most);
 	EXPECT(pm_heap_allocate(&heap, nodes, most, PAGE) == low || start_of(low) == 0);
@@ -176,7 +176,7 @@ static void a_ragged_extent_gives_its_pages(void) {
 	pm_heap_free(&heap, nodes, even);   /* two whole pages, 128 granules */
 	EXPECT(pm_heap_largest(&heap, nodes) == 3 * PAGE - 20);
 	uint32_t page = pm_heap_allocate(&heap, nodes, PAGE, PAGE);
-	EXPECT(start_of(page) == PAGE); /* the fewer pages, though more granules */
+	EXPECT(start_of(page) == PAGE); /* the extent with fewer pages, although it has more granules */
 	EXPECT_SOUND();
 	pm_heap_free(&heap, nodes, page);
 	pm_heap_free(&heap, nodes, left), pm_heap_free(&heap, nodes, right), pm_heap_free(&heap, nodes, wall);
@@ -196,7 +196,7 @@ static void small_ones_fill_ragged_ends(void) {
 	EXPECT_SOUND();
 }
 
-/* Pages are allocated at the end beside the larger neighbour, so that the rest is beside the smaller one. */
+/* Pages are allocated next to the larger neighbour, so that the remainder is next to the smaller one. */
 static void pages_stand_beside_the_larger_neighbour(void) {
 	for (uint32_t larger_after = 0; larger_after < 2; larger_after++) {
 		pm_heap_init(&heap, nodes, NODES, 40 * PAGE, 40 * PAGE);

@@ -22,7 +22,7 @@
 
 static __thread uint32_t armed; /* calls until the one that fails; 0: none does */
 static __thread int injected;   /* its error */
-static __thread bool failed;    /* it has */
+static __thread bool failed;    /* the injected failure has occurred */
 
 static bool must_fail(void) {
 	if (armed == 0 || --armed != 0)
@@ -32,14 +32,14 @@ static bool must_fail(void) {
 	return true;
 }
 
-/* Lets the nth call from now on fail, once. */
+/* Makes the nth call from now fail, once. */
 static inline void arm(uint32_t nth, int error) {
 	armed = nth;
 	injected = error;
 	failed = false;
 }
 
-/* Ends the injection. Returns whether a call has failed. */
+/* Stops injecting. Returns whether a call failed. */
 static inline bool disarm(void) {
 	armed = 0;
 	return failed;

@@ -7,7 +7,7 @@
 
 #include "support.h"
 
-/* Entries of a folder whose names begin so. */
+/* Counts a directory's entries whose names start with the prefix. */
 static inline uint32_t entries_in(const char *path, const char *prefix) {
 	DIR *folder = opendir(path);
 	uint32_t count = 0;
@@ -30,8 +30,8 @@ static inline uint32_t mappings_of(const char *part) {
 	return count;
 }
 
-/* Checks a store whose other clients have ended. Only pinned objects and their contents may be left. After these are freed, one object can take
- * the whole capacity. */
+/* Checks a store whose other clients have exited. Only pinned objects and their contents may remain. Once these are
+ * freed, one object can use the whole capacity. */
 static inline void check_all_is_usable(plasmid_store *store) {
 	plasmid_stats stats;
 	uint32_t next;
@@ -48,7 +48,7 @@ static inline void check_all_is_usable(plasmid_store *store) {
 		bool sealed = rows[i].state == PLASMID_SEALED;
 		bool absent = rows[i].state == PLASMID_SPILLED || rows[i].state == PLASMID_PROMISED;
 		CHECK((absent || sealed) && rows[i].leases == 0 && rows[i].handles == 0);
-		/* Such an object is never cache, so it may have been removed with its container. */
+		/* Such an object is never evictable, so it may have been removed with its container. */
 		int32_t r = plasmid_free(store, REF(rows[i].ref));
 		if (r != PLASMID_E_LOST || !absent)
 			WELL(r);

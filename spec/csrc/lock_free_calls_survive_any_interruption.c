@@ -54,7 +54,7 @@ static void right_or_gone(int32_t length) {
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
-/* Without a pin, the object is cache: a read marks it, which others see. */
+/* Without a pin, the object is evictable: a read marks it as used, which other clients can see. */
 static uint32_t pinned = PLASMID_ITEM_PIN;
 
 static void initialize(void) {
@@ -79,7 +79,7 @@ static void peek_by_name(void) {
 	answer = plasmid_peek_name(store, 6);
 }
 
-/* The name was bound again meanwhile, so either object is right. */
+/* The name was rebound meanwhile, so either object is correct. */
 static void was_peeked_by_name(void) {
 	right_or_gone(answer);
 }
@@ -107,7 +107,7 @@ static void was_put(void) {
 
 static void nothing(void) {}
 
-/* Another object in its slot and in its bytes, under its name. */
+/* Puts another object in the same slot and extent, under the same name. */
 static void replace(void) {
 	plasmid_ref old = find("target");
 	if (pinned)
@@ -129,7 +129,7 @@ static void rebuild(void) {
 	pm_unlock(store->client);
 }
 
-/* Revokes all preallocated entries, and evicts all cache. */
+/* Revokes all preallocated entries, and evicts all evictable objects. */
 static void take_back(void) {
 	plasmid_span span = {.bytes = (1u << 20) - 4096};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
@@ -181,7 +181,7 @@ static void in_child(void (*what)(void)) {
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
-/* Interrupts the call before its nth instruction. False if it has fewer. */
+/* Interrupts the call before its nth instruction. Returns false if it has fewer. */
 static bool interrupt_at(uint32_t nth) {
 	int status;
 	name = fresh_name();

@@ -10,7 +10,7 @@
 
 #define REFS 1000000u
 #define PUT_AT_ONCE 1000u
-#define MAX_STEPS 20000u  /* at 50 ns each, if none of them is in a cache: 1 ms */
+#define MAX_STEPS 20000u  /* 1 ms at 50 ns per step, if every step misses the CPU cache */
 #define MAX_PROMISES 256u /* each searches the tombstones, which takes 4 us */
 #define MANY_STEPS 100u
 #define PROMISES 100000u
@@ -18,7 +18,7 @@
 static uint32_t steps, most, sections;
 static __thread uint32_t wakes, turns;
 static __thread uint32_t *waking;
-static __thread bool is_stopped; /* the woken thread never comes */
+static __thread bool is_stopped; /* the woken thread never takes the lock */
 static const char *name;
 static __thread plasmid_ref to_free; /* freed by another thread after the next section of this one, if it has a slot */
 
@@ -75,7 +75,7 @@ int __wrap_sched_yield(void) {
 	return 0;
 }
 
-/* Begins to count. The notifier thread may have the lock at the same time. */
+/* Starts counting. The notifier thread may hold the lock at the same time. */
 static void reset_steps(void) {
 	wakes = turns = 0;
 	waking = NULL;
@@ -89,7 +89,7 @@ static void check_steps(const char *what, uint32_t count) {
 	printf("%s: %u sections, at most %u steps in one, %u turns after %u wakes\n", what, all, longest, turns, wakes);
 	CHECK(longest > 0 && longest <= MAX_STEPS);
 	CHECK(all > count / MAX_STEPS);
-	/* The last section needs no turn, and the notifier thread may take some. */
+	/* The last section does not yield, and the notifier thread may run some sections. */
 	CHECK(turns >= wakes / 2);
 	reset_steps();
 }

@@ -29,7 +29,7 @@ static plasmid_item draft(uint64_t bytes) {
 	return item;
 }
 
-/* The bytes of a draft are free only after the end of its view. */
+/* A draft's bytes are freed only after its view is released. */
 static void drop(const plasmid_item *item) {
 	WELL(plasmid_abort(store, item->token));
 	plasmid_release(NULL, (void *)(uintptr_t)item->context);
@@ -74,7 +74,7 @@ static inline void chains_cannot_be_planned(void) {
 		uint32_t *chain = &chains[pm_name_hash(other->client, (const uint8_t *)name, 6) & 0xff];
 		longest = ++*chain > longest ? *chain : longest;
 	}
-	CHECK(longest <= 16); /* of 256 names in as many chains more than that stand in one with a chance of 10^-12 */
+	CHECK(longest <= 16); /* with 256 names in 256 chains, a longer chain has a probability of 10^-12 */
 	WELL(plasmid_close(other));
 	WELL(plasmid_destroy(DIRECTORY, path));
 }
@@ -87,7 +87,7 @@ static void the_largest_that_fits_does(void) {
 	drop(&hole);
 	WELL(plasmid_stats_of(store, &stats));
 	CHECK(stats.largest >= 24u << 20);
-	/* But for the ends of pages: a large object has whole ones. */
+	/* Except for page padding: a large object occupies whole pages. */
 	plasmid_item item = draft(stats.largest - 3 * 4096);
 	WELL(item.status);
 	drop(&item);

@@ -1,5 +1,5 @@
-/* A key never has more uses in any window than its limit, whatever the number of keys, and a refused key fits again after the time that it
- * was told. */
+/* A key never exceeds its limit in any window, however many keys there are, and a rejected key is accepted again after
+ * the reported delay. */
 #include "support.h"
 
 #include "object/structures/limits.h"

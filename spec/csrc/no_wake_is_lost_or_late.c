@@ -1,5 +1,6 @@
-/* Every waiter is woken in time. This also holds while the notifier thread becomes idle or maps pages, and when the waiter needs a slot and
- * not bytes. The process that must wake it may have died, or be stopped. Without waiters, no thread checks for anything. */
+/* Every waiter is woken in time, even while the notifier thread is going idle or mapping pages, and when the waiter
+ * needs a slot rather than bytes. The process that must wake it may be dead or stopped. Without waiters, no thread
+ * polls. */
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -22,7 +23,7 @@
 
 static uint32_t step_ms, steps;
 
-/* Instead of libc's: pages that take long to map. */
+/* Replaces libc's function, to make mapping pages slow. */
 int madvise(void *at, size_t bytes, int advice) {
 	if (advice == POPULATE_READ && pm_load(&step_ms) > 0) {
 		wait_ms(pm_load(&step_ms));
@@ -67,8 +68,8 @@ static bool rests(const pm_client *client, uint32_t ms) {
 	return false;
 }
 
-/* The notifier thread is becoming idle and checks for waiters, while another thread is inside plasmid_open. The awaited object is sealed at that
- * moment. False: the notifier thread was busy otherwise. */
+/* The notifier thread is going idle and checks for waiters while another thread is inside plasmid_open. The awaited
+ * object is sealed at that moment. Returns false if the notifier thread was busy with something else. */
 static bool seal_while_the_notifier_becomes_idle(plasmid_store *store, uint32_t pause_ms) {
 	plasmid_item first = draft(store, 64), second = draft(store, 64);
 	CHECK(plasmid_watch(store, REF(first.ref)) == 1);
@@ -95,7 +96,7 @@ static void the_notifier_rests_after_an_abandoned_wait(plasmid_store *store) {
 	plasmid_item item = draft(store, 64);
 	CHECK(plasmid_watch(store, REF(item.ref)) == 1);
 	WELL(plasmid_unwatch(store));
-	wait_ms(250); /* what it saw before is over */
+	wait_ms(250); /* lets earlier activity settle */
 	CHECK(rests(store->client, 5000));
 	WELL(plasmid_abort(store, item.token));
 }
@@ -145,7 +146,7 @@ static void space_freed_before_the_wait_counts(void) {
 	free_space(other);
 	CHECK(plasmid_wait_space(store, 30000) == 0);
 	while (plasmid_wait_space(store, 10) == 0)
-		continue; /* woken by its own request, or for nothing */
+		continue; /* woken by its own request, or spuriously */
 	/* It also counts while that thread tries again. */
 	free_space(other);
 	CHECK(plasmid_wait_space(store, 30000) == 0);
@@ -155,7 +156,7 @@ static void space_freed_before_the_wait_counts(void) {
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
-/* A second event loop of this process, as long as its thread runs. */
+/* Runs a second event loop in this process until its thread exits. */
 typedef struct second_loop {
 	const char *name;
 	uint32_t open, over;
@@ -210,7 +211,8 @@ static void all_stores_of_a_loop_are_woken_directly(const char *name, plasmid_st
 		CHECK(plasmid_watch(store, REF(first.ref)) == 0 && direct_socket(store) == 0);
 		end_second_loop(&other);
 	}
-	/* The datagram for a store without a socket goes to the others, so its first socket makes up for it. */
+	/* A wake-up for a store without a socket goes to the other stores, so its first socket receives one in
+	 * compensation. */
 	plasmid_item last = draft(store, 64), never = draft(store, 64);
 	CHECK(plasmid_watch(silent, REF(last.ref)) == 1 && plasmid_watch(store, REF(never.ref)) == 1);
 	WELL(plasmid_seal(store, last.token));
@@ -244,7 +246,7 @@ static uint64_t real_bytes(const pm_client *client) {
 	return (uint64_t)info.st_blocks * 512;
 }
 
-/* The object that was to be mapped is gone, and its pages were given back. */
+/* The object to be mapped is gone, and its pages were released. */
 static void pages_given_back_stay_away(plasmid_store *store) {
 	pm_client *client = store->client;
 	WELL(plasmid_trim(store));
@@ -260,7 +262,7 @@ static void pages_given_back_stay_away(plasmid_store *store) {
 /* Binds the name after a byte from `go`. Then it dies, or is stopped, after the release of the lock and before it wakes the waiters. */
 static void bind_late(const char *name, int go, bool stopped) {
 	char byte;
-	prctl(PR_SET_PDEATHSIG, SIGKILL); /* stopped, it would outlive a test that fails */
+	prctl(PR_SET_PDEATHSIG, SIGKILL); /* a stopped process would outlive a failing test */
 	plasmid_store *store = open_store(name, 1u << 20, 0);
 	plasmid_item item = {.name = (uint64_t)(uintptr_t) "late", .name_bytes = 4, .flags = PLASMID_ITEM_PIN};
 	CHECK(read(go, &byte, 1) == 1);
@@ -276,7 +278,7 @@ static void *tell_it_soon(void *pipe) {
 	return NULL;
 }
 
-/* A dead one's reaping does it instead; and nobody waits until one that is stopped goes on. */
+/* Reaping a dead process delivers its wake-ups, and nobody waits for a stopped one to continue. */
 static void pending_wake_ups_arrive(bool loop, bool stopped) {
 	int go[2], status;
 	pthread_t teller;
@@ -309,7 +311,7 @@ static void pending_wake_ups_arrive(bool loop, bool stopped) {
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
-/* Makes a draft, tells its ref, and lives until it is killed. */
+/* Creates a draft, reports its ref, and runs until it is killed. */
 static void make_draft(const char *name, int out) {
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	plasmid_item item = draft(open_store(name, 1u << 20, 0), 64);
@@ -322,7 +324,7 @@ static void make_draft(const char *name, int out) {
 enum nuisance {
 	LOOP_IS_SLOW,     /* the notifier thread always finds the loop between two waits */
 	NOTIFIER_IS_BUSY, /* the notifier thread is woken more often than it checks for dead clients */
-	THREAD_IS_WOKEN   /* so is a thread that blocks */
+	THREAD_IS_WOKEN   /* the same for a blocking thread */
 };
 
 typedef struct nuisance_thread {
@@ -349,7 +351,7 @@ static void a_death_is_seen_in_time(enum nuisance kind) {
 	pthread_t thread;
 	const char *name = fresh_name();
 	CHECK(pipe(ref_pipe) == 0);
-	/* Before this process has threads: a child could not start its own under TSan. */
+	/* Fork before this process has threads: otherwise a child could not start its own under TSan. */
 	pid_t maker = fork_beside_threads();
 	CHECK(maker >= 0);
 	if (maker == 0)
@@ -366,7 +368,7 @@ static void a_death_is_seen_in_time(enum nuisance kind) {
 	CHECK(pthread_create(&thread, NULL, wake_often, &nuisance) == 0);
 	CHECK(kill(maker, SIGKILL) == 0 && waitpid(maker, NULL, 0) == maker);
 	uint64_t from = pm_monotonic_ns();
-	if (kind == THREAD_IS_WOKEN) /* a look when the time is up does not count */
+	if (kind == THREAD_IS_WOKEN) /* the final check at the timeout does not count */
 		CHECK(plasmid_block(store, REF(ref), 10000) == 0 && pm_monotonic_ns() - from < 5000000000u);
 	for (int i = 0; plasmid_watch(store, REF(ref)) == 1; i++) {
 		CHECK(i < 40 && woken(store));

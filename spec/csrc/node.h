@@ -1,4 +1,5 @@
-/* node.h - a small HTTP server on loopback, which answers a transfer as another node does, or wrongly on purpose. */
+/* node.h - a small HTTP server on loopback that answers transfers like another node, optionally with injected
+ * faults. */
 #ifndef SPEC_NODE_H
 #define SPEC_NODE_H
 
@@ -19,15 +20,15 @@
 typedef struct answer {
 	const uint8_t *payload;
 	uint64_t bytes;
-	const char *head;         /* instead of the right one */
+	const char *head;         /* replaces the correct headers */
 	const char *error;        /* the body, with the status 404 */
-	uint32_t part;            /* greatest size of the parts of a chunked body; 0: the body has a length */
+	uint32_t part;            /* maximum chunk size of a chunked body; 0: use a content length */
 	uint64_t sent;            /* bytes of the response that are sent */
 	uint64_t flipped;         /* position of a damaged byte in the body; ALL: none */
-	uint64_t more;            /* bytes behind the right body, which the length includes */
-	uint32_t slice, pause_ms; /* a pause after so many bytes */
-	bool silent;              /* the connection stays open behind the sent bytes */
-	bool closes;              /* the connection ends behind a whole response, which does not say so */
+	uint64_t more;            /* extra bytes after the correct body, included in the length */
+	uint32_t slice, pause_ms; /* pause after each `slice` bytes */
+	bool silent;              /* the connection stays open after the sent bytes */
+	bool closes;              /* the connection closes unannounced after a complete response */
 } answer;
 
 typedef struct node {
@@ -98,7 +99,7 @@ static uint8_t *response_of(const answer *how, uint64_t from, uint64_t *bytes) {
 	return all;
 }
 
-/* Reads a request. Returns the offset at which the payload begins, or ALL if the connection has ended. */
+/* Reads a request. Returns the offset at which the payload starts, or ALL if the connection has closed. */
 static uint64_t next_request(int socket) {
 	char text[4096];
 	uint32_t length = 0;
@@ -216,7 +217,7 @@ static inline void node_end(node *it) {
 		CHECK(turn < 15000);
 		wait_ms(1);
 	}
-	wait_ms(2); /* the last thread ends */
+	wait_ms(2); /* lets the last thread exit */
 }
 
 /* ---- receiving --------------------------------------------------------------------------------- */
@@ -250,7 +251,7 @@ static inline void wait_for_wake(plasmid_store *store) {
 	WELL(plasmid_events(store));
 }
 
-/* Returns how the order has ended, and closes it. */
+/* Returns the transfer's result, and closes it. */
 static inline int32_t end_receive(plasmid_store *store, int32_t order, plasmid_received *state) {
 	int32_t r;
 	CHECK(order > 0);
@@ -261,7 +262,7 @@ static inline int32_t end_receive(plasmid_store *store, int32_t order, plasmid_r
 }
 
 static inline plasmid_store *open_for_receiving(void) {
-	static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* of fresh_name */
+	static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards fresh_name */
 	plasmid_store *store;
 	const plasmid_options options = {.capacity = 32u << 20, .flags = PLASMID_OPEN_LAST_CLOSE};
 	pthread_mutex_lock(&mutex);

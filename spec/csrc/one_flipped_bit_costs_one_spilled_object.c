@@ -9,8 +9,8 @@
 #define OBJECTS 30u
 #define WORDS 7000u
 #define FILES 32u
-#define BATCH 40u      /* flips that a child does */
-#define BATCH_LIMIT 60 /* seconds for all of them */
+#define BATCH 40u      /* flips per child process */
+#define BATCH_LIMIT 60 /* seconds per batch */
 
 typedef struct saved_file {
 	char path[1024];
@@ -31,7 +31,7 @@ static part parts[PARTS];
 static int part_count;
 static saved_file files[FILES];
 static uint32_t file_count;
-static uint64_t *last; /* shared: the flip that is being looked at */
+static uint64_t *last; /* shared: the flip under test */
 
 static plasmid_ref put_object(plasmid_store *store, uint32_t number) {
 	static uint32_t words[WORDS];
@@ -56,7 +56,7 @@ static plasmid_ref put_object(plasmid_store *store, uint32_t number) {
 	return item.ref;
 }
 
-/* Ends in peace, or with all that it holds. */
+/* Exits cleanly, or dies without releasing anything. */
 static void fill(plasmid_ref *to, bool dies) {
 	plasmid_store *store = spilling_open(&s);
 	for (uint32_t i = 0; i < OBJECTS; i++)
@@ -94,7 +94,7 @@ static void save_files(void) {
 	closedir(listing);
 }
 
-/* The segment and the files as they were, but for one bit. */
+/* Restores the segment and its files, with one bit flipped. */
 static void write_all(uint64_t at, uint32_t bit) {
 	const pm_superblock *super = (const pm_superblock *)image;
 	uint8_t flipped = image[at] ^ (uint8_t)(1u << bit);
@@ -113,7 +113,7 @@ static void write_all(uint64_t at, uint32_t bit) {
 	}
 }
 
-/* True if the object is there, with its own bytes. */
+/* Returns true if the object exists and has the correct bytes. */
 static bool is_whole(plasmid_store *store, uint32_t number) {
 	int32_t r = PLASMID_E_SPILLED;
 	for (int turn = 0; turn < 4 && (r == PLASMID_E_SPILLED || r == PLASMID_E_CORRUPT); turn++) {
@@ -230,7 +230,7 @@ static void flip_all(bool dies, uint32_t stride, uint32_t shift) {
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
-/* With arguments: a bit of every so-many-th byte, and which bit. */
+/* Optional arguments: the stride in bytes, and the bit to flip. */
 int main(int count, char **arguments) {
 #ifdef __SANITIZE_THREAD__
 	puts("skipped under the thread sanitizer: it has no threads, and maps a store for each bit");

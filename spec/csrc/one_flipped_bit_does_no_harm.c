@@ -8,8 +8,8 @@
 #include "segment/client.h"
 
 #define MOST 256u
-#define BATCH 256u     /* flips that a child does */
-#define BATCH_LIMIT 60 /* seconds for all of them */
+#define BATCH 256u     /* flips per child process */
+#define BATCH_LIMIT 60 /* seconds per batch */
 
 /* A small object in the pristine segment. */
 typedef struct known {
@@ -28,7 +28,7 @@ static part parts[PARTS];
 static int part_count;
 static uint64_t image_bytes;
 static outcome *sums;
-static bool all_bits; /* of each byte; else one */
+static bool all_bits; /* flip every bit of each byte, not just one */
 
 static plasmid_store *open_store(const char *name) {
 	plasmid_options options = {.capacity = 1u << 20, .max_objects = 96, .max_clients = 5, .flags = PLASMID_OPEN_CHECKSUM};
@@ -37,7 +37,7 @@ static plasmid_store *open_store(const char *name) {
 	return store;
 }
 
-/* A client's life, and its end: in peace, or with all that it holds. */
+/* Runs a client, which exits cleanly or dies without releasing anything. */
 static void live(const char *name, bool dies) {
 	plasmid_store *store = open_store(name);
 	worker w;
@@ -60,7 +60,8 @@ static void live(const char *name, bool dies) {
 	_exit(0);
 }
 
-/* Records the objects that every later open must find. A reap comes first, so that the loss by a death is not blamed on a flip. */
+/* Records the objects that every later open must find. Reaps first, so that losses caused by a death are not blamed on
+ * a flip. */
 static void learn(const char *name, bool dies) {
 	segment_view view;
 	int status;
@@ -267,8 +268,8 @@ static void flip_all(bool dies, uint32_t stride) {
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
-/* With an argument: all bits of every so-many-th byte, of every one with 1. Else one bit of each of a sample, of another place in the
- * next byte. */
+/* With an argument N, flips all bits of every Nth byte. Otherwise flips one bit in each byte of a sample, at a
+ * different position in each. */
 /* A debug build checks the whole segment after each call, which takes ten times as long. */
 #ifdef PLASMID_DEBUG_CHECK
 #define STRIDE 37u

@@ -1,4 +1,4 @@
-/* plasmid_evict removes an object that nobody keeps, and moves one that somebody keeps to disk, whatever the order of their last use. */
+/* plasmid_evict removes an unreferenced object and spills a retained one, regardless of when they were last used. */
 #include "spilling.h"
 
 static plasmid_ref put(plasmid_store *store, uint8_t fill, uint64_t bytes, uint32_t flags) {
@@ -30,7 +30,7 @@ static void a_kept_object_goes_to_disk_alone(plasmid_store *store) {
 	WELL(plasmid_evict(store, REF(second)));
 	CHECK(plasmid_peek(store, REF(first)) == PLASMID_E_LARGE && plasmid_peek(store, REF(second)) == PLASMID_E_SPILLED);
 	CHECK(stats_of(store).used + 50000 <= used);
-	WELL(plasmid_evict(store, REF(second))); /* it is there already */
+	WELL(plasmid_evict(store, REF(second))); /* already on disk */
 
 	WELL(plasmid_restore(store, REF(second), 1000));
 	WELL(plasmid_lease(store, REF(second)));

@@ -14,7 +14,7 @@
 
 static bool slow;
 
-/* Instead of libc's: a destroyer that loses the processor between its look at the name and its unlink. */
+/* Replaces libc's function, to simulate a destroy that is preempted between checking the name and unlinking it. */
 int unlink(const char *path) {
 	if (slow)
 		wait_ms(300);
@@ -53,14 +53,15 @@ static void a_late_unlink_takes_no_new_store(void) {
 	end(fresh, name);
 }
 
-/* A process that creates or destroys a store has the folder locked, and may be stopped meanwhile. Others wait only within their time limit. */
+/* A process that creates or destroys a store locks the directory, and may be stopped meanwhile. Others wait only until
+ * their timeout. */
 static void a_locked_folder_is_waited_for_within_bounds(void) {
 	const char *name = fresh_name();
 	plasmid_options options = {.capacity = 8u << 20, .lock_timeout_ms = 50};
 	plasmid_store *old = open_store(name), *fresh;
 	int folder = open(DIRECTORY, O_RDONLY | O_DIRECTORY);
 	CHECK(folder >= 0 && flock(folder, LOCK_EX) == 0);
-	pm_store(&old->client->super->destroyed, PM_DESTROYED); /* by one who was stopped then */
+	pm_store(&old->client->super->destroyed, PM_DESTROYED); /* by a process that was then stopped */
 	CHECK(plasmid_open(DIRECTORY, name, &options, &fresh) == PLASMID_E_LOCK_TIMEOUT);
 	CHECK(strstr(plasmid_detail(), "directory lock") != NULL);
 	CHECK(flock(folder, LOCK_UN) == 0 && close(folder) == 0);

@@ -9,7 +9,7 @@
 
 #define WORDS (CAPACITY / 2) /* twice the capacity, and a bit */
 
-/* Files that died are removed by another thread. */
+/* Dead files are removed by another thread. */
 static void until_files(plasmid_store *store, const spilling *s, int count) {
 	for (int turn = 0; turn < 500 && (int)stats_of(store).spill_files != count; turn++)
 		wait_ms(10);
@@ -76,7 +76,7 @@ static void it_comes_and_goes(uint32_t folders) {
 	spilling_end(&s);
 }
 
-/* All of it in-band, and nothing else. */
+/* An object with only in-band bytes. */
 static void it_needs_no_buffer(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -93,7 +93,7 @@ static void it_needs_no_buffer(void) {
 	CHECK(exchange->inband == bytes && exchange->inband_token != 0);
 	CHECK(memcmp((const void *)(uintptr_t)exchange->inband_at, data, bytes) == 0);
 	WELL(plasmid_forget(store, exchange->inband_token));
-	/* Nobody keeps it: there is no cache on disk. */
+	/* Nothing retains it, and unreferenced objects are not cached on disk. */
 	WELL(plasmid_forget(store, item.token));
 	CHECK(plasmid_state(store, REF(item.ref)) == PLASMID_E_LOST);
 	until_files(store, &s, 0);
@@ -130,7 +130,7 @@ static void a_draft_is_written_in_place(void) {
 		CHECK(room[i] == 0);
 		room[i] = word_of(9, i);
 	}
-	/* The view goes, the draft stays: another buffer stands for it. */
+	/* The view is released but the draft stays, because another buffer now represents it. */
 	plasmid_share((void *)(uintptr_t)item.context);
 	release(store, item.context);
 	WELL(plasmid_check(store));
@@ -158,7 +158,7 @@ static void a_draft_is_written_in_place(void) {
 	spilling_end(&s);
 }
 
-/* The draft is aborted while its view exists. The view stays valid, and the file is removed at its end. */
+/* The draft is aborted while its view exists. The view stays valid, and the file is removed when it is released. */
 static void an_aborted_drafts_view_keeps_its_file(void) {
 	spilling s;
 	plasmid_item item;
@@ -262,7 +262,7 @@ static void damage_is_told(void) {
 	spilling_end(&s);
 }
 
-/* Cut short under a view: zeros, until the next get says what happened. */
+/* The file is truncated under a view: it reads zeros, and the next get reports the error. */
 static void a_cut_under_a_view_hurts_nobody(void) {
 	spilling s;
 	char path[1024] = "";
@@ -277,7 +277,7 @@ static void a_cut_under_a_view_hurts_nobody(void) {
 	CHECK(plasmid_lease(store, REF(ref)) == PLASMID_E_LOST && strstr(plasmid_detail(), path) != NULL);
 	release(store, context);
 	until_files(store, &s, 0);
-	/* And under a draft's: it can't be sealed. */
+	/* The file is truncated under a draft, which then can't be sealed. */
 	for (uint32_t turn = 0; turn < 2; turn++) {
 		plasmid_item item;
 		plasmid_span spans[2];
@@ -286,7 +286,7 @@ static void a_cut_under_a_view_hurts_nobody(void) {
 		CHECK(spilling_files(&s, path) == 1 && truncate(path, 65536) == 0);
 		((volatile uint32_t *)(uintptr_t)item.room)[WORDS - 1] = 5;
 		if (turn == 1)
-			CHECK(truncate(path, WORDS * 8) == 0); /* nothing can be seen of it */
+			CHECK(truncate(path, WORDS * 8) == 0); /* the truncation is not visible */
 		CHECK(plasmid_seal(store, (uint32_t)draft) == PLASMID_E_SPILL && strstr(plasmid_detail(), ".making") != NULL);
 		WELL(plasmid_check(store));
 		WELL(plasmid_abort(store, (uint32_t)draft));
@@ -311,7 +311,7 @@ static void the_limit_is_kept(void) {
 	spilling_begin(&s, 1);
 	s.options.spill_limit = 3 * CAPACITY;
 	plasmid_store *store = spilling_open(&s);
-	/* The copies on disk of objects in memory make space for it. */
+	/* Disk copies of in-memory objects are dropped to make space for it. */
 	plasmid_ref small[16];
 	for (uint32_t i = 0; i < 16; i++)
 		small[i] = put_number(store, i, 20000, 0, NULL, 0);
@@ -355,7 +355,7 @@ static void a_full_disk_is_told(void) {
 	CHECK(umount(s.folders[0]) == 0 && rmdir(s.folders[0]) == 0);
 }
 
-/* One of many in a call: all or none. */
+/* As one of several objects in a call, which stores all or none. */
 static void many_are_put_together(void) {
 	spilling s;
 	spilling_begin(&s, 1);

@@ -29,7 +29,7 @@ static plasmid_ref put(plasmid_store *store, uint32_t number, uint64_t bytes) {
 	return item.ref;
 }
 
-/* Writes through the view: nobody else sees it, and no neighbour changes. */
+/* A write through the view is visible to nobody else, and changes no neighbour. */
 static void look_and_write(plasmid_store *store, plasmid_ref ref, uint32_t number, uint64_t bytes) {
 	WELL(plasmid_lease(store, REF(ref)));
 	const plasmid_buffer_row *row = (const plasmid_buffer_row *)(uintptr_t)plasmid_exchange_of(store)->rows;
@@ -50,7 +50,7 @@ static void fill_and_look(plasmid_store *store) {
 	plasmid_ref refs[OBJECTS];
 	for (uint32_t i = 0; i < OBJECTS; i++) {
 		refs[i] = put(store, i + 1, size_of(i));
-		/* Free space between them is cut and joined again. */
+		/* The free space between them is split and merged again. */
 		if (i % 3 == 2)
 			WELL(plasmid_free(store, REF(refs[i - 1])));
 	}
@@ -70,7 +70,7 @@ static void works_with(uint64_t bytes) {
 	plasmid_store *store = open_at(name, bytes, 16u << 20);
 	fill_and_look(store);
 	WELL(plasmid_close(store));
-	/* A system with smaller pages keeps to the store's. */
+	/* A system with smaller pages uses the store's page size. */
 	store = open_at(name, 4096, 0);
 	fill_and_look(store);
 	WELL(plasmid_close(store));

@@ -8,7 +8,7 @@
 
 #define CAPACITY (16u << 20)
 #define SIZES 8
-#define MAX_PUTS 50000000u /* a bound for when the other store hardly gets to run */
+#define MAX_PUTS 50000000u /* an upper bound, in case the other store is rarely scheduled */
 
 static const char *name;
 static uint32_t stop;

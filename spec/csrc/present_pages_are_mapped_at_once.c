@@ -47,7 +47,7 @@ static uint32_t write_draft(plasmid_store *store) {
 	return taken;
 }
 
-/* Puts in-band bytes and buffers whose ends are at no border of pages, and compares the object with them. */
+/* Puts in-band bytes and buffers that don't end on page boundaries, and compares the object with them. */
 static void put_parts(plasmid_store *store) {
 	const uint32_t inband = (1u << 20) + 3;
 	plasmid_span spans[] = {{.bytes = 300001}, {.bytes = 1}, {.bytes = (6u << 20) + 77}};

@@ -1,5 +1,5 @@
-/* A process ends in every possible way, or is stopped. The others never wait for long, and never take a living process for dead or a dead one
- * for alive. */
+/* A process exits in every possible way, or is stopped. The others never wait long, and never mistake a live process
+ * for a dead one or vice versa. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -12,7 +12,7 @@
 #include "platform/atomic.h"
 #include "recovery/reap.h"
 
-/* The children open stores, whose threads the sanitizer would not have in a fork. */
+/* The children open stores, and the thread sanitizer does not support new threads after a fork. */
 #ifdef __SANITIZE_THREAD__
 const char *__tsan_default_options(void);
 const char *__tsan_default_options(void) {
@@ -24,7 +24,7 @@ const char *__tsan_default_options(void) {
 
 static char name[64];
 static int said[2]; /* a pipe to the test */
-static int gate[2]; /* one from it */
+static int gate[2]; /* a pipe from the test */
 
 static plasmid_store *open_store(uint32_t lock_timeout_ms) {
 	plasmid_options options = {
@@ -44,7 +44,7 @@ static void hear(uint32_t times) {
 		CHECK(read(said[0], &byte, 1) == 1);
 }
 
-/* In what fork has made of one: it does not outlive a test that fails. */
+/* Call in a forked child, so that it does not outlive a failing test. */
 static pid_t goes(pid_t pid, void (*what)(void)) {
 	CHECK(pid >= 0);
 	if (pid == 0) {
@@ -59,7 +59,8 @@ static pid_t start(void (*what)(void)) {
 	return goes(fork_beside_threads(), what);
 }
 
-/* With the number behind `last`, if no other process or thread of this machine is quicker. -1: it can't be asked for. */
+/* The child gets the pid after `last`, unless another process or thread takes it first. Returns -1 if a pid can't be
+ * requested. */
 static pid_t start_behind(pid_t last, void (*what)(void)) {
 	char text[32];
 	int fd = open("/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC);
@@ -118,7 +119,7 @@ static void many_find_a_dead_owner_and_one_recovers(void) {
 	begin();
 	plasmid_store *store = open_store(20000);
 	pid_t waiting[RECOVERERS];
-	/* All are in the store before the lock is taken: to open it takes the lock as well. */
+	/* All open the store before the lock is taken, because opening takes the lock too. */
 	for (int i = 0; i < RECOVERERS; i++)
 		waiting[i] = start(wait_and_put);
 	hear(RECOVERERS);
@@ -162,7 +163,7 @@ static void recover(void) {
 	WELL(plasmid_put_small(store, 64));
 }
 
-/* The recovering process dies somewhere, and the next, and so on; the last one finds everything. */
+/* Several recovering processes in a row die at some point. The last one finds everything. */
 static void recoveries_die_one_after_the_other(void) {
 	begin();
 	uint64_t random = 7;
@@ -191,7 +192,7 @@ static void recoveries_die_one_after_the_other(void) {
 	finish(store);
 }
 
-/* ---- stopped, and on again ---------------------------------------------------------------------------- */
+/* ---- stopped and continued ---------------------------------------------------------------------------- */
 
 static void hold_and_go_on(void) {
 	plasmid_store *store = open_store(0);
@@ -229,7 +230,7 @@ static void a_stopped_owner_is_waited_for_within_bounds_and_goes_on(void) {
 	finish(store);
 }
 
-/* ---- who is who --------------------------------------------------------------------------------------- */
+/* ---- identities --------------------------------------------------------------------------------------- */
 
 static void hold_things(void) {
 	plasmid_store *store = open_store(0);
@@ -245,8 +246,8 @@ static void only_live(void) {
 	pause();
 }
 
-/* The next process has the number of the dead one, and nothing to do with the store. A thread elsewhere may have that number first, and
- * keep it: then with another. */
+/* An unrelated process reuses the dead one's pid. If another thread on the machine takes that pid first, retry with a
+ * different one. */
 static void a_pid_that_is_used_again_keeps_nobody_alive(void) {
 	begin();
 	plasmid_store *store = open_store(0);
@@ -378,14 +379,14 @@ static void lose_descriptors(void) {
 	WELL(plasmid_close(store));
 }
 
-/* Another client gets its slot, with its own leases and handles. */
+/* Another client reuses its slot, with its own leases and handles. */
 static void one_that_lost_its_lock_alive_is_refused(void) {
 	begin();
 	CHECK(pipe2(gate, O_CLOEXEC) == 0);
 	plasmid_store *store = open_store(0);
 	pid_t loser = start(lose_descriptors);
 	hear(1);
-	/* Its pid, start time and mappings say that it lives. */
+	/* Its pid, start time and mappings show that it is alive. */
 	CHECK(plasmid_reap(store) == 0);
 	CHECK(write(gate[1], "", 1) == 1);
 	hear(1);
@@ -432,7 +433,7 @@ static void places_of_the_dead_are_taken_again(void) {
 	finish(store);
 }
 
-/* Both have found it dead before either has the lock. */
+/* Both detect its death before either takes the lock. */
 static void two_reapers_count_one_death(void) {
 	begin();
 	plasmid_store *store = open_store(0);

@@ -1,10 +1,10 @@
-/* promised.h - what the tests of promised objects share: a store with a server, promises, and their drafts. */
+/* promised.h - shared helpers for the tests of promised objects: a store with a server, promises, and their drafts. */
 #ifndef SPEC_PROMISED_H
 #define SPEC_PROMISED_H
 
 #include "support.h"
 
-#define ELSEWHERE 0x1234567890abcdefull /* the number of a node that has all remote objects of these tests */
+#define ELSEWHERE 0x1234567890abcdefull /* the id of the node that has all remote objects in these tests */
 
 static inline plasmid_remote row_of(uint32_t number, uint64_t node) {
 	return (plasmid_remote){.ref.id = {number, 2, 3, 4}, .home = {.node = node, .slot = 1000 + number}};

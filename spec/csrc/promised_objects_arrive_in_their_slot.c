@@ -1,5 +1,5 @@
-/* A promised object has its slot, its handles, pins and containers before its bytes are here. A draft for it becomes the object that they
- * refer to. Without one, the object stays promised for as long as anything keeps it. */
+/* A promised object has its slot, handles, pins and containers before its bytes arrive. A draft for it becomes the
+ * object that they refer to. Without a draft, the object stays promised as long as anything retains it. */
 #include <pthread.h>
 
 #include "promised.h"
@@ -25,7 +25,7 @@ static void a_promise_keeps_its_slot_until_the_seal(void) {
 	WELL(plasmid_forget(store, sealed));
 	WELL(plasmid_forget(store, token));
 	WELL(plasmid_forget(store, again));
-	CHECK(state_of(store, ref) == PLASMID_SEALED); /* cache */
+	CHECK(state_of(store, ref) == PLASMID_SEALED); /* evictable */
 }
 
 static void an_unkept_promise_ends(void) {
@@ -69,7 +69,7 @@ static void a_lost_object_keeps_its_home_and_can_be_promised_again(void) {
 	foreign.slot = 1014;
 	CHECK(plasmid_state(store, REF(foreign)) == PLASMID_E_LOST);
 	CHECK(promise(store, 14, ELSEWHERE, &again).slot != ref.slot);
-	/* The slot in the text of a ref is that of the home. By chance, it can be that of the lost entry, too. */
+	/* The slot in a ref's string is the slot on its home node. It may happen to equal the lost entry's slot. */
 	plasmid_remote same = {.ref = ref, .home = {.node = ELSEWHERE, .slot = ref.slot}};
 	WELL(plasmid_promise(store, &same, 1));
 	CHECK(same.state == PLASMID_PROMISED && same.ref.slot != ref.slot);
@@ -81,7 +81,7 @@ static void a_lost_object_keeps_its_home_and_can_be_promised_again(void) {
 	CHECK(home.node == 0 && home.slot == ref.slot);
 	WELL(plasmid_fail(store, REF(ref), PLASMID_E_LOST));
 	WELL(plasmid_home_of(store, REF(ref), &home));
-	CHECK(home.node == 0 && home.slot == 0); /* it was never made */
+	CHECK(home.node == 0 && home.slot == 0); /* it was never created */
 	WELL(plasmid_forget(store, token));
 }
 
@@ -124,7 +124,7 @@ static void an_aborted_draft_leaves_the_promise(void) {
 
 static void a_dead_writer_leaves_the_promise(void) {
 #ifdef __SANITIZE_THREAD__
-	return; /* it allows no threads after the fork of a process with threads */
+	return; /* TSan does not support new threads after a multithreaded process forks */
 #endif
 	uint32_t token;
 	int status;
@@ -165,7 +165,7 @@ static void a_freed_promise_is_freed_for_good(void) {
 	WELL(plasmid_forget(store, token));
 }
 
-/* As a task does it, which returns a value in one call. */
+/* Like a task that stores its result in one call. */
 static void a_promise_without_a_home_is_made_here(void) {
 	uint32_t token, words[3] = {5, 6, 7};
 	plasmid_ref ref = promise(store, 8, 0, &token);
@@ -186,7 +186,7 @@ static void a_promise_without_a_home_is_made_here(void) {
 	WELL(plasmid_forget(store, token));
 }
 
-/* As for a task that ran on another node, and has its result there. */
+/* Like a task that ran on another node and left its result there. */
 static void a_promise_can_move_to_another_node(void) {
 	uint32_t token;
 	plasmid_home home = {.node = ELSEWHERE, .slot = 5};
@@ -215,7 +215,8 @@ static void a_small_object_needs_no_draft(void) {
 	WELL(token);
 	plasmid_ref refs[2] = {plasmid_exchange_of(store)->ref, promise(store, 13, 0, NULL)};
 	int32_t codes[2];
-	CHECK(plasmid_watch_many(store, refs, 2, codes) == 1 && codes[0] == 1 && codes[1] == 0); /* nobody keeps the second */
+	CHECK(plasmid_watch_many(store, refs, 2, codes) == 1 && codes[0] == 1 &&
+	      codes[1] == 0); /* nothing retains the second */
 	memset(plasmid_exchange_of(store)->data, 5, 4096);
 	WELL(plasmid_fulfil(store, REF(refs[0]), 4096));
 	CHECK(plasmid_watch(store, REF(refs[0])) == 0 && plasmid_peek(store, REF(refs[0])) == 4096);
@@ -226,7 +227,7 @@ static void a_small_object_needs_no_draft(void) {
 	WELL(plasmid_forget(store, (uint32_t)token));
 }
 
-/* More objects than one critical section makes. */
+/* More objects than one critical section creates. */
 static void small_objects_arrive_together(void) {
 	enum {
 		COUNT = 150,
@@ -275,7 +276,7 @@ static void a_waiter_wakes_at_the_seal(void) {
 	WELL(plasmid_forget(store, token));
 }
 
-#ifndef PLASMID_DEBUG_CHECK /* that build ends the process when it finds the damage */
+#ifndef PLASMID_DEBUG_CHECK /* that build aborts when it detects the corruption */
 /* The queue of containers that release their refs is damaged, and lacks this one. */
 static void a_copy_outside_its_queue_is_received_again(void) {
 	uint32_t token, inner_token;

@@ -13,13 +13,13 @@ static uint32_t list(plasmid_store *store, plasmid_object_row *rows) {
 	return (uint32_t)count;
 }
 
-/* Everything derived that a caller can see, but for high-water marks. */
+/* All derived data that a caller can see, except high-water marks. */
 static void same_stats(const plasmid_stats *a, const plasmid_stats *b) {
 	CHECK(a->used == b->used && a->largest == b->largest && a->committed == b->committed);
 	CHECK(a->objects == b->objects && a->evictable == b->evictable && a->leases == b->leases && a->handles == b->handles);
 }
 
-/* Which object goes first is derived from the stamps: the order must be the same, too. */
+/* The eviction order is derived from the stamps, so it must be unchanged too. */
 static uint32_t order(const pm_client *client, uint32_t *slots) {
 	uint32_t count = 0;
 	for (uint32_t slot = client->super->newest; slot != 0; slot = pm_entry_at(client, slot)->list_next)

@@ -12,7 +12,7 @@
 static plasmid_ref refs[MOST];
 static bool there[MOST];
 
-/* Some in pages, some not; some with a name, some containing the one before. */
+/* Some objects are page-aligned, some are named, and some contain the previous one. */
 static uint32_t words_of(uint32_t number) {
 	return number % 3 == 0 ? 9000 + number : 1500 + number * 4;
 }
@@ -107,7 +107,7 @@ static void at_the_limit(uint32_t part, uint64_t file_bytes) {
 	spilling_end(&s);
 }
 
-/* On a disk of its own that is too small. */
+/* Runs on a separate file system that is too small. */
 static void on_a_full_disk(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -145,7 +145,7 @@ static void damage(const spilling *s) {
 	CHECK(system(command) == 0);
 }
 
-/* A copy is its reader's, whatever becomes of the object and of the store. */
+/* A copy belongs to its reader, whatever happens to the object or the store. */
 static void copies_stand_alone(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -158,10 +158,10 @@ static void copies_stand_alone(void) {
 	uint32_t *values = (uint32_t *)(uintptr_t)rows->address;
 	void *context = (void *)(uintptr_t)rows->context;
 	CHECK(stats_of(store).leases == 0 && stats_of(store).tokens == 1 + plasmid_exchange_of(store)->references);
-	/* Its reader may write to it: nobody else sees that, nor does the next get. */
+	/* The reader may write to its copy: neither other clients nor the next get see that. */
 	values[1] = 7;
 	check_whatever(store, number);
-	/* One that is in memory is leased as ever. */
+	/* An object in memory is leased as usual. */
 	WELL(plasmid_lease_private(store, REF(refs[count - 1])));
 	check_leased(store, count - 1, words_of(count - 1));
 	WELL(plasmid_free(store, REF(refs[number])));

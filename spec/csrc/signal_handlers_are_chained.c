@@ -10,7 +10,7 @@
 #include "segment/client.h"
 #include "segment/lock.h"
 
-/* An address of the first pages, where nothing is mapped. */
+/* An unmapped address in the first pages. */
 static volatile uint32_t *volatile nowhere = (volatile uint32_t *)64;
 
 static struct sigaction before[2]; /* SIGSEGV, SIGBUS */
@@ -44,7 +44,8 @@ static void check_mask(void) {
 		CHECK(sigismember(&mask, number) == 0);
 }
 
-/* The core runs into a page that is not there, under the lock: that call fails, the next repairs. As often as one likes. */
+/* The core hits an unmapped page under the lock: that call fails, and the next one repairs the store. This is
+ * repeatable. */
 static void fault_under_the_lock(void) {
 	plasmid_store *store = open_store();
 	install(chaining);
@@ -61,7 +62,7 @@ static void fault_under_the_lock(void) {
 	WELL(plasmid_close(store));
 }
 
-/* The file is cut short while this thread has the lock, twice. */
+/* The file is truncated twice while this thread holds the lock. */
 __attribute__((unused)) static void cut_under_the_lock(void) {
 	install(chaining);
 	for (int turn = 0; turn < 2; turn++) {
@@ -77,7 +78,7 @@ __attribute__((unused)) static void cut_under_the_lock(void) {
 		char path[512];
 		snprintf(path, sizeof path, "%s", store->client->file.path);
 		plasmid_close(store);
-		unlink(path); /* a file that was cut short is no store that could be destroyed */
+		unlink(path); /* a truncated file is not a valid store, so destroy would reject it */
 	}
 }
 
@@ -91,7 +92,7 @@ static uint8_t *view_of_large(plasmid_store *store) {
 	return (uint8_t *)(uintptr_t)row->address;
 }
 
-/* The other handler returns as if all were well: the write ends all the same. */
+/* The other handler returns without handling the fault. The write must still complete. */
 static void write_beside_a_silent_handler(void) {
 	plasmid_store *store = open_store();
 	for (int turn = 0; turn < 2; turn++) {
@@ -113,7 +114,7 @@ static struct sigaction replaced(void (*handler)(int, siginfo_t *, void *)) {
 	return now;
 }
 
-/* The runtime puts the core's handler back without its flags, so that it receives no address. */
+/* The runtime reinstalls the core's handler without its flags, so that it receives no fault address. */
 static void write_after_a_handler_without_flags(void) {
 	plasmid_store *store = open_store();
 	install(silent);
@@ -126,7 +127,7 @@ static void write_after_a_handler_without_flags(void) {
 	WELL(plasmid_close(store));
 }
 
-/* A write beside a silent handler ends when the notifier thread has looked once. */
+/* With a handler that swallows faults, a write completes after the notifier thread's next check. */
 static void write_ends_soon(void) {
 	plasmid_store *store = open_store();
 	uint64_t least = UINT64_MAX;
@@ -152,7 +153,7 @@ static void fault_of_nobody(void) {
 	replaced(chaining);
 	pid_t pid = fork_beside_threads();
 	if (pid == 0) {
-		close(STDERR_FILENO); /* a sanitizer says much about it */
+		close(STDERR_FILENO); /* a sanitizer would print a long report */
 		*nowhere = 1;
 		_exit(0);
 	}
@@ -176,7 +177,7 @@ static void run(void (*test)(void)) {
 
 int main(void) {
 	run(fault_under_the_lock);
-#ifndef __SANITIZE_THREAD__ /* it has its own handler in front, which does not end a call that runs into a cut */
+#ifndef __SANITIZE_THREAD__ /* TSan's own handler runs first, and does not abort a call that hits a truncation */
 	run(cut_under_the_lock);
 #endif
 	run(write_beside_a_silent_handler);

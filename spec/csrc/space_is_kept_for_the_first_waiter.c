@@ -1,5 +1,6 @@
-/* Beside one that waits for space others put only what cannot delay it: it fits once everything is freed that was there when it came, however
- * much is put meanwhile. The heap is whole at each step. One that has not tried for a while delays nobody. */
+/* While a thread waits for space, others may put only what cannot delay it: its object fits once everything that
+ * existed when it started waiting is freed, however much is put meanwhile. The heap is consistent at each step. A
+ * waiter that has not retried for a while delays nobody. */
 #include "support.h"
 
 #include "segment/client.h"
@@ -28,7 +29,7 @@ static uint32_t fill(plasmid_store *store, uint64_t bytes, plasmid_item *items, 
 	return count;
 }
 
-/* The waiter is this thread, or seems to be another one. */
+/* Makes the waiter appear to be this thread or another one. */
 static void become_other(const plasmid_store *store) {
 	pm_waiter *row = &store->client->super->queue.waiters[0];
 	row->thread ^= 1;

@@ -10,7 +10,7 @@
 
 static plasmid_ref refs[MOST];
 
-/* Three times the capacity, some in pages, some not, some with a name, some containing the one before. */
+/* Puts three times the capacity. Some objects are page-aligned, some are named, and some contain the previous one. */
 static uint32_t words_of(uint32_t number) {
 	return number % 3 == 0 ? 300 + number : 20000 + number * 16;
 }
@@ -38,7 +38,7 @@ static void round_trip(uint32_t folders) {
 			}
 		}
 	WELL(plasmid_check(store));
-	/* They never changed: what went out a second time was not written again. */
+	/* Objects are immutable, so those spilled a second time were not written again. */
 	CHECK(stats_of(store).restored_total > 100);
 	CHECK(stats_of(store).disk_bytes < 4ull * CAPACITY);
 	for (uint32_t i = 0; i < 100; i++)
@@ -51,7 +51,8 @@ static void round_trip(uint32_t folders) {
 	spilling_end(&s);
 }
 
-/* Extents that fill the heap to the last granule, each with a name: its place must come out of what it leaves. */
+/* Named objects fill the heap to the last granule, so a spilled object's name must fit in the extent that it
+ * vacates. */
 static void exactly_full(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -75,7 +76,7 @@ static void spill_all(plasmid_store *store) {
 	} while (gone > 0);
 }
 
-/* Frees alone lead to a compaction: a thread of the freeing process rewrites the remaining objects. */
+/* Frees alone trigger a compaction: a thread of the freeing process rewrites the remaining objects. */
 static void one_keeps_no_large_file(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -187,12 +188,12 @@ static void limit_is_kept(void) {
 	spilling_end(&s);
 }
 
-/* Nor do others that are alive: a file of which nearly all is dead goes by itself, though nothing else is freed or spilled. */
+/* A file that is almost entirely dead is compacted automatically, even if nothing else is freed or spilled. */
 static void one_keeps_no_file_among_others(void) {
 	spilling s;
 	spilling_begin(&s, 1);
 	plasmid_store *store = spilling_open(&s);
-	uint32_t words = 2000, count = 120; /* some 30 a file */
+	uint32_t words = 2000, count = 120; /* about 30 per file */
 	for (uint32_t i = 0; i < count; i++)
 		refs[i] = put_number(store, i, words, 0, NULL, 0);
 	while (plasmid_spill(store, CAPACITY) > 0) {
@@ -213,7 +214,7 @@ static void one_keeps_no_file_among_others(void) {
 	spilling_end(&s);
 }
 
-/* On a disk of its own that is too small. */
+/* Runs on a separate file system that is too small. */
 static void full_disk_loses_nothing(void) {
 	spilling s;
 	spilling_begin(&s, 1);
@@ -237,7 +238,7 @@ static void full_disk_loses_nothing(void) {
 	CHECK(umount(s.folders[0]) == 0 && rmdir(s.folders[0]) == 0);
 }
 
-/* Two processes want the same at the same time: each gets it. */
+/* Two processes restore the same object concurrently, and both get it. */
 static __attribute__((unused)) void many_readers(void) {
 	spilling s;
 	spilling_begin(&s, 2);
@@ -314,7 +315,7 @@ static void a_name_passes_on(uint32_t words) {
 	spilling_end(&s);
 }
 
-/* A store that vanished with its memory leaves files: the next of its name removes them. */
+/* A store that vanished with its shared memory leaves spill files behind. The next store with its name removes them. */
 static void a_successor_cleans_up(void) {
 	spilling s;
 	char path[256];
@@ -346,7 +347,7 @@ int main(void) {
 	a_name_passes_on(CAPACITY / 4 + 1000);
 	a_successor_cleans_up();
 #ifndef __SANITIZE_THREAD__
-	/* The children open stores: their threads may hang in a fork that the thread sanitizer watches. */
+	/* The children open stores, whose threads may hang after a fork under the thread sanitizer. */
 	many_readers();
 #endif
 	return 0;

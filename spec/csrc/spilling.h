@@ -1,4 +1,5 @@
-/* spilling.h - what the tests of spilling share: a store with a folder of its own on disk, objects whose bytes follow from their number. */
+/* spilling.h - shared helpers for the spill tests: a store with its own spill directory, and objects whose bytes are
+ * derived from their number. */
 #ifndef SPEC_SPILLING_H
 #define SPEC_SPILLING_H
 
@@ -10,7 +11,7 @@
 #define CAPACITY (2u << 20)
 
 typedef struct spilling {
-	char folders[2][128]; /* ended by 0 bytes, one after the other: packed in `list` */
+	char folders[2][128]; /* NUL-terminated; `list` holds them back to back */
 	char list[256];
 	char name[64];
 	plasmid_options options;
@@ -21,7 +22,7 @@ static inline void spilling_begin(spilling *s, uint32_t folders) {
 	snprintf(s->name, sizeof s->name, "%s", fresh_name());
 	size_t length = 0;
 	for (uint32_t i = 0; i < folders; i++) {
-		/* Not by the process's number: tests in other namespaces have the same one. */
+		/* Don't use the pid: tests in other pid namespaces may have the same one. */
 		snprintf(s->folders[i], sizeof s->folders[i], "/tmp/plasmid-spec-XXXXXX");
 		CHECK(mkdtemp(s->folders[i]) != NULL);
 		memcpy(s->list + length, s->folders[i], strlen(s->folders[i]) + 1);
@@ -40,7 +41,8 @@ static inline plasmid_store *spilling_open(spilling *s) {
 	return store;
 }
 
-/* Files in the store's own folders; -1: there is no such folder. Their path in `path`, of the last. */
+/* Counts the files in the store's own spill directories, or returns -1 if there is none. Writes the last file's path to
+ * `path`. */
 static inline int spilling_files(const spilling *s, char *path) {
 	int count = -1;
 	for (uint32_t i = 0; i < s->options.spill_count; i++) {
@@ -68,7 +70,7 @@ static inline int spilling_files(const spilling *s, char *path) {
 	return count;
 }
 
-/* Destroys the store: nothing of it may be left in its folders. */
+/* Destroys the store, and checks that nothing of it remains in its directories. */
 static inline void spilling_end(spilling *s) {
 	WELL(plasmid_destroy(DIRECTORY, s->name));
 	CHECK(spilling_files(s, NULL) == -1);
@@ -117,7 +119,7 @@ static inline plasmid_ref put_number(plasmid_store *store, uint32_t number, uint
 	return ref;
 }
 
-/* Every word of the object that was leased just now; the lease ends. */
+/* Checks every word of the object that was just leased, and releases the lease. */
 static inline void check_leased(plasmid_store *store, uint32_t number, uint32_t words) {
 	plasmid_exchange *exchange = plasmid_exchange_of(store);
 	CHECK(*(const uint32_t *)exchange->data == number);
@@ -134,7 +136,7 @@ static inline void check_leased(plasmid_store *store, uint32_t number, uint32_t 
 			plasmid_release(NULL, (void *)(uintptr_t)others[i].context);
 }
 
-/* Leases the object, read back if it must be, and compares every word. */
+/* Leases the object, restoring it if necessary, and checks every word. */
 static inline void check_number(plasmid_store *store, plasmid_ref ref, uint32_t number, uint32_t words) {
 	int32_t r;
 	while ((r = plasmid_lease(store, REF(ref))) == PLASMID_E_SPILLED)

@@ -18,7 +18,7 @@
 #include "segment/layout.h"
 #include "support.h"
 
-/* A segment as it lies in a file, mapped for reading. */
+/* A segment's file, mapped for reading. */
 typedef struct segment_view {
 	int fd;
 	const uint8_t *base;
@@ -53,20 +53,21 @@ static inline void leave_segment(segment_view *view) {
 	close(view->fd);
 }
 
-/* The parts of the file that hold anything. */
+/* The parts of the file that are in use. */
 typedef struct part {
 	uint64_t at, bytes;
 } part;
 
 #define PARTS 13
-#define FILES_LOOKED_AT 8u /* more files than any operation here makes */
+#define FILES_LOOKED_AT 8u /* more files than any operation here creates */
 
 static inline uint32_t later_of(uint32_t end, uint64_t span) {
 	uint32_t other = pm_packed_extent_start(span) + pm_packed_extent_granules(span);
 	return other > end ? other : end;
 }
 
-/* Returns the end of the used part of the heap. Restored objects and the trailers of spilled ones may be behind the last put. */
+/* Returns the end of the used part of the heap. Restored objects and the trailers of spilled ones may lie beyond the
+ * last put. */
 static inline uint32_t heap_end(const segment_view *view) {
 	const pm_superblock *s = view->super;
 	const pm_entry *entries = (const pm_entry *)(view->base + s->plan.entries_at);
@@ -90,7 +91,7 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 	parts[count++] = (part){s->plan.holder_bits_at, slots * 2 * s->plan.holder_words * sizeof(uint64_t)};
 	parts[count++] = (part){s->plan.nodes_at, (uint64_t)s->nodes_reserved * sizeof(pm_extent)};
 	parts[count++] = (part){s->plan.heap_at, (uint64_t)heap_end(view) * PM_GRANULE};
-	/* One record more than is counted: it may be being written. */
+	/* Include one record beyond the count, because it may be partly written. */
 	uint64_t cells = s->event_next > 1 || s->subscribers > 0 ? s->event_head + 1 : 0;
 	parts[count++] = (part){s->plan.events_at, (cells < PM_EVENT_CELLS ? cells : PM_EVENT_CELLS) * sizeof(pm_event)};
 	if (s->promises == PM_PROMISES) {
@@ -113,7 +114,7 @@ typedef struct shadow {
 	uint64_t size;
 } shadow;
 
-/* Has it changed since? Then the shadow follows. */
+/* Returns whether the segment has changed since the last check, and updates the shadow copy. */
 static inline bool changed(const segment_view *view, shadow *last) {
 	part parts[PARTS];
 	bool any = last->bytes == NULL;
@@ -132,7 +133,7 @@ static inline bool changed(const segment_view *view, shadow *last) {
 	return any;
 }
 
-/* Copies the segment to a store of that name. The descriptor through which the survivor's byte is held. */
+/* Copies the segment to a store with that name. Returns the descriptor that holds the survivor's lock byte. */
 static inline int copy_segment(const segment_view *view, const char *store, uint32_t survivor) {
 	part parts[PARTS];
 	struct stat info;
@@ -165,7 +166,7 @@ static inline pid_t start_child(void (*what)(void), bool traced) {
 	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
-		/* A test that fails leaves nobody behind. */
+		/* A failing test must leave no process behind. */
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
 		if (traced)
 			CHECK(ptrace(PTRACE_TRACEME, 0, NULL, NULL) == 0);
@@ -185,7 +186,7 @@ static inline void end_child(pid_t pid) {
 	}
 }
 
-/* One instruction further. False when it paused, or ended. */
+/* Executes one instruction. Returns false if the process paused or exited. */
 static inline bool step(pid_t pid) {
 	int status;
 	CHECK(ptrace(PTRACE_SINGLESTEP, pid, NULL, NULL) == 0);
@@ -199,17 +200,19 @@ static inline bool step(pid_t pid) {
 	return true;
 }
 
-/* Whether a test examines this death. A quick run leaves out most of the later ones: only operations that repeat their steps have so many. */
+/* Whether to test a death at this point. A quick run skips most later points, which only operations with repeated steps
+ * reach. */
 static inline bool is_examined(uint32_t point) {
 	return point < 40 || point % 17 == 0 || getenv("PLASMID_TEST_QUICK") == NULL;
 }
 
-/* Whether the run has this operation. `repeats`: most of its steps are those of others, so a quick run leaves it out. */
+/* Whether to run this operation. A quick run skips it if `repeats` is set, meaning that other operations cover most of
+ * its steps. */
 static inline bool is_stepped(const char *what, bool repeats, int count, char **arguments) {
 	return count < 2 ? !repeats || getenv("PLASMID_TEST_QUICK") == NULL : strcmp(arguments[1], what) == 0;
 }
 
-/* Some containers forbid it. */
+/* Some containers forbid ptrace. */
 static inline bool may_step(void) {
 	pid_t pid = fork();
 	int status;
@@ -222,7 +225,8 @@ static inline bool may_step(void) {
 	return status == 0;
 }
 
-/* A string instruction is stepped once for each of its iterations, 65,000 times to clear an exchange: so the C library must use loops instead. */
+/* A string instruction is stepped once per iteration, 65,000 times to clear an exchange, so make the C library use
+ * loops instead. */
 static inline void without_string_instructions(char **arguments) {
 	static char tunables[] = "glibc.cpu.x86_rep_stosb_threshold=1000000000:glibc.cpu.x86_rep_movsb_threshold=1000000000";
 	if (getenv("GLIBC_TUNABLES") != NULL)

@@ -40,7 +40,7 @@ static void *work(void *seed) {
 	return NULL;
 }
 
-/* The sealed objects, as far as one was told. */
+/* The sealed objects, according to the events received. */
 typedef struct knowledge {
 	uint32_t ids[MOST][4];
 	uint32_t count;
@@ -86,9 +86,9 @@ static void read_all(plasmid_store *store, uint32_t subscription, knowledge *kno
 	}
 }
 
-/* Reads until all workers have ended and nothing more comes; from time to time it subscribes again. */
+/* Reads until all workers have finished and no more events arrive, resubscribing from time to time. */
 static void *reader(void *seed) {
-	uint64_t most = 1500ull << (uintptr_t)seed; /* events, before it subscribes again */
+	uint64_t most = 1500ull << (uintptr_t)seed; /* events before it resubscribes */
 	plasmid_store *store = opened();
 	knowledge *known = calloc(1, sizeof *known);
 	CHECK(known != NULL);
@@ -98,7 +98,8 @@ static void *reader(void *seed) {
 	for (bool over = false; !over;) {
 		over = __atomic_load_n(&running, __ATOMIC_SEQ_CST) == 0;
 		read_all(store, (uint32_t)subscription, known);
-		/* The lock is not fair, and a debug build holds it long. Readers without a pause can keep a worker from it for seconds. */
+		/* The lock is not fair, and a debug build holds it for long. Readers that never pause can starve a worker for
+		 * seconds. */
 		nanosleep(&(struct timespec){.tv_nsec = 500000}, NULL);
 		if (!over && known->events > most) {
 			WELL(plasmid_unsubscribe(store, (uint32_t)subscription));
@@ -200,7 +201,7 @@ static uint32_t subscribers(plasmid_store *store, uint32_t tokens) {
 	return stats.subscribers;
 }
 
-/* Whichever comes first of its end, its buffer's and the store's: the others are no harm. */
+/* The subscription, its buffer and the store may be closed in any order. */
 static void one_ends_with_its_buffer(void) {
 	plasmid_store *store = opened();
 	uint64_t contexts[3];

@@ -1,4 +1,5 @@
-/* support.h - what the core's tests share: a store of their own, checks that say where, a seeded generator. */
+/* support.h - shared helpers for the core's tests: private stores, checks that report their location, and a seeded
+ * generator. */
 #ifndef SPEC_SUPPORT_H
 #define SPEC_SUPPORT_H
 
@@ -14,7 +15,7 @@
 
 #include "plasmid.h"
 
-/* The folder of these tests' stores. `verify` gives its run a folder of its own: see scripts/support/leftovers.ts. */
+/* The directory for these tests' stores. `verify` uses a separate one per run: see scripts/support/leftovers.ts. */
 static char test_directory[96];
 #define DIRECTORY ((const char *)test_directory)
 
@@ -48,7 +49,7 @@ static inline uint32_t roll(uint64_t *state) {
 	return (uint32_t)(*state >> 33);
 }
 
-/* The name of a store that no other test has. */
+/* Returns a unique store name. */
 static inline const char *fresh_name(void) {
 	static char name[64];
 	static int count;
@@ -56,7 +57,7 @@ static inline const char *fresh_name(void) {
 	return name;
 }
 
-/* Work is scaled down where every access is watched. */
+/* Scales work down in builds that instrument every memory access. */
 static inline uint32_t scaled(uint32_t count) {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || defined(PLASMID_DEBUG_CHECK)
 	return count / 20 + 1;
@@ -65,7 +66,7 @@ static inline uint32_t scaled(uint32_t count) {
 #endif
 }
 
-/* Returns a new file in memory without a name, which exec closes. glibc 2.17 has no function for this. */
+/* Returns an anonymous in-memory file that is closed on exec. glibc 2.17 has no wrapper for this. */
 static inline int memory_file(void) {
 	return (int)syscall(SYS_memfd_create, "test", MFD_CLOEXEC);
 }
@@ -75,8 +76,8 @@ static inline void wait_ms(uint32_t ms) {
 	nanosleep(&t, NULL);
 }
 
-/* Before a process with threads forks. One that is just starting or ending has a lock of the address sanitizer, which a child would
- * have for ever: it hung once in some twenty runs. */
+/* Call before a multithreaded process forks. A starting or exiting thread holds an ASan lock, which would stay locked
+ * forever in the child. That hung about one run in twenty. */
 static inline void let_threads_settle(void) {
 #ifdef __SANITIZE_ADDRESS__
 	wait_ms(3);

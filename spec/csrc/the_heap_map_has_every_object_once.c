@@ -1,4 +1,5 @@
-/* The parts of the heap map contain the extent of each object once, at its place, and apart for kept and evictable objects. */
+/* The heap map contains each object's extent exactly once, at the right position, and separates retained from evictable
+ * objects. */
 #include "support.h"
 
 #include "segment/client.h"

@@ -1,5 +1,6 @@
-/* Several stores of a process order spilled objects at once (spill/io_thread.h). They poll or abandon the orders, while others spill the same
- * objects again, free them, and close. Each order ends once and keeps its object until then. Afterwards, nothing is leased. */
+/* Several stores of a process request restores concurrently (spill/io_thread.h). They poll or abandon the requests,
+ * while others spill the same objects again, free them, and close. Each request completes once and retains its object
+ * until then. Afterwards, nothing is leased. */
 #include <fcntl.h>
 #include <pthread.h>
 
@@ -29,7 +30,7 @@ static plasmid_store *initialize(uint32_t count) {
 	return store;
 }
 
-/* 0, or why not; it has ended. */
+/* Returns the result of the completed request: 0 or an error. */
 static int32_t wait_for(plasmid_store *store, int32_t order) {
 	int32_t r = 1;
 	for (uint32_t turn = 0; r == 1 && turn < 20000; turn++) {
@@ -61,7 +62,7 @@ static void an_order_keeps_its_object_until_it_is_looked_at(void) {
 	CHECK(plasmid_restore_poll(store, (uint32_t)order) == PLASMID_E_INVALID);
 	spill_all(store);
 	CHECK(stats_of(store).spilled == 10);
-	/* Orders for an object in memory or a removed one end at once. */
+	/* Requests for an in-memory or removed object complete immediately. */
 	check_number(store, refs[4], 4, WORDS);
 	order = begin(store, 4);
 	CHECK(wait_for(store, order) == 0);
@@ -103,14 +104,14 @@ static void there_are_so_many_and_no_more(void) {
 	plasmid_store *store = initialize(OBJECTS);
 	plasmid_store *other = spilling_open(&s);
 	int32_t orders[MAX_ORDERS];
-	/* All of them the same object: the first reads it, and each has a lease. */
+	/* All request the same object: the first reads it, and each gets a lease. */
 	for (int i = 0; i < MAX_ORDERS; i++)
 		CHECK((orders[i] = begin(i % 2 == 0 ? store : other, 1)) > 0);
 	CHECK(begin(store, 2) == 0 && begin(other, 2) == 0);
 	CHECK(plasmid_restore_poll(other, (uint32_t)orders[0]) == PLASMID_E_INVALID);
 	for (int i = 0; i < MAX_ORDERS; i += 2)
 		CHECK(wait_for(store, orders[i]) == 0);
-	/* The other store's end with it. */
+	/* Closing the other store cancels its requests. */
 	WELL(plasmid_close(other));
 	int32_t order = begin(store, 2);
 	CHECK(order > 0 && wait_for(store, order) == 0);
@@ -124,7 +125,7 @@ static void there_are_so_many_and_no_more(void) {
 	spilling_end(&s);
 }
 
-/* Orders, some of which are left before they end. */
+/* Makes requests, and abandons some before they complete. */
 static void *order_about(void *argument) {
 	uint64_t seed = (uintptr_t)argument;
 	plasmid_store *store = spilling_open(&s);
@@ -148,7 +149,7 @@ static void *order_about(void *argument) {
 		if (roll(&seed) % 8 == 0)
 			WELL(plasmid_spill(store, CAPACITY / 4));
 	}
-	/* Some are open still. */
+	/* Some are still pending. */
 	for (uint32_t i = 0; i < 10; i++)
 		CHECK(begin(store, roll(&seed) % OBJECTS) >= 0);
 	WELL(plasmid_close(store));
@@ -173,7 +174,7 @@ static void many_threads_order_at_once(void) {
 	spilling_end(&s);
 }
 
-/* The last store closes while the thread reads: it is waited for. */
+/* The last store closes during a read, and waits for the thread. */
 static void it_ends_with_the_last_store(void) {
 	for (uint32_t turn = 0; turn < scaled(30); turn++) {
 		plasmid_store *store = initialize(20);

@@ -1,5 +1,5 @@
-/* A waiter for a promised object asks the server for it. The server gets each request once, those that somebody waits for first. Without
- * a server, a waiter learns at once that the object does not arrive. */
+/* A waiter for a promised object requests it from the server. The server gets each request once, awaited objects first.
+ * Without a server, a waiter learns immediately that the object will not arrive. */
 #include "promised.h"
 
 static plasmid_options options = {.capacity = 1u << 20, .max_objects = 4096};
@@ -90,7 +90,7 @@ static void changes_and_rows_name_the_remote_objects(void) {
 
 static void the_end_of_the_server_fails_its_requests(void) {
 #ifdef __SANITIZE_THREAD__
-	return; /* it allows no threads after the fork of a process with threads */
+	return; /* TSan does not support new threads after a multithreaded process forks */
 #endif
 	uint32_t token;
 	plasmid_store *other;

@@ -39,7 +39,7 @@ int main(void) {
 	       (unsigned long long)stats.evicted_total, stats.objects);
 	CHECK(stats.tokens == 0 && stats.leases == 0 && stats.handles == 0 && stats.clients == 1);
 
-	/* Nothing is held, so everything gives way to one object as large as the store. */
+	/* Nothing is retained, so everything is evicted for one object as large as the store. */
 	plasmid_span span = {.bytes = (8u << 20) - 64};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
 	WELL(plasmid_create(store, &item));

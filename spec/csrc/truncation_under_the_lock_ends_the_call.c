@@ -1,5 +1,6 @@
-/* A store's file is truncated while a process changes its tables under the lock: at the begin of each table, and after each change of an
- * operation. The call and all later ones return DESTROYED, and the process continues. A process that waits for the lock gets the same error. */
+/* A store's file is truncated while a process changes its tables under the lock: at the start of each table, and after
+ * each change that an operation makes. That call and all later ones return DESTROYED, and the process continues. A
+ * process that waits for the lock gets the same error. */
 #include "stepper.h"
 
 #include "recovery/verify.h"
@@ -7,7 +8,7 @@
 #include "segment/lock.h"
 #include "recovery/rebuild.h"
 
-#define POINTS 8u /* an operation and length, spread over its changes */
+#define POINTS 8u /* truncation points per operation and length, spread over its changes */
 
 /* The test steps only through release code. */
 #if defined(PLASMID_DEBUG_CHECK) || defined(__SANITIZE_ADDRESS__)
@@ -93,7 +94,7 @@ static const struct operation {
                   {"trim", trim},         {"subscribe", subscribe}, {"rebuild", rebuild}};
 #define OPERATIONS_COUNT (sizeof OPERATIONS / sizeof OPERATIONS[0])
 
-/* Zeros may be seen in the call that met the cut; after that nothing is done any more. */
+/* The call that hit the truncation may see zeros. Later calls must do nothing. */
 static void all_is_over(void) {
 	plasmid_stats stats;
 	CHECK(plasmid_stats_of(store, &stats) == PLASMID_E_DESTROYED);
@@ -116,7 +117,7 @@ static off_t length_of(const pm_superblock *super, uint32_t which) {
 	return which < sizeof lengths / sizeof lengths[0] ? (off_t)lengths[which] : -1;
 }
 
-/* ---- at the begin of the hold ------------------------------------------------------------------------ */
+/* ---- on taking the lock ------------------------------------------------------------------------------ */
 
 static int32_t cut_and_act(off_t length, int32_t (*walk)(pm_client *client)) {
 	volatile bool cut = false;
@@ -168,7 +169,7 @@ static void stepped(void) {
 	_exit(r < 0 ? 7 : 0);
 }
 
-/* A second process, waiting for the lock that the first will never give back. */
+/* A second process waits for the lock, which the first never releases. */
 static pid_t neighbour(void) {
 	pid_t pid = fork();
 	CHECK(pid >= 0);
@@ -191,7 +192,7 @@ static void run_on(pid_t pid, int *status) {
 	} while (WIFSTOPPED(*status));
 }
 
-/* Cuts after that many changes under the lock; 0: never. How many there were. */
+/* Truncates after the given number of changes under the lock, or never if it is 0. Returns the number of changes. */
 static uint32_t step_and_cut(const struct operation *what, uint32_t which, uint32_t change) {
 	segment_view view;
 	shadow last = {0};

@@ -1,5 +1,6 @@
-/* When a heap is full of objects that only views of one process keep, the views move to private memory and the space is free. The views stay
- * at their addresses with their bytes, while other threads read them and write to them. Nothing else that keeps an object loses it. */
+/* When the heap is full of objects retained only by one process's views, the views move to private memory and the space
+ * is freed. The views keep their addresses and bytes while other threads read and write them. An object that anything
+ * else retains stays in the store. */
 #include <pthread.h>
 #include <stdbool.h>
 
@@ -24,7 +25,7 @@ static plasmid_store *open_store(void) {
 	return store;
 }
 
-/* An object of so many equal bytes: its handle's token, or STORE_FULL. */
+/* Puts an object filled with one byte value. Returns its handle's token, or STORE_FULL. */
 static int32_t put(plasmid_store *store, uint8_t value, const char *label, uint32_t flags, plasmid_ref *ref) {
 	static __thread uint8_t bytes[BYTES];
 	memset(bytes, value, sizeof bytes);
@@ -59,7 +60,8 @@ static void let_go(view v) {
 	plasmid_release(NULL, (void *)(uintptr_t)v.context);
 }
 
-/* For the thread sanitizer the system calls that move the pages write to them, at the same time as these read. */
+/* Hidden from the thread sanitizer, which treats the system calls that move the pages as writes that race with these
+ * reads. */
 __attribute__((no_sanitize("thread"), noinline)) static bool shows(view v, uint8_t value) {
 	for (uint32_t i = 0; i < BYTES; i += 97)
 		if (v.at[i] != value)
@@ -75,7 +77,7 @@ __attribute__((no_sanitize("thread"), noinline)) static uint8_t value_at(view v,
 	return v.at[at];
 }
 
-/* All that was moved is mapped as it was, and the whole heap is free. */
+/* Everything that was moved has its original mapping again, and the whole heap is free. */
 static void nothing_is_left(plasmid_store *store) {
 	plasmid_stats stats;
 	WELL(plasmid_drain(store));
@@ -111,7 +113,7 @@ static void a_loop_goes_on(void) {
 		int32_t token = put_somehow(store, (uint8_t)i, &ref);
 		WELL(token);
 		*old = get(store, ref);
-		/* Every third was written to, before its object leaves or after. */
+		/* Every third view is written to, before or after its object leaves the store. */
 		if (i % 3 == 0)
 			set(*old, 1, 250);
 		WELL(plasmid_forget(store, (uint32_t)token));
@@ -137,7 +139,7 @@ static void *use(void *argument) {
 		for (uint32_t i = 0; i < 5; i++) {
 			CHECK(shows(shared[i], (uint8_t)(10 + i)));
 			if (i % 2 == 1) {
-				/* A byte of this thread's own, between those that are compared. */
+				/* Each thread has its own byte, between those that are compared. */
 				set(shared[i], 4096 * self + 1, turn);
 				CHECK(value_at(shared[i], 4096 * self + 1) == turn);
 			}
@@ -175,7 +177,7 @@ static void others_read_and_write(void) {
 	}
 }
 
-/* ---- what else keeps an object -------------------------------------------------------------------------- */
+/* ---- other holders of an object ------------------------------------------------------------------------- */
 
 static plasmid_ref kept;
 
@@ -201,7 +203,7 @@ enum keeper {
 	KEEPERS
 };
 
-/* One of five objects is kept by more than its view: it stays, and the others go. */
+/* One in five objects is retained by more than its view: it stays, and the others are removed. */
 static void nothing_else_is_lost(enum keeper by) {
 	view views[5];
 	plasmid_ref refs[5], more;
@@ -257,7 +259,7 @@ static void nothing_else_is_lost(enum keeper by) {
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
-/* Also of an object that was freed; and not beyond the limit. */
+/* Views of a freed object move too, but never beyond the limit. */
 static void freed_ones_go_within_the_limit(void) {
 	view views[5];
 	plasmid_ref refs[5], more;
@@ -292,7 +294,7 @@ static void freed_ones_go_within_the_limit(void) {
 int main(void) {
 	int keepers = KEEPERS;
 #ifdef __SANITIZE_THREAD__
-	keepers = BY_LEASE_ELSEWHERE; /* a child of a process with threads can't start its own under this sanitizer */
+	keepers = BY_LEASE_ELSEWHERE; /* under this sanitizer, the child of a multithreaded process can't start threads */
 #endif
 	for (int by = 0; by < keepers; by++)
 		nothing_else_is_lost((enum keeper)by);

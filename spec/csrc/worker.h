@@ -11,7 +11,7 @@
 
 typedef struct kept {
 	plasmid_ref ref;
-	uint64_t context; /* of a handle; 0: none here */
+	uint64_t context; /* the handle's context; 0: none */
 	uint32_t pins;
 	plasmid_ref exported; /* the pin; slot 0: there is none */
 } kept;
@@ -22,7 +22,7 @@ typedef struct worker {
 	uint64_t random;
 	kept objects[KEPT];
 	uint32_t *buffer;
-	int spills; /* the store does */
+	int spills; /* whether the store spills */
 } worker;
 
 static inline void worker_begin(worker *w, plasmid_store *store, uint64_t seed) {
@@ -37,7 +37,7 @@ static inline void worker_begin(worker *w, plasmid_store *store, uint64_t seed) 
 	CHECK(w->buffer != NULL);
 }
 
-/* A full store or a race with another worker is part of life; anything else is not. */
+/* A full store or a race with another worker is expected; any other error is a failure. */
 static inline int expected(int32_t r) {
 	return r >= 0 || r == PLASMID_E_STORE_FULL || r == PLASMID_E_TABLE_FULL || r == PLASMID_E_FREED ||
 	       r == PLASMID_E_LOST || r == PLASMID_E_NOT_FOUND || r == PLASMID_E_NAME_TAKEN || r == PLASMID_E_NOT_SEALED ||
@@ -151,7 +151,8 @@ static inline void draft(worker *w) {
 		WELL(token);
 		keep(w, w->exchange->ref, (uint32_t)token);
 	}
-	plasmid_release(NULL, (void *)(uintptr_t)item.context); /* unsealed and unaborted: this aborts it */
+	plasmid_release(NULL,
+	                (void *)(uintptr_t)item.context); /* releasing a draft that is neither sealed nor aborted aborts it */
 }
 
 /* Writes a promised object, unless another worker does, and seals, aborts, frees or drops its draft. */
@@ -246,7 +247,7 @@ static inline void look_by_name(worker *w) {
 		look_at(w, w->exchange->ref);
 }
 
-/* The pin lasts until a worker adopts it, or this process ends. */
+/* The pin lasts until a worker adopts it, or this process exits. */
 static inline void export_ref(worker *w, kept *at) {
 	int32_t r = plasmid_export(w->store, REF(at->ref), PLASMID_EXPORT_OWNED, roll(&w->random) % 2 == 0 ? 0 : 3600000);
 	ALLOWED(r);
