@@ -64,7 +64,7 @@ async function reportSmall(): Promise<void> {
     const ratio = sampleOf(ratios);
     const { low, high } = medianInterval(ratios);
     report({
-      what: `small ${what} beside an idle server`,
+      what: `small ${what} with an idle server`,
       unit: "ns",
       measured: sampleOf(halves.flatMap(ns => ns[beside])),
       limit: { what: "without a server", measured: sampleOf(halves.flatMap(ns => ns[alone])) },

@@ -32,7 +32,7 @@ async function reportGets(): Promise<void> {
     what: "get of an object that has arrived from another node",
     unit: "ns",
     measured: sampleOf(ns.arrived),
-    limit: { what: "of one that was put here", measured: sampleOf(ns.local) },
+    limit: { what: "get of a local object", measured: sampleOf(ns.local) },
     ratio,
     goal: "within 10%",
     reached: ratio.median >= 0.9,

@@ -26,7 +26,7 @@ for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
 }
 const measured = sampleOf(rates);
 report({
-  what: "refs of a list of 10,000 that another node has",
+  what: "refs of a list of 10,000 objects on another node",
   unit: "/s",
   measured,
   goal: "at least 100,000/s",

@@ -44,7 +44,7 @@ async function compare(ours: string, peer: string, goals: readonly number[] = []
   const outcomes: Outcome[] = [];
   const isQuick = !COPIES.includes(peer) && !(peer in GOALS);
   if (binaryOnly && TEXT_PEERS.includes(peer)) {
-    const side = { what: `${peer} (not tried: texts)`, measured: exactly(Number.NaN) };
+    const side = { what: `${peer} (skipped: text format)`, measured: exactly(Number.NaN) };
     report({ what: `${data}: ${about}`, unit: "µs", measured: exactly(Number.NaN), limit: side });
     return;
   }
@@ -60,7 +60,8 @@ async function compare(ours: string, peer: string, goals: readonly number[] = []
     const pairs = outcomes.flatMap(({ [direction]: [mine, theirs] = [[], []] }) =>
       mine.map((ns, i) => [ns, theirs[i]!] as const),
     );
-    if (pairs.length === 0 || peer === "copy, warm" ? direction === "decode" : false) continue;
+    // A warm copy has no counterpart to decoding.
+    if (pairs.length === 0 || (peer === "copy, warm" && direction === "decode")) continue;
     const ratio = sampleOf(pairs.map(([mine, theirs]) => theirs / mine));
     const goal = goals[side];
     report({

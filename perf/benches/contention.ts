@@ -89,7 +89,7 @@ async function measureWorkloads(): Promise<Windows> {
 
 if (workloads.length > 0) {
   const windows = await measureWorkloads();
-  if (passes.length > 0) report({ what: "a cache line from core to core", unit: "ns", measured: sampleOf(passes) });
+  if (passes.length > 0) report({ what: "cache line transfer between cores", unit: "ns", measured: sampleOf(passes) });
   const rows = new ContentionRows(windows, TEAMS, availableParallelism());
   for (const row of [rows.arithmetic(), ...workloads.map(work => rows.of(work))].flat()) report(row);
 }

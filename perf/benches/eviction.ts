@@ -24,7 +24,7 @@ for (const bytes of [64, 65_536]) {
     what: `put of ${formatBytes(bytes, "short")} that evicts`,
     unit: "/s",
     measured: sampleOf(perSecond(evicting)),
-    limit: { what: "put where there is space, freed at once", measured: sampleOf(perSecond(freed)) },
+    limit: { what: "put into free space, freed at once", measured: sampleOf(perSecond(freed)) },
     ratio: sampleOf(quotients(freed, evicting)),
   });
 }

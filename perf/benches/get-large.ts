@@ -61,7 +61,7 @@ for (const name of MEASURED) {
     what: `get of an array not held, ${name}`,
     unit: "µs",
     measured,
-    limit: { what: "an ArrayBuffer of FFI over it", measured: bare },
+    limit: { what: "an FFI ArrayBuffer over it", measured: bare },
     ratio: exactly(bare.median / measured.median),
     goal: "median under 100 µs",
     reached: measured.median < 100,
@@ -72,11 +72,11 @@ const flatness = (of: readonly number[]) => Math.max(...of) / Math.min(...of);
 const flat = flatness(medians.get);
 const bareFlat = flatness(medians.bare);
 report({
-  what: "  slowest median to fastest, 1 MiB to 4 GiB",
+  what: "  slowest median relative to the fastest, 1 MiB to 4 GiB",
   unit: "",
   better: "less",
   measured: exactly(flat),
-  limit: { what: "of the ArrayBuffers of FFI", measured: exactly(bareFlat) },
+  limit: { what: "the same for FFI ArrayBuffers", measured: exactly(bareFlat) },
   ratio: exactly(bareFlat / flat),
   goal: "flat: at most 2",
   reached: flat <= 2,

@@ -36,8 +36,8 @@ destroyStore(store);
 
 for (const [what, named, without, limit] of [
   ["peek by name", ns.peekName, ns.peekRef, "by ref"],
-  ["put under a new name, the store full", ns.putName, ns.put, "without a name"],
-  ["put in place of what has the name", ns.replace, ns.put, "without a name"],
+  ["put under a new name, into a full store", ns.putName, ns.put, "without a name"],
+  ["put that replaces a named object", ns.replace, ns.put, "without a name"],
 ] as const) {
   report({
     what,

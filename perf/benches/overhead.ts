@@ -34,10 +34,10 @@ const tables = (after.metadata - before.metadata) / COUNT;
 const aligned = (after.used - before.used) / COUNT - BYTES;
 const grown = (after.fileBytes - before.fileBytes) / COUNT;
 report({
-  what: "bytes the store adds to an object, 64 clients",
+  what: "store overhead per object, 64 clients",
   unit: "bytes",
   measured: exactly(tables),
-  limit: { what: "a Map adds to a text", measured: exactly(perString) },
+  limit: { what: "Map overhead per string", measured: exactly(perString) },
   ratio: exactly(perString / tables),
   goal: "at most 192 bytes, alignment apart",
   reached: tables <= 192,

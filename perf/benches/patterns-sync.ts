@@ -67,7 +67,7 @@ async function uncontended(): Promise<void> {
       ...(goal > 0 && { goal: `${goal / 1e6} M/s`, reached: perS.median >= goal }),
     });
   };
-  row("lock, alone", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock }, 1e6);
+  row("lock, uncontended", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock }, 1e6);
   row("lock, tryAcquire", ns.tried!, { what: "Redis, SET NX and DEL", ns: ns.redisLock });
   row("counter, add", ns.counter!, { what: "Redis, INCR", ns: ns.redisCounter });
   row("rate limiter, take", ns.limiter!, { what: "Redis, INCR", ns: ns.redisCounter });
@@ -90,7 +90,7 @@ async function contended(): Promise<void> {
   }
   const total = sampleOf(totals);
   report({
-    what: `lock, ${PROCESSES} processes without a pause`,
+    what: `lock, ${PROCESSES} processes contending`,
     unit: "/s",
     measured: total,
     goal: "100,000/s",
@@ -98,7 +98,7 @@ async function contended(): Promise<void> {
   });
   const even = sampleOf(evenness);
   report({
-    what: "the slowest of them beside the fastest",
+    what: "the slowest of them relative to the fastest",
     unit: "",
     better: "more",
     measured: even,
@@ -123,7 +123,7 @@ async function killed(): Promise<void> {
   }
   const measured = sampleOf(ms);
   report({
-    what: "death of the owner of a lock until the next one has it",
+    what: "from a lock owner's death until the next acquires it",
     unit: "ms",
     measured,
     goal: "20 ms",

@@ -42,7 +42,7 @@ async function measure(wrk: string): Promise<void> {
   const row = (what: string, peer: number[], goalRatio: number) => {
     const ratio = sampleOf(quotients(served.cache!, peer));
     report({
-      what: `pages of 4 KiB from ${SERVERS} web servers, beside ${what}`,
+      what: `pages of 4 KiB from ${SERVERS} web servers, versus ${what}`,
       unit: "requests/s",
       measured: sampleOf(served.cache!),
       limit: { what, measured: sampleOf(peer) },

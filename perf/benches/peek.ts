@@ -10,7 +10,7 @@ const GOAL = 3_000_000;
 const store = newStore({ capacity: "16MiB" });
 const VALUES = {
   "an object of 2 fields": { id: 7, b: "xyz" },
-  "a text": "plasmid-9",
+  "a string": "plasmid-9",
   "an array of 9 numbers": [1, 2, 3, 4, 5, 6, 7, 8, 9],
 };
 

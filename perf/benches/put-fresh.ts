@@ -40,13 +40,13 @@ report({
   unit: "ms",
   bytes: BYTES,
   measured: sampleOf(puts),
-  limit: { what: "touching them", measured: sampleOf(touches) },
+  limit: { what: "touching the pages", measured: sampleOf(touches) },
   ratio: sampleOf(quotients(touches, puts)),
   goal: "at most 1.1 times as long",
   reached: share <= 1.1,
 });
 report({
-  what: "  the same beside a copy into a fresh mapping",
+  what: "  the same, versus a copy into a fresh mapping",
   unit: "ms",
   bytes: BYTES,
   measured: sampleOf(puts),

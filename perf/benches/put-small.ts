@@ -44,7 +44,7 @@ report({
   what: `put(0), ref dropped, 64 MiB store: ${formatNumber(chunks * CHUNK)} of them`,
   unit: "/s",
   measured: exactly(all),
-  limit: { what: "an ArrayBuffer of FFI", measured: rates(bufferMs) },
+  limit: { what: "creating an FFI ArrayBuffer", measured: rates(bufferMs) },
   ratio: sampleOf(quotients(bufferMs, putMs)),
   goal: "over 1,000,000/s",
   reached: all > 1_000_000,

@@ -96,5 +96,5 @@ function reportStep(what: string, part: keyof Timings, limit: string): void {
     note: `an 8-byte draft with equally cold caches: ${formatNumber(median(medians.small[part]))} µs`,
   });
 }
-reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer over as much memory");
-reportStep("seal of 800 MB already written", "end", "detaching as much");
+reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer of the same size");
+reportStep("seal of 800 MB already written", "end", "detaching a buffer of that size");

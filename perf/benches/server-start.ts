@@ -50,7 +50,7 @@ if (existsSync(program)) {
   const time = sampleOf(starts.map(({ ms }) => ms));
   const memory = sampleOf(starts.map(({ megabytes }) => megabytes));
   report({
-    what: "start of plasmid serve until its first answer",
+    what: "start of plasmid serve until its first response",
     unit: "ms",
     measured: time,
     goal: `under ${GOAL_MS} ms`,

@@ -172,7 +172,7 @@ async function reportIdle(): Promise<void> {
 
 function reportGaps(when: string, gapMs: readonly number[]): void {
   const note = `at most ${formatNumber(Math.max(...gapMs))} ms`;
-  report({ what: `longest gap of a timer of 1 ms ${when}`, unit: "ms", measured: sampleOf(gapMs), note });
+  report({ what: `longest gap between ticks of a 1 ms timer ${when}`, unit: "ms", measured: sampleOf(gapMs), note });
 }
 
 /** Repeats a request while the server measures its event loop stalls. */

@@ -81,7 +81,7 @@ async function measure(bytes: number): Promise<void> {
   if (bytes === MAX_BYTES) {
     for (const [line, about] of [
       ["lease", "zero-copy: bytes that a get makes readable"],
-      ["put", "zero-copy: bytes that a put makes sharable"],
+      ["put", "zero-copy: bytes that a put makes shareable"],
     ] as const) {
       const ratio = sampleOf(quotients(times[best], times[line]));
       report({

@@ -79,7 +79,7 @@ function reportSteps(whole: string, total: number, steps: Record<string, number>
   report({ what: whole, unit: "ns", measured: exactly(total) });
 }
 
-report({ what: "the loop around each, taken off", unit: "ns", measured: exactly(loop) });
+report({ what: "loop overhead, subtracted from each", unit: "ns", measured: exactly(loop) });
 const lookupNs = rest(median("peekCore"), median("call"));
 reportSteps("one get (peek of 10 bytes)", median("peek"), {
   "the call into C": median("call"),

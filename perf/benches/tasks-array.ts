@@ -43,16 +43,16 @@ worker.terminate();
 const ratio = sampleOf(quotients(ms.small, ms.large));
 const perCall = (all: readonly number[]) => sampleOf(all.map(one => (one / CALLS) * 1000));
 report({
-  what: "task with a parameter of 100 MB",
+  what: "task with a 100 MB argument",
   unit: "µs",
   measured: perCall(ms.large),
-  limit: { what: "with one of 1 KB", measured: perCall(ms.small) },
+  limit: { what: "with a 1 KB argument", measured: perCall(ms.small) },
   ratio,
   goal: "no cost that grows with the size: within 10%",
   reached: ratio.median >= 0.9,
 });
 const copies = sampleOf(quotients(ms.copy, ms.same));
-const returned = { what: "task that returns its parameter of 100 MB", unit: "ms", measured: sampleOf(ms.same) };
+const returned = { what: "task that returns its 100 MB argument", unit: "ms", measured: sampleOf(ms.same) };
 report({
   ...returned,
   limit: { what: "a copy by non-temporal stores", measured: sampleOf(ms.copy) },

@@ -26,7 +26,7 @@ for (const workers of [2, 1]) {
   }
   const measured = sampleOf(ms);
   report({
-    what: `death of a worker until its task runs ${workers === 2 ? "in the other one" : "in a new one"}`,
+    what: `from a worker's death until its task runs ${workers === 2 ? "in the other one" : "in a new one"}`,
     unit: "ms",
     measured,
     goal: `at most ${LIMIT_MS} ms`,

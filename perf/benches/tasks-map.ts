@@ -55,7 +55,7 @@ function reportMap(what: string, elapsed: number[]): void {
   });
   report({
     ...row,
-    limit: { what: "two threads that have the chunks", measured: sampleOf(ms.threads) },
+    limit: { what: "two threads that already hold the chunks", measured: sampleOf(ms.threads) },
     ratio: sampleOf(quotients(ms.threads, elapsed)),
   });
 }

@@ -29,14 +29,14 @@ await store.get(refs);
 const driver = (after.driver - before.driver) / TASKS;
 const inStore = (after.store - before.store) / TASKS;
 report({
-  what: "memory of a waiting task in the driver",
+  what: "memory per queued task, in the driver",
   unit: "bytes",
   measured: exactly(driver),
   goal: `at most ${DRIVER_BYTES} bytes`,
   reached: driver <= DRIVER_BYTES,
 });
 report({
-  what: "memory of a waiting task in all",
+  what: "memory per queued task, in total",
   unit: "bytes",
   measured: exactly(driver + inStore),
   goal: `at most ${ALL_BYTES} bytes`,

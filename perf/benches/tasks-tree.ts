@@ -23,7 +23,7 @@ for (let round = 0; round < WARM_UPS + times(30, 5); round++) {
 }
 const measured = sampleOf(rates);
 report({
-  what: "tasks of a tree of 10,000, with futures as parameters",
+  what: "tasks of a tree of 10,000, with futures as arguments",
   unit: "/s",
   measured,
   goal: "at least 10,000/s",

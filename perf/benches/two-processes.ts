@@ -56,7 +56,7 @@ for (const [what, goal] of [
   });
 }
 report({
-  what: "  a loop that only computes, so",
+  what: "  the same for a CPU-bound loop",
   unit: "/s",
   measured: sampleOf(cores.both),
   limit: { what: "one process", measured: sampleOf(cores.one) },

@@ -36,10 +36,10 @@ const { allReady, onePending, allSettled, oneSettles } = await inRounds({
 });
 const measured = sampleOf(perSecond(allReady));
 report({
-  what: "wait on 1,000 refs, all there",
+  what: "wait on 1,000 refs, all sealed",
   unit: "/s",
   measured,
-  limit: { what: "Promise.all of as many, settled", measured: sampleOf(perSecond(allSettled)) },
+  limit: { what: "Promise.all of 1,000 settled promises", measured: sampleOf(perSecond(allSettled)) },
   ratio: sampleOf(quotients(allSettled, allReady)),
   goal: "over 2,000/s",
   reached: measured.median > 2_000,

@@ -19,12 +19,12 @@ export const DATA: Readonly<Record<string, DataSet>> = {
   a: { about: "an object of 10 fields", make: flatObject },
   b: { about: "10,000 records with a Date", make: () => list(10_000, record) },
   c: { about: "a graph of 10,000 nodes, with cycles", make: () => graph(10_000) },
-  chain: { about: "10,000 nodes, each the next of another", make: () => nodes(10_000) },
+  chain: { about: "a ring of 10,000 linked nodes", make: () => nodes(10_000) },
   d: { about: "100 Float64Array of 10,000", make: () => list(100, i => doubles(10_000, i)) },
-  e: { about: "a Map of 10,000 texts to numbers", make: () => new Map(list(10_000, i => [`key ${i}`, i])) },
+  e: { about: "a Map of 10,000 strings to numbers", make: () => new Map(list(10_000, i => [`key ${i}`, i])) },
   f: { about: "100,000 doubles in an array", make: () => Array.from(doubles(100_000)) },
-  g1: { about: "10,000 short ASCII texts", make: () => list(10_000, i => `name ${i * 7919}`) },
-  g2: { about: "10,000 short texts, not ASCII", make: () => list(10_000, i => `náme ${i * 7919} ☃`) },
+  g1: { about: "10,000 short ASCII strings", make: () => list(10_000, i => `name ${i * 7919}`) },
+  g2: { about: "10,000 short non-ASCII strings", make: () => list(10_000, i => `náme ${i * 7919} ☃`) },
   h: { about: "128 KB of package.json objects", make: manifests },
   h2: { about: "5,000 rows of a package list", make: () => list(5000, packageRow) },
   flights: { about: "20,000 flights, as objects", make: () => vega("flights-20k.json") },
@@ -33,7 +33,7 @@ export const DATA: Readonly<Record<string, DataSet>> = {
   movies: { about: "3,201 films, as objects", make: () => vega("movies.json") },
   orders: { about: "2,000 orders with an address and a list of lines", make: () => list(2000, order) },
   points: { about: "1,000 objects, each with a Float64Array of 3", make: () => list(1000, point) },
-  tree: { about: "a tree of 9,841 objects, three below each", make: () => tree(8) },
+  tree: { about: "a tree of 9,841 objects, three children each", make: () => tree(8) },
 };
 
 function list<T>(count: number, make: (i: number) => T): T[] {

@@ -118,7 +118,7 @@ export const STORE: Readonly<Record<string, Probe>> = {
       for (let i = 0; i < count; i++) do_not_optimize(store.peek(list));
     };
   }),
-  wait: withStore("wait on 1,000 refs that are all there", { capacity: "16MiB" }, store => {
+  wait: withStore("wait on 1,000 refs that are all sealed", { capacity: "16MiB" }, store => {
     const refs = store.putMany(Array.from({ length: 1_000 }, (_, i) => i));
     return async count => {
       for (let i = 0; i < count; i++) do_not_optimize(await store.wait(refs));

@@ -14,14 +14,14 @@ const row = (work: string, count: number, more: Partial<ScalingResult>, judged: 
 
 test("the text has a line per task and a column per number of processes, and then the goals", () => {
   const text = contentionText([
-    { what: "a cache line from core to core", unit: "ns", measured: exactly(246) },
+    { what: "cache line transfer between cores", unit: "ns", measured: exactly(246) },
     row("peek", 1, {}),
     row("peek", 2, { besideOne: exactly(1.25) }, { goal: "1.8 times one", reached: false, ratio: exactly(1.25) }),
     row("put", 1, {}, { note: "a busy machine" }),
     row("put", 2, { besideOne: exactly(1.9) }, { goal: "1.6 times one", reached: true, ratio: exactly(1.9) }),
   ]);
   const parts = text.split("\n\n").map(part => part.split("\n").map(line => line.split(/ {2,}/)));
-  expect(parts[0]).toEqual([["a cache line from core to core: 246 ns"]]);
+  expect(parts[0]).toEqual([["cache line transfer between cores: 246 ns"]]);
   expect(parts[1]).toEqual([["a busy machine"]]);
   expect(parts[2]!.filter((_, i) => i !== 1)).toEqual([
     ["million calls/s in total", "1 process", "2 processes"],
