@@ -1,10 +1,10 @@
 /** A program that uses the tasks of a server: `client.ts DIRECTORY WORK`. */
 import { Pool } from "../../src/tasks/index.ts";
-import { Counter, fill, Owner, stubborn } from "./defined.ts";
+import { Counter, fill, Owner, patiently, stubborn } from "./defined.ts";
 
 if (import.meta.main) {
   const [directory, work] = process.argv.slice(2) as [string, string];
-  const pool = await Pool.connect("main", { directory });
+  const pool = await Pool.connect("main", { directory, ...(work === "outage" && { reconnectTimeoutMs: 100 }) });
   if (work === "actors") {
     const kept = await Counter.create({ name: "kept", detached: true });
     await kept.add(10);
@@ -15,6 +15,8 @@ if (import.meta.main) {
     (await Counter.create()).call.wait();
     console.log("made");
     await pool.close();
+  } else if (work === "outage") {
+    await pool.run(patiently, 60_000).catch(error => console.log(error.name));
   } else if (work === "result") {
     const result = fill.submit(100_000, 7);
     await pool.store.wait([result]);

@@ -296,6 +296,19 @@ export const mark = task(import.meta, "mark", (file: string) => {
   appendFileSync(file, "x");
   return 1;
 });
+export const markAgain = task(import.meta, "markAgain", (file: string) => mark.run(file), { idempotent: true });
+export const gatedParent = task(import.meta, "gatedParent", (file: string) =>
+  Pool.current.store.get([gated.submit(file, "a"), gated.submit(file, "b")]),
+);
+export const killsHost = task(
+  import.meta,
+  "killsHost",
+  () => {
+    process.kill(process.ppid, "SIGKILL");
+    return stubborn.run();
+  },
+  { idempotent: true, retries: 1 },
+);
 export const say = task(import.meta, "say", (text: string) => console.log(text));
 /** Reads the values of another task. */
 export const totalOf = task(import.meta, "totalOf", async (numbers: RefStream<number>) => {

@@ -290,7 +290,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   using own = new TestFolder();
   const options = { directory: own.path };
   await using first = await ServeProcess.start(own.path, ONE_WORKER);
-  const connected = await Pool.connect("main", options);
+  const connected = await Pool.connect("main", { ...options, reconnectTimeoutMs: 0 });
   const on = tasks.sleep.with({ pool: connected });
   using running = await startGated(first, connected);
   const waiting = on.submit(400);
@@ -314,7 +314,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
 test("a killed server also fails the requests that it has not read, and all later ones", async () => {
   using own = new TestFolder();
   await using stopped = await ServeProcess.start(own.path, ONE_WORKER);
-  await using connected = await Pool.connect("main", { directory: own.path });
+  await using connected = await Pool.connect("main", { directory: own.path, reconnectTimeoutMs: 0 });
   await using counter = await tasks.Counter.create();
   const controller = new AbortController();
   stopped.child.kill("SIGSTOP");

@@ -86,6 +86,11 @@ export class StoreInternals implements RefHome {
     for (const key of Object.keys(this)) Object.defineProperty(this, key, { enumerable: false });
   }
 
+  /** See `Origins.id`. */
+  get id(): string {
+    return this.#origins.id;
+  }
+
   /** Operations for `plasmid serve`. */
   get server(): ServerAccess {
     return new ServerAccess(this.segment, this.refs, this.codec);

@@ -53,7 +53,8 @@ export function targetFailure(segment: Segment, code: number, target: Target, de
   if (remoteError !== undefined) return remoteError;
   if (code === Code.LOST && typeof target !== "string" && wasPromised(segment, target)) {
     const what = "the process that was to create the object has exited";
-    return new ObjectLostError(what, { store: segment.name, object }, "Submit the task again.");
+    const advice = "A task does not outlive its pool, nor its server unless it is idempotent. Submit the task again.";
+    return new ObjectLostError(what, { store: segment.name, object }, advice);
   }
   if (code !== Code.LOST || home === null || home.closed || home.name === segment.name)
     return segment.failure(code, object, detailed);

@@ -88,3 +88,12 @@ export const WORKER_START_RETRY_MS = 1000;
 
 /** Timeout for connecting to a server's pool. */
 export const SERVER_CONNECT_TIMEOUT_MS = 5000;
+
+/** Delays between a client's attempts to reconnect to its server. */
+export const RECONNECT_BACKOFF_MS = { initial: 25, max: 1000 };
+
+/** The default of `ConnectOptions.reconnectTimeoutMs`. */
+export const RECONNECT_TIMEOUT_MS = 30_000;
+
+/** How often a disconnected client checks for calls that have waited too long. */
+export const HELD_REQUEST_POLL_MS = 20;

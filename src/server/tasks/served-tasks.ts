@@ -13,7 +13,13 @@ import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
 import { workerVersionError } from "../../tasks/process/worker-version.ts";
-import { isClientRequest, PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/protocol/messages.ts";
+import {
+  isClientRequest,
+  PROTOCOL_HEADER,
+  RESUBMITS_HEADER,
+  TASK_PROTOCOL,
+  UNDECLARED_PROTOCOL,
+} from "../../tasks/protocol/messages.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
@@ -100,7 +106,7 @@ export class ServedTasks {
       if (!("printed" in message && connection.bufferedBytes > MAX_BUFFERED_BYTES))
         connection.write(jsonLineOf(message));
     };
-    const owner = host.connect({ send });
+    const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers });
     send(host.welcome);
     const receive = (message: unknown) => {
       if (!isClientRequest(message)) throw new TypeError("invalid task request");

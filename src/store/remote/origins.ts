@@ -16,6 +16,12 @@ export class Origins {
     this.#segment = segment;
   }
 
+  /** The store's random number, which differs from that of an earlier store with the same name. */
+  get id(): string {
+    this.#segment.core.plasmid_node(this.#segment.at, this.#words);
+    return formatNode(this.#words[0]!, this.#words[1]!);
+  }
+
   /** The store's number in its cluster; undefined if it is not a node of one. */
   get node(): string | undefined {
     const { core, at } = this.#segment;

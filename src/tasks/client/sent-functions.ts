@@ -32,7 +32,9 @@ export class SentFunctions {
 
   /** Stores the function with its current captured values, reusing the last object if unchanged. @throws EncodeError */
   put(store: Store, task: Task): ObjectRef<Uint8Array> {
-    const last = this.#last.get(task);
+    const known = this.#last.get(task);
+    // A connected pool changes its store if the server has recreated it.
+    const last = known?.ref.home === store.internals ? known : undefined;
     if (last !== undefined && last.bytes === undefined) return last.ref;
     if (last?.bytes !== undefined && last.bytes.length > MAX_REENCODED_BYTES)
       return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);

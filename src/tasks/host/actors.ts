@@ -201,7 +201,11 @@ export class Actors {
       entry.host.call(method, args, result);
       return;
     }
-    const { type, why, pid } = this.#ended.get(actor) ?? { type: "?", why: "it has stopped", pid: 0 };
+    const { type, why, pid } = this.#ended.get(actor) ?? {
+      type: "?",
+      why: "it has stopped, or its server has restarted",
+      pid: 0,
+    };
     rejectResults(this.#store, [result], actorGone(`${type}.${method}`, why, pid));
     freeArguments(this.#store, args);
   }

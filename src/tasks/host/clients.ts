@@ -1,11 +1,13 @@
 import { coalesced } from "../../base/clock.ts";
-import type { ToClient } from "../protocol/messages.ts";
+import { isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
 import type { Job } from "../scheduler/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** An application, worker or other node that sends requests to the host. */
 export interface Client {
   send(message: ToClient): void;
+  /** See `RESUBMITS_HEADER`. */
+  readonly resubmits?: boolean;
   /** Called when one of the client's top-level jobs finishes. */
   onEnd?(job: Job): void;
 }
@@ -47,6 +49,16 @@ export class Clients {
   /** Sends a message to a client. No-op if it has disconnected. */
   send(owner: number, message: ToClient): void {
     this.#entries.get(owner)?.client.send(message);
+  }
+
+  /** Tells the clients that will resubmit tasks to hold back new ones. */
+  announceStop(): void {
+    for (const { client } of this.#entries.values()) if (client.resubmits) client.send({ stopping: true });
+  }
+
+  /** Whether a client submits this top-level task again if the server stops. */
+  resubmits(owner: number, options: JobOptions): boolean {
+    return isResubmittable(options) && this.#entries.get(owner)?.client.resubmits === true;
   }
 
   /** Periodically sends each client its number of running tasks, until all jobs are done. */

@@ -163,6 +163,8 @@ export class TaskHost {
     this.scheduler = new Scheduler(store, settings, limits, this.#history, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
+      isLeftToOwner: ({ owner, parent, call }) =>
+        this.#draining !== undefined && parent === undefined && this.#clients.resubmits(owner, call.options),
     });
   }
 
@@ -289,8 +291,9 @@ export class TaskHost {
 
   /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
   async stop(ms: number): Promise<void> {
-    this.scheduler.cancelWaiting();
     this.#draining ??= new WaitGroup();
+    this.#clients.announceStop();
+    this.scheduler.cancelWaiting();
     this.#draining.set(this.scheduler.count);
     await this.#draining.wait(ms);
     await this.close();
@@ -311,7 +314,7 @@ export class TaskHost {
     cancel: ({ cancel }) => this.cancel(refOf(cancel)),
     gate: ({ gate, goesOn }) => this.#openGate(gate, goesOn),
     callActor: ({ callActor: { actor, method, args, result } }, from) => {
-      this.#attempt(method, [result], ([promised]) =>
+      this.#attempt(method, [result], false, ([promised]) =>
         this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
       );
       from.send({ taken: 1 });
@@ -330,7 +333,8 @@ export class TaskHost {
     owner: number,
     bundle?: string,
   ): void {
-    const isTaken = this.#attempt(named.task, results, promised => {
+    const isResubmitted = this.#clients.resubmits(owner, options);
+    const isTaken = this.#attempt(named.task, results, isResubmitted, promised => {
       const bind = (words: RefWords) => this.#store.internals.refs.bind(refOf(words));
       const call = {
         ...named,
@@ -402,10 +406,19 @@ export class TaskHost {
   }
 
   // Takes ownership of a client's promised results and runs `work`. If `work` throws, rejects them and returns false.
-  #attempt(task: string, results: readonly RefWords[], work: (promised: ObjectRef[]) => void): boolean {
+  // With `isShared`, the client remains their owner, so that they stay pending if this process exits.
+  #attempt(
+    task: string,
+    results: readonly RefWords[],
+    isShared: boolean,
+    work: (promised: ObjectRef[]) => void,
+  ): boolean {
     let promised: ObjectRef[] = [];
     try {
-      promised = results.map(words => this.#store.internals.refs.promise(words));
+      const { refs } = this.#store.internals;
+      promised = results.map(
+        words => (isShared ? refs.tryHold(Int32Array.from(words)) : undefined) ?? refs.promise(words),
+      );
       work(promised);
       return true;
     } catch (error) {

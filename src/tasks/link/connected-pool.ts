@@ -1,23 +1,28 @@
 import { join } from "node:path";
 import { isatty } from "node:tty";
+import { checkInteger } from "../../base/arguments.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { STDERR } from "../../base/write-all.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
-import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { OpenOptions } from "../../store/options.ts";
-import { Store } from "../../store/store.ts";
 import { beforeBlocking } from "../client/client.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
-import type { ActorAddress, FromClient, HostEvents, ToClient } from "../protocol/messages.ts";
+import { type ActorAddress, type HostEvents, isResubmittable } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
+import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
+import { HeldRequests } from "./held-requests.ts";
 import { LinkedPool } from "./linked-pool.ts";
-import { openServerLink, type ServerLink } from "./server-link.ts";
+import { type Request, rejectRequest, storeOf, type TaskRequest } from "./request.ts";
+import { Resubmissions } from "./resubmissions.ts";
+import { openServerLink, reopenServerLink, type ServerAddress, type ServerLink } from "./server-link.ts";
 
 /**
  * Options for `Pool.connect`. They extend those of `Store.open`.
@@ -33,6 +38,15 @@ export interface ConnectOptions extends OpenOptions {
   progress?: boolean;
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
+  /**
+   * How many milliseconds a call waits for a stopped server to come back. With 0, calls throw while it is away, and no
+   * task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
+   */
+  reconnectTimeoutMs?: number;
+}
+
+interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | "socket">> {
+  readonly server: ServerAddress;
 }
 
 /**
@@ -41,61 +55,80 @@ export interface ConnectOptions extends OpenOptions {
  * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
  */
 export class ConnectedPool extends LinkedPool implements AsyncDisposable {
-  readonly #connection: Connection;
-  readonly #limit: number;
+  readonly #settings: Settings;
   readonly #leave: () => void;
   readonly #bar: ProgressBar | undefined;
-  readonly #logs: boolean;
+  readonly #closing = new AbortController();
+  readonly #held: HeldRequests;
+  #resubmissions: Resubmissions;
+  /** Undefined while the pool is disconnected or closed. */
+  #connection: Connection | undefined;
+  /** The server has announced that it is shutting down. It only finishes the tasks that are running. */
+  #isServerStopping = false;
+  /** Why the last attempt to reconnect failed. */
+  #connectError: Error | undefined;
   #jobCount = 0;
   #runningCount = 0;
   #doneCount = 0;
   #failedCount = 0;
-  #isClosed = false;
-  #isDisconnected = false;
 
-  private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean, logs: boolean) {
-    super(store, link.welcome, message => this.#sendTo(message));
-    this.#connection = link.connection;
-    void link.connection.closed.then(() => this.#onDisconnect());
-    this.#limit = limit;
-    this.#logs = logs;
-    if (hasBar && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
-    // Send batched calls before this thread blocks, so that the server can run them meanwhile.
-    beforeBlocking(store, () => this.flush());
+  private constructor(link: ServerLink, settings: Settings) {
+    super(link.store, link.welcome, message => this.#connection?.write(jsonLineOf(message)));
+    this.#settings = settings;
+    this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
+    this.#resubmissions = new Resubmissions(link.store);
+    if (settings.progress && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    this.#flushBeforeBlocking();
     this.#leave = enterPool(this);
+    this.#attach(link);
   }
 
   /** @internal See `Pool.connect`. */
   static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
-    const { socket, queue = 100_000, progress = false, logs = true, ...opening } = options;
+    const {
+      socket,
+      queue = 100_000,
+      progress = false,
+      logs = true,
+      reconnectTimeoutMs = RECONNECT_TIMEOUT_MS,
+      ...opening
+    } = options;
+    checkInteger(reconnectTimeoutMs, "reconnectTimeoutMs", 0, Infinity, { store: name });
     const path = socket ?? join(directoryOf(opening), "serve.sock");
-    let receive: (message: ToClient) => void = ignore;
-    const link = await openServerLink(path, name, message => receive(message));
-    try {
-      const pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress, logs);
-      receive = pool.#receive;
-      return pool;
-    } catch (error) {
-      link.connection.close();
-      throw error;
-    }
+    const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
+    const link = await openServerLink(server);
+    return new ConnectedPool(link, { server, queue, progress, logs, reconnectTimeoutMs });
+  }
+
+  /**
+   * Whether the server is accepting this client's calls. False from its shutdown until the pool has reconnected.
+   *
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log(connected?.isConnected);
+   * ```
+   */
+  get isConnected(): boolean {
+    return this.#connection !== undefined && !this.#isServerStopping;
   }
 
   /** @internal */
   protected override get isQueueFull(): boolean {
-    return this.#jobCount >= this.#limit && !this.#isClosed && !this.#isDisconnected;
+    return this.#jobCount >= this.#settings.queue && !this.#closing.signal.aborted;
   }
 
   readonly #receive = dispatcher<HostEvents>({
     taken: message => this.onTaken(message),
     ended: ({ ended, failed = 0 }) => {
       this.#countFinished(ended, failed);
-      this.wake(ended);
+      this.#resubmissions.onEnded(ended);
     },
+    stopping: () => (this.#isServerStopping = true),
     running: ({ running }) => (this.#runningCount = running),
     printed: ({ printed, isError }) => {
       // Unlike a write to process.stdout, console.log does not throw if the pipe is closed.
-      if (this.#logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));
+      if (this.#settings.logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));
     },
   });
 
@@ -116,7 +149,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /**
    * Returns when and where the server's last 10,000 tasks ran, for all clients, in Chrome's trace event format.
    *
-   * @throws (rejects) NodeUnavailableError if the server has stopped.
+   * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
    * const connected = await Pool.connect("features").catch(() => undefined);
@@ -124,18 +157,19 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   async trace(): Promise<TraceEvent[]> {
-    if (this.#isClosed || this.#isDisconnected) throw this.#unavailableError();
-    return (await this.ask(answer => this.#sendTo({ trace: true, answer }))) as TraceEvent[];
+    this.checkOpen();
+    return (await this.ask(answer => ({ trace: true, answer }))) as TraceEvent[];
   }
 
   #countFinished(ended: number, failed: number): void {
     this.#jobCount -= ended;
     this.#doneCount += ended;
     this.#failedCount += failed;
+    this.wake(ended);
   }
 
   /**
-   * Closes the connection and the store. The server cancels this client's unfinished tasks.
+   * Closes the connection and the store. This client's unfinished tasks are cancelled.
    *
    * @example
    * ```ts
@@ -144,12 +178,16 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   async close(): Promise<void> {
-    if (this.#isClosed) return;
+    if (this.#closing.signal.aborted) return;
     this.flush();
-    this.#isClosed = true;
+    this.#closing.abort();
     this.#bar?.end();
     this.#leave();
-    this.#connection.close();
+    this.#connection?.close();
+    this.#connection = undefined;
+    // Other processes may be waiting for these results, for which no server is responsible.
+    for (const request of [...this.#resubmissions.takeAll(false), ...this.#held.takeAll()])
+      rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);
     this.wake(Infinity);
     this.store.close();
   }
@@ -160,49 +198,130 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal */
   protected override add(call: TaskCall): void {
-    super.add(call);
     this.#jobCount++;
+    super.add(call);
+  }
+
+  /** @internal */
+  protected override request(request: Request): void {
+    this.checkOpen();
+    // A stopping server still runs its actors, but would cancel new tasks.
+    const isTooLate = this.#isServerStopping && request.call !== undefined;
+    if (this.#connection === undefined || isTooLate) {
+      this.#held.add(request);
+    } else if (request.results[0]!.home !== this.store.internals) {
+      this.#fail(request, "node", what => `the server's store was recreated, so the arguments of ${what} are gone`);
+    } else {
+      if (this.#isResubmittable(request)) this.#resubmissions.add(request);
+      super.request(request);
+    }
+  }
+
+  /** @internal */
+  protected override checkOpen(): void {
+    const context = { store: this.store.name };
+    if (this.#closing.signal.aborted) throw new NodeUnavailableError("the pool is closed", context, "connect again");
+    if (this.#connection === undefined && this.#settings.reconnectTimeoutMs === 0)
+      throw new NodeUnavailableError("the pool's server has stopped", context, "retry once it has restarted");
   }
 
   /** @internal */
   protected override checkSpace(): void {
-    if (this.#isClosed || this.#isDisconnected) throw this.#unavailableError();
-    if (this.#jobCount >= this.#limit) throw new TaskQueueFullError(this.#limit);
+    this.checkOpen();
+    if (this.#jobCount >= this.#settings.queue) throw new TaskQueueFullError(this.#settings.queue);
   }
 
   /** @internal */
   override cancel(result: ObjectRef): void {
-    if (!this.#isClosed && !this.#isDisconnected) super.cancel(result);
+    if (this.#closing.signal.aborted) return;
+    super.cancel(result);
+    this.#resubmissions.cancel(result);
+    const held = this.#held.take(result);
+    if (held !== undefined) this.#fail(held, "cancelled", what => `${what} was cancelled`);
   }
 
   // Actors exit with their server, so there is nothing to do after a disconnect.
   /** @internal */
   override async endActor(actor: ActorAddress): Promise<void> {
-    if (this.#isClosed || this.#isDisconnected) return;
+    const connection = this.#connection;
+    if (connection === undefined) return;
     try {
       await super.endActor(actor);
     } catch (error) {
       // The store can detect the server's death before the connection closes.
-      if (!this.#isDisconnected && !(error instanceof ObjectLostError)) throw error;
+      if (this.#connection === connection && !(error instanceof ObjectLostError)) throw error;
     }
   }
 
-  // Sends a message, or throws if disconnected. A `submit` is dropped instead, as no caller could catch the error.
-  #sendTo(message: FromClient): void {
-    if (!this.#isClosed && !this.#isDisconnected) this.#connection.write(jsonLineOf(message));
-    else if (!("submit" in message)) throw this.#unavailableError();
+  #isResubmittable(request: Request): request is TaskRequest {
+    return this.#settings.server.resubmits && request.call !== undefined && isResubmittable(request.call.options);
   }
 
-  // Fails the calls that the server never acknowledged. For the others, the store detects the server's exit.
+  // Sends batched calls before this thread blocks, so that the server can run them meanwhile.
+  #flushBeforeBlocking(): void {
+    beforeBlocking(this.store, () => this.flush());
+  }
+
+  #attach(link: ServerLink): void {
+    this.#connection = link.connection;
+    link.onMessage = this.#receive;
+    void link.connection.closed.then(() => this.#onDisconnect());
+  }
+
+  // The results of acknowledged calls that are not resubmitted are lost once the store detects the server's exit.
   #onDisconnect(): void {
-    if (this.#isClosed) return;
-    this.#isDisconnected = true;
-    this.#countFinished(this.#jobCount, this.#jobCount);
-    this.failUnacknowledged("the pool's server stopped before it accepted the task");
-    this.wake(Infinity);
+    if (this.#closing.signal.aborted) return;
+    const hasCrashed = !this.#isServerStopping;
+    this.#connection = undefined;
+    this.#isServerStopping = false;
+    this.#connectError = undefined;
+    for (const request of this.takeUnacknowledged())
+      if (!this.#isResubmittable(request))
+        rejectRequest(request, "died", what => `the pool's server stopped before it accepted ${what}`);
+    const held = [...this.#resubmissions.takeAll(hasCrashed), ...this.#held.takeAll()];
+    for (const request of held) this.#held.add(request);
+    // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
+    const lost = this.#jobCount - held.filter(({ call }) => call !== undefined).length;
+    this.#runningCount = 0;
+    this.#countFinished(lost, lost);
+    void this.#reconnect();
   }
 
-  #unavailableError(): Error {
-    return new NodeUnavailableError("the pool's server has stopped", { store: this.store.name }, "connect again");
+  async #reconnect(): Promise<void> {
+    const { signal } = this.#closing;
+    const link = await reopenServerLink(this.#settings.server, signal, error => (this.#connectError = error));
+    if (link === undefined) return;
+    if (signal.aborted) {
+      link.connection.close();
+      link.store.close();
+      return;
+    }
+    if (link.store.internals.id === this.store.internals.id) {
+      link.store.close();
+      this.setHost(this.store, link.welcome);
+    } else {
+      // The old store is not closed, because the application may still be reading from it.
+      this.setHost(link.store, link.welcome);
+      this.#resubmissions = new Resubmissions(link.store);
+      this.#flushBeforeBlocking();
+      const text = `The server has recreated the store "${link.store.name}". pool.store is now the new store, and refs to objects of the old one are invalid in it.`;
+      process.emitWarning(text, "PlasmidWarning");
+    }
+    this.#attach(link);
+    for (const request of this.#held.takeAll()) this.request(request);
+  }
+
+  #onExpiry(request: Request): void {
+    const ms = this.#settings.reconnectTimeoutMs;
+    const why = this.#connectError?.message ?? "Check that it restarts.";
+    this.#fail(request, "node", what => `the pool's server has stopped, and ${what} waited ${ms} ms for it. ${why}`);
+  }
+
+  // Fails a request that no server has.
+  #fail(...[request, kind, describe]: Parameters<typeof rejectRequest>): void {
+    rejectRequest(request, kind, describe);
+    const [args] = request.inputs;
+    if (args !== undefined) freeArguments(storeOf(request), args);
+    if (request.call !== undefined) this.#countFinished(1, 1);
   }
 }

@@ -5,7 +5,6 @@ import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
-import { Failure } from "../protocol/failure.ts";
 import type {
   ActorAddress,
   ActorInfo,
@@ -16,8 +15,8 @@ import type {
   Welcome,
 } from "../protocol/messages.ts";
 import { checkRef, wordsOf } from "../protocol/ref-words.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import type { Request } from "./request.ts";
 
 /** Maximum calls per message, so that a large batch does not block the host for long. */
 const MAX_CALLS = 1000;
@@ -28,24 +27,39 @@ const MAX_CALLS = 1000;
  * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
  */
 export class LinkedPool extends PoolClient implements ActorPool {
-  readonly store: Store;
-  readonly workers: number;
+  #store: Store;
+  #welcome: Welcome;
   readonly #send: (message: FromClient) => void;
   #submitted: SubmitMessage[] = [];
   /** Retains the arguments and results of calls until the host acknowledges them. */
-  readonly #unacknowledged: { readonly results: readonly ObjectRef[]; readonly others: readonly ObjectRef[] }[] = [];
-  /** The pending objects into which the host will write its replies to outstanding requests. */
-  readonly #answers = new Set<ObjectRef>();
-
-  readonly #isNode: boolean;
+  readonly #unacknowledged: Request[] = [];
+  /** The other requests, until their replies have been read. */
+  readonly #unanswered = new Set<Request>();
 
   /** @internal */
-  constructor(store: Store, { workers, isNode }: Welcome, send: (message: FromClient) => void) {
+  constructor(store: Store, welcome: Welcome, send: (message: FromClient) => void) {
     super();
-    this.#isNode = isNode;
-    this.store = store;
-    this.workers = workers;
+    this.#store = store;
+    this.#welcome = welcome;
     this.#send = send;
+  }
+
+  /**
+   * The store that holds arguments and results.
+   *
+   * @example `const { store } = Pool.current;`
+   */
+  get store(): Store {
+    return this.#store;
+  }
+
+  /**
+   * The number of workers.
+   *
+   * @example `const { workers } = Pool.current;`
+   */
+  get workers(): number {
+    return this.#welcome.workers;
   }
 
   // Never full: a task waiting for room in the queue could deadlock, because it counts toward the limit itself.
@@ -68,7 +82,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   override openGate(gate: ObjectRef, goesOn: boolean): void {
-    if (this.#isNode) this.#send({ gate: String(gate), goesOn });
+    if (this.isNode) this.#send({ gate: String(gate), goesOn });
     else super.openGate(gate, goesOn);
   }
 
@@ -76,22 +90,19 @@ export class LinkedPool extends PoolClient implements ActorPool {
   async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
     const { args = [], ...rules } = options;
     const parent = currentJob();
-    const retained = await this.putForActor(args);
-    return (await this.ask(answer => {
-      const request = { module, type, rules, args: wordsOf(retained), answer, ...(parent !== undefined && { parent }) };
-      this.#send({ createActor: request });
-      return retained;
-    })) as ActorId;
+    const stored = await this.putForActor(args);
+    const request = { module, type, rules, args: wordsOf(stored), ...(parent !== undefined && { parent }) };
+    return (await this.ask(answer => ({ createActor: { ...request, answer } }), [stored])) as ActorId;
   }
 
   /** @internal */
   async findActor(name: string): Promise<FoundActor | undefined> {
-    return ((await this.ask(answer => this.#send({ findActor: name, answer }))) as FoundActor | null) ?? undefined;
+    return ((await this.ask(answer => ({ findActor: name, answer }))) as FoundActor | null) ?? undefined;
   }
 
   /** @internal */
   async listActors(): Promise<ActorInfo[]> {
-    const actors = await this.ask(answer => this.#send({ listActors: true, findActor: "", answer }));
+    const actors = await this.ask(answer => ({ listActors: true, findActor: "", answer }));
     if (Array.isArray(actors)) return actors;
     const advice = "Upgrade the server, or use `plasmid actors`.";
     throw new VersionError("the server's release cannot list actors for a client", { store: this.store.name }, advice);
@@ -99,14 +110,13 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#unacknowledged.push({ results: [result], others: [args] });
-    this.flush();
-    this.#send({ callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) } });
+    const message = { callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) } };
+    this.request({ message, results: [result], inputs: [args] });
   }
 
   /** @internal */
   async endActor(actor: ActorAddress): Promise<void> {
-    await this.ask(answer => this.#send({ endActor: actor, answer }));
+    await this.ask(answer => ({ endActor: actor, answer }));
   }
 
   /** @internal */
@@ -117,42 +127,60 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected override get isNode(): boolean {
-    return this.#isNode;
+    return this.#welcome.isNode;
   }
 
   /** @internal */
-  protected add({ args, results, needs, near, ...call }: TaskCall): void {
-    this.#unacknowledged.push({ results, others: near === undefined ? [args] : [args, near] });
+  protected add({ args, results, needs, near, ...named }: TaskCall): void {
     const parent = currentJob();
-    const message = {
-      ...call,
+    const call = {
+      ...named,
       args: wordsOf(args),
       results: results.map(wordsOf),
       ...(needs !== undefined && { needs: needs.map(wordsOf) }),
       ...(near !== undefined && { near: wordsOf(near) }),
+      ...(parent !== undefined && { parent }),
     };
-    const isFirst = this.#submitted.length === 0;
-    this.#submitted.push(parent === undefined ? message : { ...message, parent });
-    if (isFirst) queueMicrotask(() => this.flush());
+    this.request({ call, results, inputs: near === undefined ? [args] : [args, near] });
   }
 
-  /** @internal Sends a request and returns the reply. The return value of `send` is retained until then. */
-  protected async ask(send: (answer: RefWords) => unknown): Promise<unknown> {
+  /** @internal Sends the message that `build` returns, and returns the reply. `inputs` are retained until then. */
+  protected async ask(build: (answer: RefWords) => FromClient, inputs: readonly ObjectRef[] = []): Promise<unknown> {
     const answer = this.store.internals.refs.promise();
-    const retained = [send(wordsOf(answer))];
-    this.#answers.add(answer);
+    const request = { message: build(wordsOf(answer)), results: [answer], inputs };
     try {
+      this.request(request);
       return await this.store.get(answer);
     } finally {
-      this.#answers.delete(answer);
-      retained.length = 0;
+      this.#unanswered.delete(request);
     }
   }
 
-  /** @internal Fails the results that the host had not acknowledged before it exited; this process still owns them. */
-  protected failUnacknowledged(message: string): void {
-    const results = [...this.#answers, ...this.#unacknowledged.splice(0).flatMap(call => call.results)];
-    rejectResults(this.store, results, new Failure({ kind: "died", message, task: "unknown", pid: 0 }));
+  /** @internal Sends a request to the host. Tasks are batched until the next microtask. */
+  protected request(request: Request): void {
+    if (request.call !== undefined) {
+      this.#unacknowledged.push(request);
+      if (this.#submitted.push(request.call) === 1) queueMicrotask(() => this.flush());
+      return;
+    }
+    if ("callActor" in request.message) this.#unacknowledged.push(request);
+    else this.#unanswered.add(request);
+    this.flush();
+    this.#send(request.message);
+  }
+
+  /** @internal Removes and returns the requests that a host had neither acknowledged nor answered when it exited. */
+  protected takeUnacknowledged(): Request[] {
+    const requests = [...this.#unanswered, ...this.#unacknowledged.splice(0)];
+    this.#unanswered.clear();
+    this.#submitted = [];
+    return requests;
+  }
+
+  /** @internal Switches to a new host, whose store and number of workers may differ. */
+  protected setHost(store: Store, welcome: Welcome): void {
+    this.#store = store;
+    this.#welcome = welcome;
   }
 
   /** @internal Sends the batched calls now, instead of in the next microtask. */

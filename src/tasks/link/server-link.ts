@@ -1,34 +1,90 @@
 import { createConnection } from "node:net";
+import { backoffDelay } from "../../base/backoff.ts";
 import { startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
+import { whenAborted } from "../../base/race.ts";
 import { connect } from "../../rpc/connect.ts";
 import type { Connection } from "../../rpc/connection.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
-import { SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
+import type { OpenOptions } from "../../store/options.ts";
+import { Store } from "../../store/store.ts";
+import { PROTOCOL_HEADER, RESUBMITS_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
+import { RECONNECT_BACKOFF_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
+
+export interface ServerAddress {
+  /** The server's Unix socket. */
+  readonly path: string;
+  /** The name of the store, and the options with which to open it. */
+  readonly store: string;
+  readonly opening: OpenOptions;
+  /** See `RESUBMITS_HEADER`. */
+  readonly resubmits: boolean;
+}
 
 export interface ServerLink {
   readonly connection: Connection;
   readonly welcome: Welcome;
+  /** The store that the server uses, newly opened. */
+  readonly store: Store;
+  /** Receives the messages after the welcome. */
+  onMessage: (message: ToClient) => void;
 }
 
 /**
- * Connects to the task host of `store` through a server's Unix socket.
+ * Connects to the task host of a store through a server's Unix socket, and opens the store.
  *
  * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses
- * another protocol version
+ * another protocol version; the errors of `Store.open`
  */
-export async function openServerLink(
-  path: string,
-  store: string,
+export async function openServerLink(server: ServerAddress, signal?: AbortSignal): Promise<ServerLink> {
+  let link: ServerLink | undefined;
+  const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal);
+  try {
+    const store = Store.open(server.store, { ...server.opening, mustExist: true });
+    link = { connection, welcome, store, onMessage: ignore };
+    return link;
+  } catch (error) {
+    connection.close();
+    throw error;
+  }
+}
+
+/** Retries `openServerLink` with backoff, without keeping the process alive. Returns undefined once `signal` aborts. */
+export async function reopenServerLink(
+  server: ServerAddress,
+  signal: AbortSignal,
+  onError: (error: Error) => void,
+): Promise<ServerLink | undefined> {
+  for (let retries = 0; ; retries++) {
+    // Jitter spreads out the clients of a server, which all lose it at the same moment.
+    const delayMs = backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - Math.random() / 2);
+    await new Promise<void>(resolve => startTimeout(resolve, delayMs).unref());
+    if (signal.aborted) return undefined;
+    try {
+      return await openServerLink(server, signal);
+    } catch (error) {
+      onError(error as Error);
+    }
+  }
+}
+
+async function handshake(
+  { path, store, resubmits }: ServerAddress,
   onMessage: (message: ToClient) => void,
-): Promise<ServerLink> {
+  signal: AbortSignal | undefined,
+): Promise<Pick<ServerLink, "connection" | "welcome">> {
   const timeout = new AbortController();
   const timer = startTimeout(() => timeout.abort(), SERVER_CONNECT_TIMEOUT_MS);
+  const forgetSignal = signal && whenAborted(signal, () => timeout.abort());
   try {
     const route = `/v1/stores/${encodeURIComponent(store)}/tasks`;
-    const headers = () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) });
+    const headers = () => ({
+      host: "localhost",
+      [PROTOCOL_HEADER]: String(TASK_PROTOCOL),
+      ...(resubmits && { [RESUBMITS_HEADER]: "1" }),
+    });
     const connection = await connect({ path: route, dial: () => createConnection(path), headers }, timeout.signal);
     return await new Promise((resolve, reject) => {
       // The server's first message is the welcome.
@@ -49,5 +105,6 @@ export async function openServerLink(
     throw new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR");
   } finally {
     timer.cancel();
+    forgetSignal?.();
   }
 }

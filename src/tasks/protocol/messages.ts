@@ -20,6 +20,17 @@ export const UNDECLARED_PROTOCOL = 1;
 /** The request header in which a client sends its `TASK_PROTOCOL` to a server. */
 export const PROTOCOL_HEADER = "plasmid-task-protocol";
 
+/**
+ * The request header with which a client announces that it submits its `isResubmittable` tasks again after the server
+ * has stopped. The server then leaves their results pending. Earlier releases ignore it, and those results are lost.
+ */
+export const RESUBMITS_HEADER = "plasmid-task-resubmits";
+
+/** Whether a task may run again after its server has stopped. */
+export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
+  return idempotent && retries > 0;
+}
+
 /** A ref as five numbers: slot and id. */
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
 
@@ -189,6 +200,8 @@ export interface HostEvents {
   ended: { ended: number; failed?: number };
   /** The number of the client's tasks that are assigned to workers or other nodes. */
   running: { running: number };
+  /** The server is shutting down: it cancels queued tasks, and disconnects when the running ones have finished. */
+  stopping: { stopping: true };
   printed: Printed;
 }
 

@@ -29,6 +29,8 @@ export interface SchedulerEvents {
   /** Called when a task running in a worker sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
   readonly onEnd: (job: Job) => void;
+  /** Whether the host is stopping, and the job's client will submit it again with the same arguments and results. */
+  readonly isLeftToOwner: (job: Job) => boolean;
 }
 
 /** Assigns jobs to workers, and retries or fails the jobs of workers that die. */
@@ -281,10 +283,13 @@ export class Scheduler {
     this.#workers.rest();
   }
 
-  /** Cancels the jobs that are not assigned to a worker. */
+  /** Cancels the jobs that are not assigned to a worker, except those that a running task or its client relies on. */
   cancelWaiting(): void {
     this.#queue.unpackAll();
-    for (const job of [...this.#jobs.values()]) if (job.worker === undefined) this.#cancel(job);
+    for (const job of [...this.#jobs.values()]) {
+      const isRunning = job.worker !== undefined || (job.cancelRemote !== undefined && this.#events.isLeftToOwner(job));
+      if (!isRunning && !this.#jobs.has(job.parent ?? 0)) this.#cancel(job);
+    }
   }
 
   /** Cancels all jobs and stops the workers. */
@@ -501,10 +506,10 @@ export class Scheduler {
     this.#cancelChildren(job, job.hasTimedOut);
   }
 
-  #remove(job: Job): void {
+  #remove(job: Job, keepsArguments = job.call.isGuest): void {
     job.state = "done";
     this.#byResult.set(job.call.results[0]!, null);
-    if (!job.call.isGuest) freeArguments(this.#store, job.call.args);
+    if (!keepsArguments) freeArguments(this.#store, job.call.args);
     if (this.#jobs.delete(job.number) && job.parent === undefined) this.#ownCount--;
     this.#jobs.get(job.parent ?? 0)?.children?.delete(job);
     this.#events.onEnd(job);
@@ -521,11 +526,12 @@ export class Scheduler {
   }
 
   #end(job: Job, failure: JobFailure): void {
+    const isLeft = failure.kind === "cancelled" && !job.hasTimedOut && this.#events.isLeftToOwner(job);
     job.hasFailed = true;
     this.#release(job);
-    this.#remove(job);
+    this.#remove(job, isLeft || job.call.isGuest);
     this.#history.failed();
-    this.#fail(job, failure);
+    if (!isLeft) this.#fail(job, failure);
   }
 
   #endAll(failureOf: (job: Job) => JobFailure): void {

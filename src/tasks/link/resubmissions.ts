@@ -1,0 +1,84 @@
+import { PlasmidError } from "../../base/errors.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import { rejectRequest, type TaskRequest } from "./request.ts";
+
+/** A call that the server has. It holds no ref to its results, which would keep them in the store after the task. */
+interface SentCall extends Omit<TaskRequest, "results"> {
+  isCancelled: boolean;
+}
+
+/**
+ * The calls that a client submits again if its server stops: see `isResubmittable`. The client stays responsible for
+ * their results, so that these remain pending when the server's process exits.
+ */
+export class Resubmissions {
+  readonly #store: Store;
+  /** Each call is listed under the IDs of all its results. */
+  readonly #calls = new Map<string, SentCall>();
+  #endedSincePrune = 0;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  add({ results, ...request }: TaskRequest): void {
+    const sent = { ...request, isCancelled: false };
+    for (const result of results) this.#calls.set(idText(result), sent);
+  }
+
+  /** Prevents the resubmission of the call with this result, if there is one. */
+  cancel(result: ObjectRef): void {
+    const sent = this.#calls.get(idText(result));
+    if (sent !== undefined) sent.isCancelled = true;
+  }
+
+  /** Forgets finished calls. The server only reports their number, so check all of them once half may be done. */
+  onEnded(count: number): void {
+    this.#endedSincePrune += count;
+    if (2 * this.#endedSincePrune < this.#calls.size) return;
+    this.#endedSincePrune = 0;
+    for (const [id, sent] of this.#calls) if (!unlessGone(() => this.#isUnfinished(sent))) this.#calls.delete(id);
+  }
+
+  /** Removes all calls after a disconnect. Returns those that can run again, and fails the other unfinished ones. */
+  takeAll(hasCrashed: boolean): TaskRequest[] {
+    const again: TaskRequest[] = [];
+    for (const sent of new Set(this.#calls.values())) {
+      const { call, inputs, isCancelled } = sent;
+      const retain = () => call.results.map(words => this.#store.internals.refs.promise(words));
+      const results = unlessGone(() => this.#isUnfinished(sent) && retain());
+      if (!results) continue;
+      const request = { call, inputs, results, crashes: (sent.crashes ?? 0) + Number(hasCrashed) };
+      if (isCancelled) rejectRequest(request, "cancelled", what => `${what} was cancelled`);
+      else if (request.crashes > call.options.retries)
+        rejectRequest(request, "died", what => `the pool's server died ${request.crashes} times while it had ${what}`);
+      else if (!this.#store.contains(inputs[0]!))
+        rejectRequest(request, "died", what => `the pool's server stopped after the arguments of ${what} were freed`);
+      else again.push(request);
+    }
+    this.#calls.clear();
+    return again;
+  }
+
+  #isUnfinished({ call, inputs }: SentCall): boolean {
+    const store = this.#store;
+    const result = store.internals.refs.borrow(call.results[0]!);
+    // A pending result disappears if nothing refers to it, but the task must still run. The arguments show that.
+    if (!store.internals.node.isPromised(call.results[0]!))
+      return store.contains(inputs[0]!) && !store.contains(result);
+    // The result of a task that has finished on another node is pending here until it is fetched.
+    const origin = store.internals.originOf(result);
+    return origin === undefined || origin.isHere === true;
+  }
+}
+
+/** Returns false instead of throwing if the application has freed a result, or the store is closed or destroyed. */
+function unlessGone<T>(inspect: () => T): T | false {
+  try {
+    return inspect();
+  } catch (error) {
+    if (error instanceof PlasmidError) return false;
+    throw error;
+  }
+}
