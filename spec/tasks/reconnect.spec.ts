@@ -6,7 +6,9 @@ import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../
 import { Store } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } from "../../src/tasks/index.ts";
+import { reportOf, TestCluster } from "../cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
@@ -166,6 +168,33 @@ test.each([
   expect([await pool.run(sent, 2), await pool.run(tasks.patiently, 1)]).toEqual([3, 1]);
   expect(warning.mock.calls.join()).toMatch(/has recreated the store "main"/);
 });
+
+test.skipIf(withoutDirectory)(
+  "a restart of its own node leaves a client its tasks and actors on other nodes",
+  async () => {
+    using files = temporaryFolder("reconnect");
+    const [gate, log] = [join(files.path, "gate"), join(files.path, "log")];
+    await using cluster = await TestCluster.start(1, [...ARGS, "--workers", "1"]);
+    const other = await cluster.add([...ARGS, "--workers", "1", "--resources", "other=1"]);
+    await cluster.untilComplete();
+    const home = cluster.nodes[0]!;
+    await using remote = await Pool.connect("main", { directory: other.folder.path });
+    await tasks.Counter.create({ name: "far", args: [5], pool: remote });
+    await using pool = await Pool.connect("main", { directory: home.folder.path });
+    const counter = await tasks.Counter.lookup("far");
+    const there = { resources: { other: 1 } };
+    const finished = tasks.markAgain.with(there).submit(log);
+    await until(() => pool.progress().done === 1);
+    const running = tasks.gatedAgain.with(there).submit(gate, "again");
+    await until(async () => (await reportOf(other)).running === 1);
+    await home.kill();
+    await home.start();
+    writeFileSync(gate, "");
+    expect([await pool.get(running), await pool.get(finished), runsIn(log)]).toEqual(["again", 1, 1]);
+    expect(await counter.add(1)).toBe(6);
+  },
+  60_000,
+);
 
 test("a program that never closes its pool exits once its server is gone and its calls have expired", async () => {
   await using app = await connect();

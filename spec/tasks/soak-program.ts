@@ -4,7 +4,7 @@
  */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { Pool, type PoolClient, task } from "../../src/tasks/index.ts";
+import { type ConnectedPool, Pool, type PoolClient, task } from "../../src/tasks/index.ts";
 import { type Random, randomFrom } from "../support/random.ts";
 import * as tasks from "./defined.ts";
 
@@ -28,6 +28,9 @@ type Step = (pool: PoolClient, random: Random, file: string) => Promise<unknown>
 function check(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
+
+/** The first steps use only idempotent tasks, which fail only if a worker dies while importing their module. */
+const SURE_STEPS = 2;
 
 const steps: Step[] = [
   async (pool, random) => {
@@ -79,13 +82,7 @@ const steps: Step[] = [
 ];
 
 /** The errors that the death of a worker or of the server may cause. */
-const EXPECTED = new Set([
-  "WorkerDiedError",
-  "ActorDiedError",
-  "ObjectLostError",
-  "NodeUnavailableError",
-  "TaskCancelledError",
-]);
+const EXPECTED = new Set(["WorkerDiedError", "ActorDiedError", "ObjectLostError", "TaskCancelledError"]);
 
 if (import.meta.main) {
   const [how, directory, folder, seed] = process.argv.slice(2) as [string, string, string, string];
@@ -102,11 +99,12 @@ if (import.meta.main) {
       process.exit(1);
     }, END_MS).unref();
   });
-  const opening = how === "open" ? Pool.open("main", { workers: 2, directory }) : Pool.connect("main", { directory });
-  const pool = await opening.catch(error => {
-    if (error.name !== "NodeUnavailableError") throw error;
-    process.exit(); // The server has just been killed.
-  });
+  const connect = (): Promise<ConnectedPool> =>
+    Pool.connect("main", { directory }).catch(error => {
+      if (error.name !== "NodeUnavailableError") throw error;
+      return Bun.sleep(20).then(connect); // The server has just been killed.
+    });
+  const pool = how === "open" ? await Pool.open("main", { workers: 2, directory }) : await connect();
   let count = 0;
   const work = async (random: Random, loop: number) => {
     for (let i = 0; !isOver; i++) {
@@ -118,9 +116,8 @@ if (import.meta.main) {
         count++;
       } catch (error) {
         const { name, message } = error as Error;
-        // The server has ended. The next program finds the next server.
-        if (name === "NodeUnavailableError") isOver = true;
-        if (!EXPECTED.has(name)) say({ fault: `step ${at}: ${name}: ${message}` });
+        const isExpected = at < SURE_STEPS ? /while importing/.test(message) : EXPECTED.has(name);
+        if (!isExpected) say({ fault: `step ${at}: ${name}: ${message}` });
       } finally {
         running.delete(step);
       }

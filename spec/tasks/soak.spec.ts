@@ -132,8 +132,6 @@ test(
         server.child.kill("SIGKILL");
         await server.child.exited;
         server = await start();
-        await Promise.all(programs.map(({ ended }) => ended));
-        for (const i of programs.keys()) programs[i] = newProgram();
       } else if (event < 3) {
         const i = random(programs.length);
         await programs[i]!.kill();
