@@ -97,6 +97,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [OTHERS, "from another process", "until another process", "a Worker blocks", "the creator of an awaited draft"],
     [OTHERS, "the death of a producer", "a pending get keeps a process alive"],
   ],
+  "spec/tasks/actor-lifecycle.spec.ts": [[OTHERS, "a server", "a blocked process"]],
   "spec/tasks/actors.spec.ts": [
     [
       OTHERS,
@@ -123,7 +124,12 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
 };
 
 /** The task specs that also run without worker processes. */
-const TASKS = ["spec/tasks/actors.spec.ts", "spec/tasks/pool.spec.ts", "spec/tasks/results.spec.ts"];
+const TASKS = [
+  "spec/tasks/actor-lifecycle.spec.ts",
+  "spec/tasks/actors.spec.ts",
+  "spec/tasks/pool.spec.ts",
+  "spec/tasks/results.spec.ts",
+];
 
 /** The specs that run on both kinds of stores. */
 function inProcessSpecs(): string[] {

@@ -87,10 +87,12 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
 
   test("getOrCreate never returns an actor whose constructor fails", async () => {
     const options = { name: "flaky", args: [newFile(), "fails once"] as [string, "fails once"] };
-    const [first, second] = await Promise.all([errorOf(Journal.getOrCreate(options)), Journal.getOrCreate(options)]);
-    await using survivor = second;
-    expect(first).toBeInstanceOf(TaskError);
-    expect(await survivor.add(1)).toBe(1);
+    const outcomes = await Promise.all(
+      [1, 2].map(async () => (await Journal.getOrCreate(options)).add(1)).map(errorOf),
+    );
+    expect(outcomes.filter(error => error !== undefined)).toEqual([expect.any(TaskError)]);
+    await using survivor = await Journal.lookup("flaky");
+    expect(await survivor.add(0)).toBe(1);
   });
 
   test("a timeout or a signal drops a queued call, aborts a running one, and spares the others", async () => {

@@ -153,7 +153,7 @@ export class Actor<C extends ActorType> {
    * server or cluster, exactly one creates it, and only that caller's options apply. Set `detached` if the actor must
    * outlive that caller.
    *
-   * @throws (rejects) ActorNameTakenError if an actor of another class has the name; the other errors of `create`.
+   * @throws (rejects) ActorNameTakenError if an actor of another class has the name; else as `create` and `lookup`.
    * @example `const counter = await Counter.getOrCreate({ name: "requests", detached: true });`
    */
   async getOrCreate(options: NamedOptions<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {

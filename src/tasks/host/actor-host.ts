@@ -242,7 +242,10 @@ export class ActorHost {
     if (this.#store.closed) return;
     this.#unsent.length = 0;
     const isPending = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
-    const pending = this.#calls.takeAll().filter(isPending);
+    const { pending = [], settled = [] } = Object.groupBy(this.#calls.takeAll(), call =>
+      isPending(call) ? "pending" : "settled",
+    );
+    for (const { args } of settled) freeArguments(this.#store, args);
     const wasStopped = this.#hasEnded;
     const mayRestart = !wasStopped && this.#restarts-- > 0;
     const versionError = mayRestart ? workerVersionError(this.#workers.program) : undefined;
