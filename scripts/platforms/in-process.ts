@@ -34,6 +34,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/sync/model.spec.ts": OTHERS,
   "spec/sync/soak.spec.ts": OTHERS,
   "spec/cache/soak.spec.ts": OTHERS,
+  "spec/collections/processes.spec.ts": OTHERS,
   "spec/channel/model-deaths.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,
   "spec/channel/threads.spec.ts": OTHERS,

@@ -7,6 +7,7 @@ import {
   NodeUnavailableError,
   TimedOutError,
 } from "../../src/base/errors.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
 import { Store } from "../../src/store/store.ts";
 import type { WaitOptions } from "../../src/store/wait/wait-options.ts";
@@ -51,6 +52,13 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
       ),
     ).toBe(0);
     expect(value.more).toEqual(new Uint8Array(40_000).fill(7));
+  });
+
+  test("a collection arrives with the objects that its values refer to", async () => {
+    const entries = Array.from({ length: 10_000 }, (_, i): [number, unknown] => [i, { square: i * i }]);
+    const text = a.store.put(SharedMap.from([...entries, [-1, a.store.put("inner")]])).export();
+    const map = await b.store.get(b.store.parse<SharedMap<number>>(text));
+    expect([map.getIn(9999, "square"), await b.store.get(map.get(-1) as ObjectRef)]).toEqual([9999 ** 2, "inner"]);
   });
 
   test("getSync() fetches an object", () => {

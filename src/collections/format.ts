@@ -47,6 +47,9 @@ export const MAX_FREQUENT_STRING_BYTES = 256;
 export const MAX_SHAPES = 1 << 12;
 export const MAX_SHAPE_BYTES = 1 << 14;
 
+/** A value in the heap takes about this many times its stored size. */
+export const HEAP_BYTES_PER_BYTE = 4;
+
 export const MAX_ENTRIES = 1 << 28;
 export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;

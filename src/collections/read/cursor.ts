@@ -1,9 +1,12 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { latin1Slice, readText } from "../../codec/wire/text.ts";
+import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
 import { isKey, isSameKey, type Key } from "../keys.ts";
 
+/** The heap size of a short key. */
+export const KEY_BYTES = 48;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
 const utf16Slice = Buffer.prototype.ucs2Slice as (this: Uint8Array, start: number, end: number) => string;
@@ -100,7 +103,20 @@ export class Cursor {
   }
 
   skip(count: number): void {
-    for (let i = 0; i < count; i++) this.pass(this.peek());
+    const { bytes, end } = this;
+    let { p } = this;
+    for (let i = 0; i < count; i++) {
+      const size = p < end ? f.FIXED_SIZES[bytes[p]!]! : 0;
+      if (size !== 0) {
+        p += size;
+        continue;
+      }
+      this.p = p;
+      this.pass(this.peek());
+      p = this.p;
+    }
+    this.p = p;
+    if (p > end) this.fail("a value is truncated");
   }
 
   expectEnd(): void {
@@ -153,7 +169,9 @@ export class Cursor {
 
   readKey(): Key {
     const tag = this.peek();
-    const key = this.scalar(tag, this.pass(tag));
+    const start = this.pass(tag);
+    noteGarbage(KEY_BYTES + this.p - start);
+    const key = this.scalar(tag, start);
     return isKey(key) ? key : this.fail("a key is not a string, number or BigInt");
   }
 

@@ -1,11 +1,12 @@
 import { showValue, throwPrivateConstructor } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
+import { noteGarbage } from "../../engine/gc-pacing.ts";
 import type { Layout } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import { compareKeys, isKey, type Key } from "../keys.ts";
 import type { Step } from "../path.ts";
-import { failReleased, Items } from "./cursor.ts";
+import { failReleased, Items, KEY_BYTES } from "./cursor.ts";
 import { layoutProblem } from "./layout.ts";
 import { ValueReader } from "./value-reader.ts";
 
@@ -43,6 +44,8 @@ export class Entries {
     if (!isKey(key)) return false;
     const index = this.#index;
     if (index.length === 0) failReleased();
+    // Callers usually create a key for each lookup.
+    noteGarbage(KEY_BYTES);
     const hash = hashOf(key, this.#seed);
     const tag = tagOf(hash);
     let slot = firstSlot(hash, index.length);

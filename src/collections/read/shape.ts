@@ -17,15 +17,23 @@ export class Shape {
   #code: RecordReader | null = null;
   #uses = 0;
   #positions: Map<string, number> | null = null;
+  #lastName: string;
+  #lastPosition = 0;
 
+  /** `names` must not be empty. */
   constructor(names: readonly string[]) {
     this.names = names;
+    this.#lastName = names[0]!;
   }
 
   /** Returns the position of a property among the record's values, or -1. */
   positionOf(name: string): number {
-    this.#positions ??= new Map(this.names.map((name, i) => [name, i]));
-    return this.#positions.get(name) ?? -1;
+    if (name !== this.#lastName) {
+      this.#positions ??= new Map(this.names.map((name, i) => [name, i]));
+      this.#lastName = name;
+      this.#lastPosition = this.#positions.get(name) ?? -1;
+    }
+    return this.#lastPosition;
   }
 
   /** Counts a use of the shape. Returns null until it is used often, and if code can't be generated. */

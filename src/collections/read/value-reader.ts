@@ -1,6 +1,7 @@
 import { Decoder, type DecoderOptions } from "../../codec/decoder.ts";
 import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
+import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, type Step } from "../path.ts";
 import { Cursor, Items } from "./cursor.ts";
@@ -60,7 +61,10 @@ export class ValueReader extends Cursor {
         return follow(this.read(0), path, i);
       }
     }
-    return this.read(0);
+    const start = this.p;
+    const value = this.read(0);
+    noteGarbage((this.p - start) * f.HEAP_BYTES_PER_BYTE);
+    return value;
   }
 
   /** Decodes the next value. `depth` is the number of containers that are being decoded around it. */
@@ -198,7 +202,8 @@ export class ValueReader extends Cursor {
     if (number >= items.count) this.fail(`it has no frequent string or shape ${number}`);
     return this.#keepingPosition(() => {
       this.open(items, number);
-      if (this.end - this.p > maxBytes) this.fail(`a frequent string or shape has more than ${maxBytes} bytes`);
+      const size = this.end - this.p;
+      if (size === 0 || size > maxBytes) this.fail(`a frequent string or shape has ${size} bytes`);
       const strings: string[] = [];
       while (this.p < this.end) {
         const text = this.readKey();

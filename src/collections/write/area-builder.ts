@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
 
 /** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
@@ -6,6 +7,8 @@ const MAX_MOVED_BYTES = 1 << 20;
 /** Each chunk costs a reader some microseconds, so there should be few. Unused pages at its end are never touched. */
 const MIN_CHUNK_BYTES = 1 << 24;
 const MAX_CHUNK_BYTES = 1 << 30;
+/** What iterators, promises and views allocate for each item. */
+const ITEM_GARBAGE_BYTES = 200;
 
 /** Appends items to an `Area`. */
 export class AreaBuilder {
@@ -32,6 +35,8 @@ export class AreaBuilder {
     if (this.count === this.offsets.length) this.#resize(Math.max(8, Math.ceil(this.count * 1.5)));
     this.offsets[this.count] = offset;
     this.chunkNumbers[this.count] = chunk;
+    // The original of a streamed item is garbage now.
+    noteGarbage(size * f.HEAP_BYTES_PER_BYTE + ITEM_GARBAGE_BYTES);
     return this.count++;
   }
 

@@ -1,0 +1,191 @@
+// Damaged bytes and colliding keys.
+import { expect, test } from "bun:test";
+import { decode, encode } from "../../src/codec/index.ts";
+import type { Layout } from "../../src/collections/format.ts";
+import { firstSlot, hashOf } from "../../src/collections/hash.ts";
+import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { Builder } from "../../src/collections/write/builder.ts";
+import { DecodeError } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
+import { type Random, randomFrom, seeded } from "../support/random.ts";
+import { layoutOf, products } from "./support.ts";
+
+/** Decodes a collection of this class from any layout. */
+function fromLayout<T>(type: { prototype: T }, layout: unknown): T {
+  return decode(encode({ [Symbol.for("plasmid.reduce")]: () => [type, [layout]] })) as T;
+}
+
+/** Returns a map with the same bytes in every run. */
+function mapOf(entries: Iterable<unknown>, sorted = false, newSeed = () => 0x9e3779b1): SharedMap {
+  const builder = new Builder();
+  for (const entry of entries) builder.addEntry(entry);
+  return fromLayout(SharedMap, builder.finishKeyed(sorted, newSeed));
+}
+
+const mixed: [string | number | bigint, unknown][] = [
+  ...products(40),
+  [1.5, [null, undefined, true, -1, 70_000, 1n, 2n ** 70n, "é", "\ud800", "x".repeat(200)]],
+  [2n ** 70n, Array.from({ length: 40 }, (_, i) => ({ [`name ${i}`]: i }))],
+  ["é", { map: new Map([[1, [2]]]), nested: SharedList.from([{ a: 1 }]), rows: new Uint8Array(32_768) }],
+];
+
+function mutate(bytes: Uint8Array, random: Random): void {
+  for (let count = 1 + random(3); count > 0; count--) {
+    const at = random(bytes.length);
+    const tags = [0, 0x7f, 0x80, 0xff, 0xc4 + random(5), 0xe0 + random(9)];
+    bytes[at] = [random(256), bytes[at]! ^ (1 << random(8)), tags[random(tags.length)]!][random(3)]!;
+  }
+}
+
+function bytesIn(layout: Layout): Uint8Array[] {
+  const views = [layout.entries, layout.strings, layout.shapes, layout.buffers?.slice(0, 2), layout.index].flat(2);
+  return views.flatMap(view => (view ? [new Uint8Array(view.buffer, view.byteOffset, view.byteLength)] : []));
+}
+
+/** Runs a read, and returns whether it failed. It may only fail with a DecodeError. */
+function fails(read: () => unknown): boolean {
+  try {
+    read();
+    return false;
+  } catch (error) {
+    if (error instanceof DecodeError) return true;
+    throw error;
+  }
+}
+
+function readAll(map: SharedMap): boolean {
+  const reads = mixed.flatMap(([key]) => [
+    () => map.get(key),
+    () => map.getIn(key, "price", "currency"),
+    () => map.getIn(key, 35, "name 35"),
+    () => map.getIn(key, "nested", 0, "a"),
+  ]);
+  if (map.sorted) reads.push(() => [map.floor(2), ...map.withPrefix("sku-1")]);
+  return [...reads, () => [...map]].filter(fails).length > 0;
+}
+
+test(
+  "mutated tables and entries give a DecodeError or a value",
+  seeded(1, seed => {
+    const random = randomFrom(seed);
+    const layout = layoutOf(mapOf(mixed, true));
+    const runs = scaled(1500, 100_000);
+    let failures = 0;
+    for (let run = 0; run < runs; run++) {
+      const copy = structuredClone(layout);
+      const parts = bytesIn(copy);
+      mutate(parts[run % 2 === 0 ? 2 : random(parts.length)]!, random);
+      if (readAll(fromLayout(SharedMap, copy))) failures++;
+    }
+    expect(failures).toBeGreaterThan(runs / 3);
+  }),
+  600_000,
+);
+
+test(
+  "mutated messages give a DecodeError or a value",
+  seeded(2, seed => {
+    const random = randomFrom(seed);
+    const small = [...products(3)];
+    const messages = [mapOf(small), fromLayout(SharedSet, layoutOf(mapOf([]))), SharedList.from(small)].map(one =>
+      encode(one),
+    );
+    let failures = 0;
+    for (let run = 0; run < scaled(5000, 300_000); run++) {
+      const message = messages[run % 3]!.slice();
+      mutate(message, random);
+      const read = () => {
+        const value = decode(message);
+        if (value instanceof SharedMap) readAll(value);
+        if (value instanceof SharedSet) value.has(1);
+        if (value instanceof SharedSet || value instanceof SharedList) Array.from(value);
+      };
+      if (fails(read)) failures++;
+    }
+    expect(failures).toBeGreaterThan(1000);
+  }),
+  600_000,
+);
+
+test("no change to one byte makes an entry include bytes of its neighbours", () => {
+  const layout = layoutOf(SharedList.from(["SECRET", { text: "own", list: ["own"] }, "SECRET".repeat(60)]));
+  const [offsets, , [chunk]] = layout.entries;
+  for (let at = offsets[1]!; at < offsets[2]!; at++) {
+    const original = chunk![at]!;
+    for (let byte = 0; byte < 256; byte++) {
+      chunk![at] = byte;
+      const list = fromLayout(SharedList, layout);
+      for (const path of [[], ["text"], ["list", 0]]) {
+        fails(() => expect(Bun.inspect(list.getIn(1, ...path))).not.toContain("SEC"));
+      }
+    }
+    chunk![at] = original;
+  }
+});
+
+test("a table without an empty slot and endless nesting don't hang a reader", () => {
+  const layout = layoutOf(mapOf([["a", 1]]));
+  layout.index!.fill(0x7f00);
+  expect(fromLayout(SharedMap, layout).has("b")).toBe(false);
+  let value = [0xc0];
+  const sized = (bytes: number[]) => [(bytes.length & 0x7f) | 0x80, bytes.length >> 7, ...bytes];
+  for (let i = 0; i < 100; i++) value = [0xe4, ...sized([1, ...value])];
+  const entries = [Uint32Array.of(0), Uint8Array.of(0), [Uint8Array.from(sized(value))]];
+  expect(() => fromLayout(SharedList, { version: 1, entries }).at(0)).toThrow(
+    /damaged: a value is nested deeper than 64/,
+  );
+});
+
+test("a later format version and missing tables are refused when the collection is decoded", () => {
+  const layout = layoutOf(mapOf(products(3)));
+  expect(() => fromLayout(SharedMap, { ...layout, version: 2 })).toThrow(/format version 2.*upgrade/);
+  for (const part of ["entries", "index", "seed", "strings", "shapes", "buffers", "refs"]) {
+    expect(() => fromLayout(SharedMap, { ...layout, [part]: "wrong" })).toThrow(DecodeError);
+  }
+});
+
+/** The number of slots between the first slot and the actual one, for the worst key. */
+function longestProbe(collection: SharedSet | SharedMap): number {
+  const { index, seed, entries } = layoutOf(collection);
+  const probes = collection.keys().map((key, i) => {
+    let probe = 0;
+    const start = firstSlot(hashOf(key, seed!), index!.length);
+    const at = (word: number) => index![(start + 2 * probe + word) % index!.length];
+    while (at(0) !== entries[0][i] || at(1) === 0) probe++;
+    return probe;
+  });
+  return probes.reduce((a, b) => Math.max(a, b));
+}
+
+test("keys that collide under one seed make the builder choose another", () => {
+  const { seed, index } = layoutOf(mapOf(Array.from({ length: 1100 }, (_, i) => [i, i])));
+  const keys: number[] = [];
+  for (let key = 0; keys.length < 1100; key++) if (firstSlot(hashOf(key, seed!), index!.length) < 20) keys.push(key);
+  const seeds = [seed!, 0x85ebca6b];
+  const map = mapOf(
+    keys.map(key => [key, key]),
+    false,
+    () => seeds.shift()!,
+  );
+  expect([seeds, keys.every(key => map.get(key) === key)]).toEqual([[], true]);
+  expect(longestProbe(map)).toBeLessThan(300);
+});
+
+test("keys that defeat common hash functions are spread evenly", () => {
+  const blocks = (a: string, b: string) => (i: number) =>
+    i
+      .toString(2)
+      .padStart(12, "0")
+      .replace(/./g, bit => (+bit ? a : b));
+  const families = [
+    blocks("Aa", "BB"),
+    blocks("\u8000\u8001", "\0\0"),
+    (i: number) => i * 2 ** 32,
+    (i: number) => BigInt(i) << 64n,
+  ];
+  for (const keyOf of families) {
+    const entries = Array.from({ length: 4096 }, (_, i) => [keyOf(i), null]);
+    expect(longestProbe(mapOf(entries))).toBeLessThan(300);
+  }
+  expect(new Set(Array.from({ length: 5 }, () => layoutOf(SharedSet.from([1])).seed)).size).toBeGreaterThan(1);
+});

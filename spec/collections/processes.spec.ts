@@ -1,0 +1,108 @@
+// Collections in other processes and on disk, and the memory that they need.
+import { expect, test } from "bun:test";
+import { freemem } from "node:os";
+import { join } from "node:path";
+import { builtLibrary, root } from "../../scripts/paths.ts";
+import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { run } from "../cli/plasmid.ts";
+import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { isLong, scaled } from "../support/long.ts";
+import { runProgram, runText, temporaryFolder, well } from "../support/program.ts";
+import { layoutOf, product, products } from "./support.ts";
+
+cleanUpAfterEach();
+removeFoldersAfterEach();
+
+test("a program reads a collection without importing the subpath, also from a bundle", async () => {
+  const store = freshStore();
+  store.put(SharedMap.from(products(2000)), { name: "catalog", pin: "name" });
+  using folder = temporaryFolder("bundle");
+  const script = join(folder.path, "reader.ts");
+  await Bun.write(
+    script,
+    `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
+    using store = Store.open(${JSON.stringify(store.name)}, { directory: ${JSON.stringify(directory)} });
+    console.log(store.peek("catalog").getIn("sku-8", "price", "net"));`,
+  );
+  const outdir = join(folder.path, "out");
+  expect(
+    Bun.spawnSync([process.execPath, "build", "--target=bun", "--minify", "--outdir", outdir, script]).exitCode,
+  ).toBe(0);
+  const env = { PLASMID_LIBRARY: builtLibrary("release"), ...process.env };
+  for (const program of [script, join(outdir, "reader.js")]) {
+    expect(await runProgram(program, folder.path, env)).toEqual({ ...well, stdout: "2\n" });
+  }
+});
+
+test("collections survive spilling, and a save and a load", async () => {
+  const [store, other] = [freshStore({ capacity: "4MiB", spill: spillFolder() }), freshStore()];
+  const map = SharedMap.from<string, unknown>([...products(10_000), ["ref", store.put("target")]]);
+  for (let i = 0; i < 10; i++) store.put(map, { name: `catalog/${i}`, pin: "name" })[Symbol.dispose]();
+  expect(store.stats().spilled).toBeGreaterThan(0);
+  using folder = temporaryFolder("save");
+  const file = join(folder.path, "saved");
+  expect(await run(["save", file, "--store", store.name, "--directory", directory])).toMatchObject({ code: 0 });
+  expect(await run(["load", file, "--store", other.name, "--directory", directory])).toMatchObject({ code: 0 });
+  for (const from of [store, other]) {
+    const read = await from.get<SharedMap<string>>("catalog/0");
+    expect([read.get("sku-9999"), await from.get(read.get("ref") as string)]).toEqual([product(9999), "target"]);
+  }
+});
+
+test("building from a stream and reading need little private memory", async () => {
+  const count = scaled(250_000, 2_000_000);
+  const { stdout, ...ended } = await runText(`
+    import { readFileSync } from "node:fs";
+    import { SharedMap } from "plasmid-store/collections";
+    const status = field => 1024 * new RegExp(field + ":\\\\s+(\\\\d+)").exec(readFileSync("/proc/self/status", "utf8"))[1];
+    async function* rows(count) {
+      for (let i = 0; i < count; i++) yield ["key-" + i, { id: i, text: ("text " + i).padEnd(400), tags: [i, i + 1] }];
+    }
+    await SharedMap.fromAsync(rows(10_000));
+    const before = status("VmRSS");
+    const map = await SharedMap.fromAsync(rows(${count}));
+    const building = (status("VmHWM") - before) / map.byteLength;
+    const built = status("VmRSS");
+    for (let i = 0; i < ${count}; i++) map.get("key-" + i);
+    console.log(JSON.stringify({ building, reading: (status("VmRSS") - built) / map.byteLength }));`);
+  expect(ended).toEqual(well);
+  const { building, reading } = JSON.parse(stdout);
+  expect(building).toBeLessThan(1.5);
+  expect(reading).toBeLessThan(0.3);
+}, 120_000);
+
+test("entries and buffers continue in further chunks", () => {
+  const rows = Array.from({ length: 40 }, (_, i) => ({
+    text: String(i).repeat(300_000),
+    bytes: new Uint8Array(500_000).fill(i),
+  }));
+  const map = SharedMap.from([...rows.entries(), [1, rows[39]!] as const]);
+  const { entries, buffers } = layoutOf(map);
+  expect([entries[2].length, buffers![2].length]).toEqual([3, 3]);
+  expect(Bun.deepEquals([...map.values()], rows.with(1, rows[39]!))).toBe(true);
+  expect(Bun.deepEquals(map.get(38), rows[38])).toBe(true);
+});
+
+test.if(isLong && freemem() > 12 * 2 ** 30)(
+  "a collection can exceed 4 GiB",
+  async () => {
+    const textOf = (i: number) => String(i).padEnd(2 ** 20, ".");
+    const store = freshStore({ capacity: "5GiB" });
+    const count = 4200;
+    const map = await store.get(
+      store.put(
+        SharedMap.from(
+          Array(count)
+            .keys()
+            .map(i => [i, { i, text: textOf(i) }]),
+        ),
+      ),
+    );
+    expect(map.byteLength).toBeGreaterThan(2 ** 32);
+    for (let i = 0; i < count; i++) expect(map.getIn(i, "i")).toBe(i);
+    expect(map.getIn(count - 1, "text") === textOf(count - 1)).toBe(true);
+    expect(() => SharedList.from(["x".repeat(2 ** 30)])).toThrow(/at most 1 GiB/);
+  },
+  600_000,
+);

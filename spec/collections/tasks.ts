@@ -1,0 +1,7 @@
+import { SharedList, type SharedMap } from "../../src/collections/index.ts";
+import { task } from "../../src/tasks/index.ts";
+import type { Product } from "./support.ts";
+
+export const pricesOf = task(import.meta, "pricesOf", (catalog: SharedMap<string, Product>) =>
+  SharedList.from(catalog.keys().map(sku => catalog.getIn(sku, "price", "net"))),
+);
