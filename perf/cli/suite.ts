@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { DATA } from "../codec/data.ts";
+import { DATA_SETS } from "../collections/data.ts";
 
 export const BENCH_DIRECTORY = join(import.meta.dir, "../benches");
 
@@ -33,7 +34,10 @@ const ORDER = [
 ];
 
 /** Benchmarks that run once per variant, such as once per data set. Each run is named `benchmark:variant`. */
-const VARIANTS: Readonly<Record<string, readonly string[]>> = { codec: Object.keys(DATA) };
+const VARIANTS: Readonly<Record<string, readonly string[]>> = {
+  codec: Object.keys(DATA),
+  collections: Object.keys(DATA_SETS),
+};
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:a`. */
 export function allBenches(): string[] {
