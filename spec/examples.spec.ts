@@ -49,7 +49,7 @@ describe.if(isLong)("with stores within one process", () => {
     test(`the program at ${place} runs`, async () => {
       const { stdout, ...ended } = await runText(text, undefined, inProcess);
       expect(ended).toEqual(well);
-      if (text === tour()!.text) expect(stdout).toMatch(/^process \d+ reads 1000000 numbers, each 0.5\n$/);
+      if (text === tour()!.text) expect(stdout).toMatch(/^process \d+ sees 100000 products; sku-17 costs 8.5\n$/);
     }, 90_000);
   }
 });

@@ -59,7 +59,7 @@ test("a program that imports the package by its old name runs with the alias of 
   await bun(["install", "--ignore-scripts"], project, { BUN_INSTALL_CACHE_DIR: join(folder.path, "cache") });
 
   const script = join(project, "old.ts");
-  const old = tour()!.text.replaceAll('"plasmid-store"', '"plasmid"');
+  const old = tour()!.text.replaceAll('"plasmid-store', '"plasmid');
   expect(old).toContain('from "plasmid"');
   writeFileSync(script, old);
   const { stdout, ...ended } = await runProgram(script, project, packedEnvironment());

@@ -137,5 +137,5 @@ test("a package without the WebAssembly core says how to get one, and a core bui
   await buildMemoryCore(undefined, join(copy, "prebuilds", "memory", "plasmid.wasm"));
   const { stdout, ...ended } = await runTour();
   expect(ended).toEqual(well);
-  expect(stdout).toContain("reads 1000000 numbers");
+  expect(stdout).toContain("sees 100000 products");
 }, 600_000);

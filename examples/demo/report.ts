@@ -3,6 +3,7 @@ import type { About } from "./flights.ts";
 import { drawBar } from "./progress.ts";
 import { quantile } from "./quantile.ts";
 import type { Answers } from "./questions.ts";
+import { recordCount } from "./records.ts";
 import type { Member, Processes, Results } from "./results.ts";
 import { dim, formatBytes, formatCount, formatMinutes, formatTable, formatTime, section, sparkline } from "./table.ts";
 
@@ -30,7 +31,11 @@ const WITHIN_ONE_PROCESS = section("SEVERAL PROCESSES", [
   "The comparisons of processes and nodes are skipped, because they need stores in shared memory.",
 ]);
 
-function formatProcesses({ members, transfers, nodes }: Processes, columnBytes: number, largeBytes: number): string[] {
+function formatProcesses(
+  { members, transfers, maps, nodes }: Processes,
+  columnBytes: number,
+  largeBytes: number,
+): string[] {
   return [
     section(
       `MEMORY  while all ${members.length} processes hold the flights`,
@@ -40,6 +45,7 @@ function formatProcesses({ members, transfers, nodes }: Processes, columnBytes: 
       `COMPARED WITH OTHER TRANSPORTS  ${formatBytes(columnBytes)} to a waiting process`,
       formatTransfers(transfers),
     ),
+    section(`ORDINARY RECORDS  ${formatCount(recordCount)} flights by key, each looked up once`, formatMaps(maps)),
     section("TWO NODES  simulating two machines, each with its own store and server", formatNodes(nodes)),
   ];
 }
@@ -176,6 +182,15 @@ function formatTransfers(transfers: Processes["transfers"]): string[] {
     formatBytes(Math.max(0, transfer.privateBytes)),
   ]);
   return formatTable([["", "sender busy", "latency", "extra reader", "memory per reader"], ...rows], "lrrrr");
+}
+
+function formatMaps(maps: Processes["maps"]): string[] {
+  const rows = maps.map(([name, { firstMs, privateBytes }]) => [
+    name,
+    formatTime(firstMs),
+    formatBytes(Math.max(0, privateBytes)),
+  ]);
+  return formatTable([["", "first lookup", "memory per process"], ...rows], "lrr");
 }
 
 function formatNodes(nodes: Processes["nodes"]): string[] {

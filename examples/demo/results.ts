@@ -4,6 +4,7 @@ import type { About } from "./flights.ts";
 import type { Memory } from "./memory.ts";
 import type { NodesReport } from "./nodes.ts";
 import type { Answers, Question } from "./questions.ts";
+import type { RecordReader } from "./records.ts";
 import type { Transfer } from "./transfer.ts";
 
 export interface Results {
@@ -24,6 +25,7 @@ export type Check = readonly [what: string, holds: boolean];
 export interface Processes {
   members: Member[];
   transfers: [name: string, transfer: Transfer][];
+  maps: [name: string, reader: RecordReader][];
   /** The results of the two-node transfer. Undefined if neither Redis nor Valkey is installed. */
   nodes: NodesReport | undefined;
 }

@@ -17,6 +17,7 @@ import type { Progress } from "./progress.ts";
 import { quantile } from "./quantile.ts";
 import { type Answers, questionNames, questions } from "./questions.ts";
 import { ask, type Reader } from "./reader.ts";
+import { compareMaps } from "./records.ts";
 import type { Check, Member, Processes, Results } from "./results.ts";
 import { fitInto, withinOneProcess } from "./size.ts";
 import type { Transfer } from "./transfer.ts";
@@ -50,7 +51,8 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
   progress.step("waking the waiting process repeatedly");
   const ticks = await measureWakeUps(store, waiter);
 
-  const { columns } = await store.get<Flights>("flights");
+  const flights = await store.get<Flights>("flights");
+  const { columns } = flights;
   const built = await buildLarge(store, columns, largeBytes, progress);
   progress.step("summing it in another process");
   const draws = await waiter.next<DrawsReport>();
@@ -67,7 +69,7 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
   const members = store.shared ? measureMemory(waiter, readers, bytesOf(columns), largeBytes, progress) : [];
   await Promise.all([waiter.release(), pool.close()]);
   const processes = store.shared
-    ? { members, ...(await runBaselines(byStore, columns, directory, memory, progress)) }
+    ? { members, ...(await runBaselines(store, byStore, flights, directory, memory, progress)) }
     : undefined;
   return {
     about,
@@ -120,31 +122,38 @@ function measureMemory(
   ];
 }
 
-/** Measures the baselines (IPC and a file), and a transfer to another node. */
+/** Measures the baselines (IPC and a file), readers of records, and a transfer to another node. */
 async function runBaselines(
+  store: Store,
   byStore: Transfer,
-  columns: Columns,
+  flights: Flights,
   directory: string,
   memory: string,
   progress: Progress,
 ): Promise<Omit<Processes, "members">> {
+  const { columns } = flights;
   progress.step("sending the flights over IPC");
   for (const column of Object.values(columns)) sum(column); // warm the CPU caches, as a real sender's would be
   const byIpc = await transferByIpc(columns, directory);
   progress.step("sending the flights through a file");
   const byFile = await transferByFile(columns, directory);
+  progress.step("sharing flights as records, in a Map and in a SharedMap");
+  const maps = await compareMaps(store, flights, directory);
   const nodes = await fetchFromNode(directory, progress);
   const transfers: Processes["transfers"] = [
     ["Plasmid", byStore],
     [`a file in ${memory}`, byFile],
     ["Bun's IPC, advanced", byIpc],
   ];
-  return { transfers, nodes };
+  return { transfers, maps, nodes };
 }
 
-function checksOf({ transfers, nodes }: Processes, delayMinutes: number): Check[] {
+function checksOf({ transfers, maps, nodes }: Processes, delayMinutes: number): Check[] {
   const areSame = transfers.every(([, transfer]) => transfer.delayMinutes === delayMinutes);
-  const checks: Check[] = [["the file and IPC delivered the same delays", areSame]];
+  const checks: Check[] = [
+    ["the file and IPC delivered the same delays", areSame],
+    ["the Map and the SharedMap have the same records", new Set(maps.map(([, map]) => map.delayMinutes)).size === 1],
+  ];
   return nodes ? [...checks, ["the second node received the same bytes", nodes.isSame]] : checks;
 }
 
