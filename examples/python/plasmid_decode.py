@@ -1,13 +1,15 @@
 """Decodes messages of Plasmid's codec, as specified in docs/format.md. Has no dependencies.
 
     value = decode(message)          # bytes; pass buffers=[...] for out-of-band buffers
-    python3 plasmid_decode.py FILE   # prints the value
+    entries(value)                   # the contents of a SharedMap, SharedSet or SharedList
+    python3 plasmid_decode.py FILE   # prints the value, or a collection's entries
 
 Arrays become `Array` (a list), plain objects `Object` (a dict), and all other objects `JsValue`.
 Shared references and cycles are preserved. Serialized code (types 80 to 83) is rejected. To access
 stores with native Python types, use `python/plasmid_store`.
 """
 
+import contextlib
 import struct
 import sys
 
@@ -77,10 +79,34 @@ MAPS = {41: "instance", 42: "Error"}
 
 def decode(message, buffers=(), references=()):
     """Decodes a message. Raises DecodeError."""
+    with decoding():
+        return Decoder(bytes(message), buffers, references).message()
+
+
+def is_collection(value):
+    """Whether a decoded value is a SharedMap, SharedSet or SharedList."""
+    is_reduced = isinstance(value, JsValue) and value.type == "reduced" and value.parts
+    return is_reduced and getattr(value.parts[0], "module", None) == "plasmid-store/collections"
+
+
+def entries(collection):
+    """Decodes a whole collection: (key, value) pairs, members or elements. Raises DecodeError."""
+    with decoding():
+        builder, (layout,) = collection.parts
+        if layout["version"] != 1:
+            raise DecodeError(f"unsupported collection version {layout['version']}")
+        items = [Item(layout, "entries", i).values() for i in range(layout["entries"][0].length)]
+        if builder.name == "SharedMap":
+            return [(key, value) for key, value in items]
+        return [value for (value,) in items]
+
+
+@contextlib.contextmanager
+def decoding():
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(max(limit, 20000))
     try:
-        return Decoder(bytes(message), buffers, references).message()
+        yield
     except (
         ArithmeticError,
         AttributeError,
@@ -432,8 +458,101 @@ class Decoder:
             self.fail("more records than there are bytes")
         result = [self.register(Object.fromkeys(keys)) for _ in range(count)]
         for key in keys:
-            for record, value in zip(result, self.list(), strict=True):
+            column = self.list()
+            if len(column) != count:
+                self.fail("a column's length differs from the record count")
+            for record, value in zip(result, column):
                 record[key] = value
+        return result
+
+
+def bytes_of(view):
+    start, size = view.offset, view.length * WIDTHS[KINDS.index(view.type)]
+    return memoryview(view.buffer.bytes)[start : start + size]
+
+
+def locate(area, number):
+    """Returns the bytes from the start of an area's item to the end of its chunk."""
+    offsets, chunk_numbers, chunks = area
+    (offset,) = struct.unpack_from("<I", bytes_of(offsets), 4 * number)
+    return bytes_of(chunks[bytes_of(chunk_numbers)[number]])[offset:]
+
+
+class Item:
+    """Reads an item of one of a collection's areas. `data` is what remains of its container."""
+
+    def __init__(self, layout, area, number):
+        self.layout, self.data = layout, locate(layout[area], number)
+        self.data = self.take(self.varint())
+
+    def take(self, size):
+        if size > len(self.data):
+            raise DecodeError("a value in the collection is truncated")
+        part, self.data = self.data[:size], self.data[size:]
+        return part
+
+    def varint(self):
+        value = 0
+        for shift in range(0, 35, 7):
+            byte = self.take(1)[0]
+            value |= (byte & 0x7F) << shift
+            if byte < 0x80:
+                return value
+        raise DecodeError("a size in the collection has more than five bytes")
+
+    def values(self):
+        result = Array()
+        while self.data:
+            result.append(self.value())
+        return result
+
+    def value(self):
+        tag = self.take(1)[0]
+        if tag < 0x40:
+            return tag
+        if tag < 0x80:
+            return str(self.take(tag & 63), "ascii")
+        if tag < 0xC0:
+            (string,) = Item(self.layout, "strings", (tag & 63) << 8 | self.take(1)[0]).values()
+            return string
+        if tag < 0xC4:
+            return (None, UNDEFINED, False, True)[tag & 3]
+        if tag < 0xE0:
+            code = "<" + "hidqd"[tag - 0xC4]
+            (number,) = struct.unpack(code, self.take(struct.calcsize(code)))
+            if tag == 0xC8:
+                return JsValue("Date", ms=None if number != number else int(number))
+            return BigInt(number) if tag == 0xC7 else number
+        self.data, rest = self.take(self.varint()), self.data
+        result, self.data = self.payload(tag), rest
+        return result
+
+    def payload(self, tag):
+        if tag < 0xE3:
+            return str(self.data, ("ascii", "utf-8", "utf-16-le")[tag & 3], "surrogatepass")
+        if tag == 0xE3:
+            return BigInt(bytes(self.data), 16)
+        if tag == 0xE4:
+            return self.elements(self.varint())
+        if tag == 0xE5:
+            names = Item(self.layout, "shapes", self.varint()).values()
+            return Object(zip(names, self.elements(len(names))))
+        if tag == 0xE6:
+            values = self.values()
+            return Object((values[i], values[i + 1]) for i in range(0, len(values), 2))
+        if tag != 0xE7:
+            raise DecodeError(f"unknown tag {tag:#x} in the collection")
+        buffers = [
+            locate(self.layout["buffers"], self.varint())[: self.varint()]
+            for _ in range(self.varint() >> 1)
+        ]
+        return decode(self.data, buffers, self.layout.get("refs", ()))
+
+    def elements(self, count):
+        self.take(4 * (max(count - 1, 0) // 16))  # the offset table
+        result = self.values()
+        if len(result) != count:
+            raise DecodeError("a container in the collection has the wrong number of values")
         return result
 
 
@@ -441,4 +560,5 @@ if __name__ == "__main__":
     import pprint
 
     with open(sys.argv[1], "rb") as file:
-        pprint.pprint(decode(file.read()))
+        value = decode(file.read())
+    pprint.pprint(entries(value) if is_collection(value) else value)

@@ -1,5 +1,6 @@
 """A shared-memory store of immutable objects, shared with Bun processes. See README.md."""
 
+from ._collections import SharedList, SharedMap, SharedSet
 from ._ref import ObjectRef
 from ._store import Store
 from .errors import (
@@ -61,6 +62,9 @@ __all__ = [
     "OutOfMemoryError",
     "PlasmidError",
     "PlatformError",
+    "SharedList",
+    "SharedMap",
+    "SharedSet",
     "SpillError",
     "SpillOptionsError",
     "Store",

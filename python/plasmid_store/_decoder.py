@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import struct
 from collections.abc import Sequence
 from typing import Any, NoReturn
@@ -10,10 +11,9 @@ import numpy as np
 
 from . import _arrow, _instant
 from ._arrow_read import table_of_batches, table_of_stream
-from ._encoder import MAX_SAFE_INTEGER
-from ._fault import Fault
-from .errors import DecodeError
-from .types import BigInt, Map, undefined
+from ._collections import CLASSES, open_collection
+from ._fault import DECODE_FAILURES, Fault, decode_error
+from .types import MAX_SAFE_INTEGER, BigInt, Map, undefined
 
 _DTYPES = tuple(
     np.dtype(code) for code in "i1 u1 u1 <i2 <u2 <i4 <u4 <f2 <f4 <f8 <i8 <u8 u1 u1".split()
@@ -21,11 +21,6 @@ _DTYPES = tuple(
 """numpy element types, indexed by the format's code for a typed array class."""
 
 _DATA_VIEW = 12
-_TENSOR = ("Tensor", "plasmid-store/tensor")
-_TABLES = {
-    ("tableOf", _arrow.MODULE): table_of_batches,
-    ("tableOfStream", _arrow.MODULE): table_of_stream,
-}
 _TENSOR_DTYPES = frozenset(
     "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split()
 )
@@ -48,17 +43,6 @@ _UNSUPPORTED = {
     83: "a built-in",
 }
 """JavaScript values that have no Python equivalent, by extension type."""
-
-
-_CORRUPTION_ERRORS = (
-    ArithmeticError,
-    AttributeError,
-    LookupError,
-    MemoryError,
-    TypeError,
-    ValueError,
-    struct.error,
-)
 
 
 class _Buffer:
@@ -93,14 +77,8 @@ class Decoder:
         """Returns the value. Raises DecodeError with the path of an unsupported value."""
         try:
             return self._message()
-        except Fault as fault:
-            raise DecodeError(fault.what, "$" + "".join(reversed(fault.path))) from None
-        except RecursionError:
-            raise DecodeError("the value is nested too deeply for Python", "$") from None
-        except _CORRUPTION_ERRORS as error:
-            # The message is not validated up front. Corrupt data, such as a string in place of a
-            # length, raises a built-in error where it is used.
-            raise DecodeError(f"corrupt message: {error!r}", "$") from error
+        except DECODE_FAILURES as failure:
+            raise decode_error(failure) from None
 
     def _message(self) -> Any:
         data = self._data
@@ -185,7 +163,7 @@ class Decoder:
             for _ in range(count):
                 array.append(self._value())
         except Fault as fault:
-            fault.path.append(f"[{len(array)}]")
+            fault.add_key(len(array))
             raise
         return array
 
@@ -199,8 +177,7 @@ class Decoder:
                     return self._foreign_map(value, key, count)
                 value[key] = self._value()
         except Fault as fault:
-            is_name = isinstance(key, str) and key.isidentifier()
-            fault.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
+            fault.add_key(key)
             raise
         return value
 
@@ -418,13 +395,13 @@ class Decoder:
     def _reduced(self, _: int) -> Any:
         """Reads an object that Bun rebuilds by calling a named class or function.
 
-        Only Tensors and Arrow tables are supported; the others need JavaScript code.
+        Only Tensors, Arrow tables and collections are supported; the others need JavaScript code.
         """
         index = len(self._objects)
         self._register(None)
         self._container_length(0x90, 0xDC)
         name = self._name()
-        build = _tensor if name == _TENSOR else _TABLES.get(name)
+        build = _BUILDERS.get(name)
         if build is None:
             self._fail(f"an instance of the class {name[0]}: put a plain object instead")
         value = build(*self._value())
@@ -525,6 +502,11 @@ class Decoder:
         return arrays
 
 
+def _read_embedded(data: bytes, buffers: Sequence[np.ndarray], refs: Sequence[object]) -> Any:
+    """Decodes a message inside a collection, which completes the path of any Fault."""
+    return Decoder(data, buffers, refs)._message()
+
+
 def _tensor(data: np.ndarray, shape: list[int], strides: list[int], dtype: str) -> np.ndarray:
     if dtype not in _TENSOR_DTYPES or np.dtype(dtype).itemsize != data.itemsize:
         raise Fault(f"corrupt message: a Tensor of {dtype!r}")
@@ -571,6 +553,17 @@ def _view(buffer: _Buffer, kind: int, offset: int, length: int | None) -> Any:
 def _buffer_value(read: Any) -> Any:
     return lambda decoder, size: read(decoder, size).value
 
+
+_BUILDERS: dict[tuple[str, str], Any] = {
+    ("Tensor", "plasmid-store/tensor"): _tensor,
+    ("tableOf", _arrow.MODULE): table_of_batches,
+    ("tableOfStream", _arrow.MODULE): table_of_stream,
+    **{
+        name: functools.partial(open_collection, kind, _read_embedded)
+        for name, kind in CLASSES.items()
+    },
+}
+"""Builders of reduced objects, by name and module."""
 
 _BUFFERS = {17: Decoder._buffer, 18: Decoder._out_of_band_buffer, 45: Decoder._resizable}
 

@@ -9,12 +9,12 @@ from typing import Any
 
 import numpy as np
 
-from . import _arrow, _instant
+from . import _arrow, _collections, _instant
 from ._fault import Fault
 from ._ref import ObjectRef
 from ._refusals import check_subclass, refuse_records, unsupported, unsupported_elements
 from .errors import EncodeError
-from .types import BigInt, Map, Undefined
+from .types import MAX_SAFE_INTEGER, BigInt, Map, Undefined
 
 BUFFER_BYTES = 32768
 """Arrays of at least this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
@@ -25,7 +25,6 @@ MAX_PACKED_DEPTH = 120
 is nested at most MAX_PACKED_DEPTH levels deep.
 """
 
-MAX_SAFE_INTEGER = 2**53 - 1
 _TOO_LONG = "the value takes 4 GiB or more without its arrays: store long strings as bytes"
 
 KINDS = {
@@ -62,8 +61,7 @@ class Encoder:
         try:
             self._write(value)
         except Fault as fault:
-            path = "$" + "".join(reversed(fault.path))
-            raise EncodeError(fault.what, path) from None
+            raise EncodeError(fault.what, fault.location) from None
         except RecursionError:
             raise EncodeError("the value is nested too deeply for Python", "$") from None
         except struct.error:  # a length that needs more than 32 bits
@@ -107,6 +105,8 @@ class Encoder:
         if isinstance(value, ObjectRef):
             self._index(4, len(self.refs))
             self.refs.append(value)
+        elif isinstance(value, _collections.SharedCollection):
+            self._collection(value)
         elif isinstance(value, Undefined):
             self._extension(0, b"\0")
         elif isinstance(value, BigInt):
@@ -248,7 +248,7 @@ class Encoder:
             for at, member in enumerate(members):  # noqa: B007
                 self._write(member)
         except Fault as fault:
-            fault.path.append(f"[{at}]")
+            fault.add_key(at)
             raise
         self._depth -= 1
 
@@ -272,8 +272,7 @@ class Encoder:
                 self._write(key)
                 self._write(member)
         except Fault as fault:
-            is_name = isinstance(key, str) and key.isidentifier()
-            fault.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
+            fault.add_key(key)
             raise
         self._depth -= 1
 
@@ -391,6 +390,14 @@ class Encoder:
             self._buffer_view(KINDS["u1"], stream.size, stream)
         else:
             self._view(stream.copy())
+        self._end(begin)
+
+    def _collection(self, value: _collections.SharedCollection) -> None:
+        # The collection, its class name and the argument list get back-reference indexes.
+        if self._write_if_seen(value, 3):
+            return
+        begin = self._begin_reduced(type(value).__name__, _collections.MODULE, 1)
+        self._dict(_collections.layout_of(value))
         self._end(begin)
 
     def _tensor(self, array: np.ndarray) -> None:

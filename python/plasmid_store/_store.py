@@ -173,8 +173,8 @@ class Store:
 
         timeout: maximum wait in seconds; None waits indefinitely.
 
-        Arrays and tables are read-only views of shared memory. They keep the object alive, even
-        after `close`.
+        Arrays, tables and collections are read-only views of shared memory. They keep the object
+        alive, even after `close`.
 
         Raises TimedOutError, FreedError, ObjectLostError, or DecodeError if the value has no Python
         equivalent.

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+MAX_SAFE_INTEGER = 2**53 - 1
+"""The largest int that is a number in JavaScript. Larger ones are BigInts."""
+
 
 class Undefined:
     """The type of JavaScript's `undefined`. A falsy singleton."""

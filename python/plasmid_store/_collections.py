@@ -1,0 +1,265 @@
+"""The maps, sets and lists of `plasmid-store/collections`, read in place."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import (
+    Callable,
+    Hashable,
+    ItemsView,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+    Set,
+    ValuesView,
+)
+from typing import Any, Generic, TypeVar, overload
+
+import numpy as np
+
+from ._collection_cursor import Cursor
+from ._collection_entries import MISSING, Entries
+from ._collection_keys import Key, has_prefix, key_of, order_of
+from ._collection_values import ReadMessage, position_of
+from .errors import InvalidArgumentError
+
+MODULE = "plasmid-store/collections"
+
+K = TypeVar("K")
+V = TypeVar("V")
+Entry = TypeVar("Entry")
+
+
+class SharedCollection:
+    """An immutable collection that decodes one value at a time, and that threads can share.
+
+    Like an array, it keeps its object alive, even after `close`. Reads raise DecodeError if the
+    bytes are damaged, or the value has no Python equivalent.
+    """
+
+    def __init__(self, entries: Entries) -> None:
+        """Internal. Collections are built in Bun, and returned by `Store.get`."""
+        if not isinstance(entries, Entries):
+            name = type(self).__name__
+            raise TypeError(f"Python cannot build a {name}: call {name}.from() in Bun, and get it")
+        self._entries = entries
+
+    def __len__(self) -> int:
+        return self._entries.count
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} of length {len(self)}>"
+
+    def __copy__(self) -> SharedCollection:
+        return self
+
+    def __deepcopy__(self, _: object) -> SharedCollection:
+        return self
+
+    def _part(self, key: object, cursor: Cursor, path: Sequence[object], default: Any) -> Any:
+        value, taken = self._entries.read(key, cursor, path)
+        for at in range(taken, len(path)):
+            if isinstance(value, (SharedMap, SharedList)):
+                return value.get_in(*path[at:], default=default)
+            value = _child(value, path[at])
+        return default if value is MISSING else value
+
+
+class _Keyed(SharedCollection, Generic[K, Entry]):
+    """What maps and sets have in common. An entry of a map is `(key, value)`; of a set, a key."""
+
+    def _entry_at(self, position: int) -> Entry:
+        raise NotImplementedError
+
+    def _key_at(self, position: int) -> Any:
+        return self._entries.key_at(position)[0]
+
+    def __contains__(self, key: object) -> bool:
+        return self._entries.find(key) is not None
+
+    def __iter__(self) -> Iterator[K]:
+        return map(self._key_at, range(len(self)))
+
+    def __reversed__(self) -> Iterator[K]:
+        return map(self._key_at, reversed(range(len(self))))
+
+    @property
+    def sorted(self) -> bool:
+        """Whether it was built with `{ sorted: true }`, which the methods below require.
+
+        Numbers come first, then NaN, then strings by UTF-16 units, as JavaScript orders them.
+        """
+        return self._entries.layout.get("sorted") is True
+
+    def range(self, start: Key | None = None, stop: Key | None = None) -> Iterator[Entry]:
+        """Iterates over the entries with `start <= key < stop`. A bound of None is open."""
+        self._check_sorted("range")
+        first = 0 if start is None else self._search("range", start, operator.ge)
+        end = len(self) if stop is None else self._search("range", stop, operator.ge)
+        return map(self._entry_at, range(first, end))
+
+    def with_prefix(self, prefix: str) -> Iterator[Entry]:
+        """Iterates over the entries whose keys are strings that start with `prefix`."""
+        if not isinstance(prefix, str):
+            raise InvalidArgumentError(f"the prefix must be a string, got {type(prefix).__name__}")
+        first = self._search("with_prefix", prefix, operator.ge)
+        order = order_of(prefix)
+        end = self._entries.search(
+            lambda key: order_of(key) > order and not has_prefix(key, prefix)
+        )
+        return map(self._entry_at, range(first, end))
+
+    def floor(self, key: Key) -> Entry | None:
+        """Returns the entry with the greatest key that is at most `key`, or None."""
+        position = self._search("floor", key, operator.gt) - 1
+        return self._entry_at(position) if position >= 0 else None
+
+    def ceiling(self, key: Key) -> Entry | None:
+        """Returns the entry with the least key that is at least `key`, or None."""
+        position = self._search("ceiling", key, operator.ge)
+        return self._entry_at(position) if position < len(self) else None
+
+    def _search(self, method: str, bound: object, compare: Callable[[Any, Any], bool]) -> int:
+        """Returns the first position at which `compare(key, bound)` holds, or the length."""
+        self._check_sorted(method)
+        key = key_of(bound)
+        if key is None:
+            kind = type(bound).__name__
+            raise InvalidArgumentError(f"{method}() needs a string or a number, got {kind}")
+        order = order_of(key)
+        return self._entries.search(lambda other: compare(order_of(other), order))
+
+    def _check_sorted(self, method: str) -> None:
+        if not self.sorted:
+            what = f"{method}() needs a sorted {type(self).__name__}"
+            raise InvalidArgumentError(f"{what}: build it with {{ sorted: true }}")
+
+
+class SharedMap(_Keyed[K, tuple[K, V]], Mapping[K, V]):
+    """A read-only mapping in shared memory. Each lookup decodes a new, ordinary value.
+
+    >>> catalog = store.get("catalog")
+    >>> catalog["sku-17"]  # decodes this record only
+    >>> catalog.get_in("sku-17", "price", "net")  # decodes this field only
+    """
+
+    def __getitem__(self, key: K) -> V:
+        value = self.get_in(key, default=MISSING)
+        if value is MISSING:
+            raise KeyError(key)
+        return value
+
+    def get_in(self, key: object, *path: object, default: Any = None) -> Any:
+        """Decodes only `self[key][a][b]` for the path `a, b`, or returns `default`."""
+        cursor = self._entries.find(key)
+        return default if cursor is None else self._part(key, cursor, path, default)
+
+    def items(self) -> ItemsView[K, V]:
+        return _Items(self)
+
+    def values(self) -> ValuesView[V]:
+        return _Values(self)
+
+    def _entry_at(self, position: int) -> tuple[Any, V]:
+        key, cursor = self._entries.key_at(position)
+        return key, self._entries.read(key, cursor)[0]
+
+
+class _Items(ItemsView[K, V]):
+    """Reads the entries by position, where the base class would look up each key."""
+
+    _mapping: SharedMap[K, V]
+
+    def __iter__(self) -> Iterator[tuple[K, V]]:
+        return map(self._mapping._entry_at, range(len(self)))
+
+
+class _Values(ValuesView[V]):
+    _mapping: SharedMap[Any, V]
+
+    def __iter__(self) -> Iterator[V]:
+        return (value for _, value in self._mapping.items())
+
+    def __contains__(self, value: object) -> bool:
+        return any(each is value or each == value for each in self)
+
+
+class SharedSet(_Keyed[K, K], Set[K]):
+    """A read-only set in shared memory. Operators such as `&` and `|` return a `set`.
+
+    >>> "example.com" in store.get("blocked")
+    """
+
+    def _entry_at(self, position: int) -> K:
+        return self._key_at(position)
+
+    @classmethod
+    def _from_iterable(cls, members: Iterable[V]) -> set[V]:
+        return set(members)
+
+
+class SharedList(SharedCollection, Sequence[V]):
+    """A read-only sequence in shared memory. A slice is a `list`.
+
+    >>> orders = store.get("orders")
+    >>> orders[-1]  # decodes this record only
+    >>> sum(orders.column("price"))  # decodes this field of each record
+    """
+
+    @overload
+    def __getitem__(self, index: int) -> V: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> list[V]: ...
+
+    def __getitem__(self, index: int | slice) -> V | list[V]:
+        if isinstance(index, slice):
+            return [self.get_in(position) for position in range(len(self))[index]]
+        value = self.get_in(operator.index(index), default=MISSING)
+        if value is MISSING:
+            raise IndexError("SharedList index out of range")
+        return value
+
+    def __iter__(self) -> Iterator[V]:
+        return self.column()
+
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, (SharedList, list)):
+            return NotImplemented
+        return self is other or (len(self) == len(other) and all(map(operator.eq, self, other)))
+
+    def get_in(self, index: object, *path: object, default: Any = None) -> Any:
+        """Decodes only `self[index][a][b]` for the path `a, b`, or returns `default`."""
+        position = position_of(index, len(self))
+        if position is None:
+            return default
+        return self._part(position, self._entries.element_at(position), path, default)
+
+    def column(self, *path: object, default: Any = None) -> Iterator[Any]:
+        """Iterates over one part of every element, as `get_in` returns it."""
+        return (self.get_in(position, *path, default=default) for position in range(len(self)))
+
+
+def _child(value: object, step: Any) -> Any:
+    """Takes one step of a path through a value that is already decoded."""
+    if isinstance(value, dict):
+        return value.get(step, MISSING) if isinstance(step, Hashable) else MISSING
+    if isinstance(value, (list, memoryview)) or (isinstance(value, np.ndarray) and value.ndim > 0):
+        position = position_of(step, len(value))
+        return MISSING if position is None else value[position]
+    return MISSING
+
+
+CLASSES = {(kind.__name__, MODULE): kind for kind in (SharedList, SharedMap, SharedSet)}
+"""The classes, by the name and module that a message has for them."""
+
+
+def open_collection(
+    kind: type[SharedCollection], read_message: ReadMessage, layout: object
+) -> SharedCollection:
+    return kind(Entries(layout, kind is not SharedList, read_message))
+
+
+def layout_of(collection: SharedCollection) -> dict[str, Any]:
+    return collection._entries.layout
