@@ -7,7 +7,7 @@ const STAGE_SPECS = {
   harness: ["spec/perf/**"],
   models: ["spec/model/**", "spec/memory-order.spec.ts"],
   packaging: [
-    "spec/{bundle,package,prebuild}.spec.ts",
+    "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
     "spec/native/compile.spec.ts",
     "spec/server/binary.spec.ts",
     "spec/types/package-types.spec.ts",

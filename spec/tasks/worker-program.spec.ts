@@ -1,11 +1,13 @@
 import { expect, test } from "bun:test";
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
+import { builtLibrary, root } from "../../scripts/paths.ts";
 import { findWorkerProgram } from "../../src/tasks/process/child.ts";
 import { TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { AppFolder } from "./app-folder.ts";
+import { BUNDLED_APP, bundledOutput } from "./bundled-app.ts";
 
 cleanUpAfterEach();
 
@@ -43,25 +45,13 @@ test("the package works in a directory with any name", async () => {
   expect(await child.stdout.text()).toBe("3\n");
 }, 60_000);
 
-test("a bundle that contains the package refuses actors with ERR_PLASMID_PLATFORM", async () => {
-  using folder = temporaryFolder("bundle");
-  const program = join(folder.path, "program.ts");
-  await Bun.write(
-    program,
-    `import { actor, Pool } from "${join(root, "src", "tasks", "index.ts")}";
-    const Empty = actor(import.meta, "Empty", class {});
-    for (const workers of [1, 0]) {
-      const options = { workers, capacity: "16MiB", lifetime: "last-close" };
-      const work = Pool.open("bundle-${process.pid}", options).then(() => Empty.create());
-      console.log(await work.catch(error => error.code));
-    }
-    process.exit();`,
-  );
-  const built = await Bun.build({ entrypoints: [program], outdir: folder.path, target: "bun" });
-  const env = { ...process.env, PLASMID_DIRECTORY: directory };
-  const command = [process.execPath, built.outputs.find(({ kind }) => kind === "entry-point")!.path];
-  const child = Bun.spawn(command, { env, stdio: ["ignore", "pipe", "inherit"] });
-  expect(await child.stdout.text()).toBe("ERR_PLASMID_PLATFORM\n".repeat(2));
+test("a bundle that contains the package runs its tasks and actors without it", async () => {
+  using app = new AppFolder(BUNDLED_APP);
+  const outdir = join(app.path, "out");
+  await Bun.build({ entrypoints: [join(app.path, "guarded.ts")], outdir, target: "bun", minify: true });
+  rmSync(join(app.path, "node_modules"), { recursive: true });
+  const child = app.spawn([process.execPath, "out/guarded.js", "open"], { PLASMID_LIBRARY: builtLibrary("release") });
+  expect([await child.stdout.text(), await child.stderr.text()]).toEqual([bundledOutput("open"), ""]);
 }, 60_000);
 
 test("each reload by bun --hot keeps only one pool's workers running, and earlier pools still work", async () => {

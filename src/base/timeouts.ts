@@ -27,6 +27,8 @@ export const DEFAULT_TIMEOUTS = {
   moduleVersionMs: 1000,
   /** If a task's result doesn't fit in the store, its arguments are kept this long for a retry, then released. */
   keptArgumentsMs: 5000,
+  /** The minimum time that the worker of a bundle gets to start. */
+  bundleStartMs: 30_000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,
 };

@@ -1,5 +1,6 @@
 /** Functions that run in other processes, on the objects of a store. */
 import "./client/names.ts";
+import "./worker/bundled-main.ts";
 
 export { inspectSerializability } from "../codec/index.ts";
 export { Actor, type ActorOptions, type ActorPoolOptions, type ActorType, actor, sentActor } from "./client/actor.ts";

@@ -20,13 +20,14 @@ import { InlineRunner } from "./host/inline-runner.ts";
 import { registerPool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { checkWorkerScript, POOL_CLIENTS } from "./process/child.ts";
-import { checkNotWorker } from "./process/worker-mark.ts";
+import { POOL_CLIENTS } from "./process/child.ts";
+import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
 import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
 import { checkRef } from "./protocol/ref-words.ts";
 import type { TaskCall } from "./protocol/task-call.ts";
 import { type TraceEvent, traceOf } from "./protocol/trace.ts";
+import { stopReplay } from "./worker/replay.ts";
 
 /**
  * Options of `Pool.open`: those of `Store.open`, plus the worker settings.
@@ -144,6 +145,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       progress,
       ...storeOptions
     } = options;
+    if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkInteger(requested, "workers", 0, 1000, { store: name });
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
@@ -153,7 +155,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
         throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
     // If other processes cannot open the store, fall back to running tasks in this process, one at a time.
     const workers = isInProcess() ? 0 : requested;
-    if (workers > 0) checkWorkerScript(name);
     return new Pool(
       Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions }),
       workers,
@@ -172,6 +173,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
+    if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkShared("Pool.connect");
     checkOptionsStrict(options, "{ queue: 1000 }");
@@ -220,7 +222,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal See `Actor.create`. */
   async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
     this.checkOpen();
-    if (!isInProcess()) checkWorkerScript(this.store.name);
     const { args = [], ...rules } = options;
     return await this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
   }

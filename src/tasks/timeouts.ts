@@ -20,6 +20,16 @@ export const WORKER_EXIT_TIMEOUT_MS = 1000;
 /** How long a host waits for the end of an exited worker's stderr, which a detached subprocess may keep open. */
 export const STDERR_DRAIN_TIMEOUT_MS = 100;
 
+// Starting the workers of a bundle
+
+/** Beyond `timeouts.bundleStartMs`, a worker gets this many times as long to start as its host took. */
+export const BUNDLE_START_FACTOR = 3;
+
+export const MAX_BUNDLE_START_TIMEOUT_MS = 600_000;
+
+/** How long after a worker's start an entry point that has not reached its pool may still define tasks. */
+export const BUNDLE_SETTLE_MS = 5000;
+
 // Waiting for space in a full store
 
 /** How long the arguments of a call wait for space. */

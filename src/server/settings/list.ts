@@ -76,7 +76,7 @@ const DEFINITIONS = {
   modules: {
     kind: "list",
     value: "DIR",
-    about: "directory whose modules may define tasks and actors; can be repeated",
+    about: "directory whose modules may define tasks and actors, or one bundled or compiled program; can be repeated",
     defaultValue: [],
   },
   resources: {

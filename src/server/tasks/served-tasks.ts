@@ -11,6 +11,7 @@ import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
+import { countReplacements } from "../../tasks/process/bundle.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
 import { workerVersionError } from "../../tasks/process/worker-version.ts";
 import {
@@ -47,16 +48,17 @@ export class ServedTasks {
     this.#stores = stores;
     this.#rules = rulesOf(modules, allowCode);
     if (workers === 0) return;
+    const program = programOf(modules);
     const options = {
       workers,
       directory: directoryOf({ directory }),
       rules: this.#rules,
-      countEdits: (module: string) => this.#texts.countEdits(module),
+      countEdits: program.kind ? countReplacements(program) : (module: string) => this.#texts.countEdits(module),
       isNode: cluster !== undefined,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
       ...(workerMemory !== undefined && { maxMemory: workerMemory }),
-      program: programOf(modules),
+      program,
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,

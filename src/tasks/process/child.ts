@@ -1,10 +1,11 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
-import { now, startTimeout } from "../../base/clock.ts";
-import { PlatformError, VersionError } from "../../base/errors.ts";
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
+import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
 import { launchOf } from "./launch.ts";
 import { StderrRelay } from "./stderr-relay.ts";
 import { childMark, WORKER_VARIABLE } from "./worker-mark.ts";
@@ -12,9 +13,11 @@ import { childMark, WORKER_VARIABLE } from "./worker-mark.ts";
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
 export const POOL_CLIENTS = 256;
 
-/** The script that workers run. */
+/** What workers run. */
 export interface WorkerProgram {
   readonly file: string;
+  /** Set if the file is an application's bundle. Default: it is the worker script of a copy of this package. */
+  readonly kind?: Bundle["kind"];
   /** Environment variables added to those of this process. */
   readonly environment: Readonly<Record<string, string>>;
   /** Command-line arguments after the file. Default: none. */
@@ -24,20 +27,27 @@ export interface WorkerProgram {
 /** How a host starts its workers. */
 export interface WorkerSettings {
   readonly open: OpenMessage;
-  /** Default: this package's worker script, with the command-line arguments of this process. */
+  /** Default: this package's worker script or bundle, with the command-line arguments of this process. */
   readonly program?: WorkerProgram;
 }
 
-const IS_COMPILED = import.meta.path.startsWith("/$bunfs/");
 const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
 
 /**
  * Finds the worker script for task modules in these directories. It must belong to the copy of this package that those
  * modules import, because their tasks register there. A compiled server runs the script by acting as Bun.
- * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script
+ * If one of the paths is a bundle, workers run that instead.
+ * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script;
+ * InvalidArgumentError for several bundles
  */
 export function findWorkerProgram(directories: readonly string[]): WorkerProgram {
-  const environment: Record<string, string> = IS_COMPILED ? { BUN_BE_BUN: "1" } : {};
+  const environment: Record<string, string> = Bun.isStandaloneExecutable ? { BUN_BE_BUN: "1" } : {};
+  const [bundle, other] = directories.flatMap(path => bundleAt(realpathSync(path)) ?? []);
+  if (other !== undefined) {
+    const what = `the workers cannot run both ${bundle!.file} and ${other.file}`;
+    throw new InvalidArgumentError(what, {}, "Start a server for each bundle.");
+  }
+  if (bundle !== undefined) return { ...bundle, environment: bundle.kind === "bundle" ? environment : {} };
   const file = findInPackage(directories, join("src", "tasks", "worker", "main.ts"));
   if (file !== undefined) return { file, environment };
   const manifest = findInPackage(directories, "package.json");
@@ -45,9 +55,13 @@ export function findWorkerProgram(directories: readonly string[]): WorkerProgram
     const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
     throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
   }
-  if (!IS_COMPILED) return { file: PROGRAM, environment };
+  if (!Bun.isStandaloneExecutable) return { file: PROGRAM, environment };
   const where = directories.length === 0 ? "in a --modules directory" : `in ${directories.join(" or ")}`;
-  throw new PlatformError(`the workers need the package plasmid-store ${where}`, {}, "Install it there.");
+  throw new PlatformError(
+    `the workers need the package plasmid-store ${where}`,
+    {},
+    "Install it there, or name the file of a bundled or compiled program.",
+  );
 }
 
 /** Search depth for monorepo packages such as `packages/app`, each of which may have its own node_modules. */
@@ -85,20 +99,12 @@ function findBelow(directory: string, path: string, levels: number): string | un
   return undefined;
 }
 
-export function workerProgramFile(program: WorkerProgram | undefined): string {
-  return program?.file ?? PROGRAM;
+export function ownProgram(): WorkerProgram {
+  return { file: PROGRAM, ...ownBundle(), environment: {}, args: process.argv.slice(2) };
 }
 
-/** @throws PlatformError if the worker script is missing, as it is in a bundle or a compiled executable */
-export function checkWorkerScript(store: string): void {
-  if (existsSync(PROGRAM)) return;
-  throw new PlatformError(
-    `the worker script ${PROGRAM} is missing`,
-    { store },
-    IS_COMPILED
-      ? "Run the application with Bun. A compiled executable cannot use actors, and needs `workers: 0` for tasks."
-      : "Bundle with --external plasmid-store, and install the package beside the bundle.",
-  );
+export function workerProgramFile(program: WorkerProgram | undefined): string {
+  return program?.file ?? PROGRAM;
 }
 
 /** The live child processes of all hosts in this process. */
@@ -138,16 +144,18 @@ const THREAD_COUNT_FIELD = 16;
 export class Child {
   readonly #child: Subprocess<"ignore", "inherit", "pipe">;
   readonly #stderr: StderrRelay;
+  #startTimer: Timeout | undefined;
+  #isOverdue = false;
   #isEnding = false;
 
   /** `file` is a descriptor that the process inherits as fd 3. */
   constructor(
-    { open, program = { file: PROGRAM, environment: {}, args: process.argv.slice(2) } }: WorkerSettings,
+    { open, program = ownProgram() }: WorkerSettings,
     onMessage: (message: FromWorker) => void,
     onExit: () => void,
     file?: number,
   ) {
-    const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? []);
+    const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
     this.#child = Bun.spawn(command, {
       ...(cwd !== undefined && { cwd }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
@@ -155,14 +163,20 @@ export class Child {
       detached: true,
       stdio: ["ignore", "inherit", "pipe", ...(file === undefined ? [] : [file])],
       serialization: "json",
-      ipc: message => onMessage(message as FromWorker),
+      ipc: message => {
+        if (this.#startTimer !== undefined && "ready" in message) this.#endStartTimer();
+        onMessage(message as FromWorker);
+      },
       onExit: child => {
         running.delete(this);
         killGroup(child.pid);
+        this.#endStartTimer();
         onExit();
       },
     });
     this.#stderr = new StderrRelay(this.#child, open.forwardsLines === true);
+    // The application's code runs before a bundle's worker is ready, and may wait for something that never happens there.
+    if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
     this.send({ open, inherited });
@@ -178,6 +192,7 @@ export class Child {
 
   /** The exit code or signal, followed by the last lines of stderr. */
   get exitSummary(): string {
+    if (this.#isOverdue) return `not ready after ${Math.round(bundleStartTimeoutMs() / 1000)} s. ${BUNDLE_RULE}`;
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
     const lines = this.#stderr.tail;
@@ -213,5 +228,15 @@ export class Child {
     await this.#child.exited;
     timer.cancel();
     await this.#stderr.ended;
+  }
+
+  #endStartTimer(): void {
+    this.#startTimer?.cancel();
+    this.#startTimer = undefined;
+  }
+
+  #giveUp(): void {
+    this.#isOverdue = true;
+    this.kill();
   }
 }

@@ -1,8 +1,9 @@
 /** Starts workers the way this process was started, so that a module behaves the same in both. */
 import { existsSync, readFileSync } from "node:fs";
 import { isAbsolute, join, normalize } from "node:path";
-import type { Inherited } from "../protocol/messages.ts";
-import { parseBunFlags } from "./bun-flags.ts";
+import { type Inherited, TASK_PROTOCOL } from "../protocol/messages.ts";
+import { type BunFlags, parseBunFlags } from "./bun-flags.ts";
+import { BUNDLE_LOADER, type Bundle } from "./bundle.ts";
 
 /** Variables hidden from workers: the inspector's port is already in use, and `BUN_OPTIONS` is passed as flags. */
 const WITHHELD_VARIABLES = /^BUN_(INSPECT|OPTIONS$)/;
@@ -17,22 +18,40 @@ export interface Launch {
 const cwdAtImport = currentDirectory();
 
 /** Describes a process that runs `file` with this process's flags, current environment and working directory. */
-export function launchOf(file: string, args: readonly string[]): Launch {
+export function launchOf(file: string, args: readonly string[], kind?: Bundle["kind"]): Launch {
+  // Use getOwnPropertyNames, because Bun defines some environment variables as non-enumerable properties.
+  const variables = Object.getOwnPropertyNames(process.env).filter(name => !WITHHELD_VARIABLES.test(name));
+  const env = Object.fromEntries(variables.map(name => [name, process.env[name]]));
+  const bunOptions = process.env.BUN_OPTIONS;
+  const inherited = { preloads: [], cwd: currentDirectory(), bunOptions, protocol: TASK_PROTOCOL };
+  if (kind === "executable") {
+    // An executable takes flags only from this variable and from its own build.
+    const flags = bunOptions && flagsOf(parseBunFlags(bunOptions.trim().split(/\s+/))).join(" ");
+    return {
+      command: [file, ...args],
+      cwd: startDirectory(undefined),
+      env: { ...env, BUN_OPTIONS: flags, BUN_BE_BUN: undefined },
+      inherited,
+    };
+  }
   const commandLine = readCommandLine();
   const [first, second] = parseBunFlags(commandLine).positionals;
   const isTest = first === "test";
   // Read the flags after `bun test` from the command line, because `process.execArgv` omits them.
   const testFlags = isTest ? commandLine.slice(commandLine.indexOf("test")) : [];
-  const { shared, preloads } = parseBunFlags([...process.execArgv, ...testFlags]);
-  // Use getOwnPropertyNames, because Bun defines some environment variables as non-enumerable properties.
-  const variables = Object.getOwnPropertyNames(process.env).filter(name => !WITHHELD_VARIABLES.test(name));
-  return {
-    // The environment already reflects the .env files. Reloading them would restore variables deleted since.
-    command: [process.execPath, "--no-env-file", ...shared, file, "--", ...args],
-    cwd: startDirectory(isTest ? undefined : first === "run" ? second : first),
-    env: Object.fromEntries(variables.map(name => [name, process.env[name]])),
-    inherited: { preloads, cwd: currentDirectory(), bunOptions: process.env.BUN_OPTIONS },
-  };
+  const flags = parseBunFlags([...process.execArgv, ...testFlags]);
+  // The environment already reflects the .env files. Reloading them would restore variables deleted since.
+  const bun = [process.execPath, "--no-env-file"];
+  const cwd = startDirectory(isTest ? undefined : first === "run" ? second : first);
+  // A bundle's code runs before the worker gets its first message, so Bun has to run the preloads.
+  if (kind === "bundle")
+    return { command: [...bun, ...flagsOf(flags), "-e", BUNDLE_LOADER, "--", file, ...args], cwd, env, inherited };
+  const { shared, preloads } = flags;
+  return { command: [...bun, ...shared, file, "--", ...args], cwd, env, inherited: { ...inherited, preloads } };
+}
+
+function flagsOf({ shared, preloads }: BunFlags): string[] {
+  return [...shared, ...preloads.map(preload => `--preload=${preload}`)];
 }
 
 /**

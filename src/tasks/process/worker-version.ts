@@ -4,7 +4,7 @@ import { VersionError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { UNDECLARED_PROTOCOL } from "../protocol/messages.ts";
 import own from "../protocol.json" with { type: "json" };
-import { type WorkerProgram, workerProgramFile } from "./child.ts";
+import { ownProgram, type WorkerProgram } from "./child.ts";
 
 /** What a host and its workers must agree on: the contents of protocol.json. */
 interface Protocol {
@@ -22,7 +22,10 @@ const UNDECLARED: Protocol = { version: UNDECLARED_PROTOCOL, layout: 6 };
  */
 export function workerVersionError(program: WorkerProgram | undefined): VersionError | undefined {
   if (isInProcess()) return undefined;
-  const copy = join(workerProgramFile(program), "..", "..", "..", "..");
+  const { file, kind } = program ?? ownProgram();
+  // The worker of a bundle checks the version itself.
+  if (kind !== undefined) return undefined;
+  const copy = join(file, "..", "..", "..", "..");
   const theirs = readProtocol(copy);
   if (theirs?.version === own.version && theirs.layout === own.layout) return undefined;
   const found = theirs === undefined ? "has an unreadable src/tasks/protocol.json" : `uses ${describe(theirs)}`;

@@ -7,6 +7,7 @@
 import { sourceOf } from "../../codec/functions/source.ts";
 import type { Callable } from "../../codec/index.ts";
 import { callSite } from "../../engine/call-site.ts";
+import { isBundled } from "../../native/embedded.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;
@@ -89,10 +90,10 @@ export class Definitions<T> {
     return matches.every(({ text }) => text === matches[0]!.text) ? matches[0]?.value : undefined;
   }
 
-  /** Explains a failed `find` if duplicate names caused it. The string completes the sentence "the module ...". */
+  /** Explains a failed `find` if duplicate names or a bundle caused it. The string completes the sentence "the module ...". */
   conflictOf(module: string, key: string): string | undefined {
     const name = withoutFingerprints(key);
-    if (name === key && !this.#byName.has(`${module}\n${name}`)) return undefined;
+    if (name === key && !this.#byName.has(`${module}\n${name}`)) return bundleProblem(name);
     return `has several definitions of "${name}", and this process cannot find the one that was called. Give each its own name, and define it at the top of its module. The modules of a bundle count as one`;
   }
 
@@ -106,6 +107,21 @@ export class Definitions<T> {
     this.#byName.set(key, group);
     return group;
   }
+}
+
+/** Shared by all copies of this package in a process. */
+const FOREIGN_BUNDLE = Symbol.for("plasmid.foreignBundle");
+
+/** Records that this copy of the package is in a bundle, and was loaded by the worker of another copy. */
+export function reportForeignBundle(): void {
+  Reflect.set(globalThis, FOREIGN_BUNDLE, true);
+}
+
+function bundleProblem(name: string): string | undefined {
+  if (FOREIGN_BUNDLE in globalThis)
+    return "is or imports a bundle with its own copy of plasmid-store. Start the server with --modules and the bundle's entry file, or bundle with --external plasmid-store";
+  if (!isBundled) return undefined;
+  return `has not defined "${name}" where it opens its pool. In a bundle, import tasks and actors before that, or lazily with --splitting`;
 }
 
 /** Replaces the definition keys in a string with plain names, for display. */

@@ -112,6 +112,8 @@ export interface Inherited {
   readonly cwd?: string | undefined;
   /** The host's `BUN_OPTIONS`. The worker sets it only after startup, so that Bun does not apply the flags twice. */
   readonly bunOptions?: string | undefined;
+  /** The host's `TASK_PROTOCOL`, for a bundle to check, since the host cannot read the bundle's own. */
+  readonly protocol?: number;
 }
 
 /** Locates an actor's class. */

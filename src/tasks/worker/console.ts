@@ -6,6 +6,14 @@ import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
+import { suppressReplayed } from "./replay.ts";
+
+/** Returns false if the output was suppressed. */
+function print(fd: number, output: string | Buffer): boolean {
+  if (suppressReplayed(fd, output)) return false;
+  writeOutput(fd, output);
+  return true;
+}
 
 /**
  * Replaces Bun's buffered writers of standard output and error. They would lose output when the worker is stopped, and
@@ -17,7 +25,7 @@ export function writeSynchronously(): void {
     if (isatty(fd)) continue;
     const stream = new Writable({
       write(bytes: Buffer, _encoding, done) {
-        writeOutput(fd, bytes);
+        print(fd, bytes);
         done();
       },
     });
@@ -28,7 +36,7 @@ export function writeSynchronously(): void {
   }
   console.write = (...parts) => {
     const bytes = Buffer.concat(parts.map(part => Buffer.from(part as string)));
-    writeOutput(STDOUT, bytes);
+    print(STDOUT, bytes);
     return bytes.length;
   };
 }
@@ -54,8 +62,7 @@ function prefixingStream(fd: number, onLines: LineListener): Writable {
       const name = context === undefined ? `(pid ${process.pid})` : `(${context.task}, pid ${process.pid})`;
       const lines = String(text).replace(/\n$/, "").split("\n");
       const prefixed = `${lines.map(line => `${name} ${line}`).join("\n")}\n`;
-      writeOutput(fd, prefixed);
-      onLines(prefixed, fd === STDERR);
+      if (print(fd, prefixed)) onLines(prefixed, fd === STDERR);
       done();
     },
   });

@@ -1,12 +1,18 @@
-import type { Inherited } from "../protocol/messages.ts";
+import { type Inherited, TASK_PROTOCOL } from "../protocol/messages.ts";
 
 /** Replays the host's startup: runs its preloads, then changes to its working directory. */
-export async function inherit({ preloads, cwd, bunOptions }: Inherited): Promise<void> {
+export async function inherit({ preloads, cwd, bunOptions, protocol = TASK_PROTOCOL }: Inherited): Promise<void> {
+  if (protocol !== TASK_PROTOCOL) {
+    console.error(
+      `This bundle uses task protocol ${TASK_PROTOCOL}, but its host uses ${protocol}. Use one release for both.`,
+    );
+    process.exit(1);
+  }
   if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
   const start = process.cwd();
   for (const preload of preloads) {
     try {
-      // bun-ignore TS100064: a compiled program has no workers.
+      // bun-ignore TS100064: the workers of a compiled program get no preloads here.
       await import(Bun.resolveSync(preload, start));
     } catch (error) {
       // Only warn: a preload that listens on a port or uses bun:test fails in a worker, and tasks rarely need it.

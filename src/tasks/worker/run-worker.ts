@@ -11,6 +11,7 @@ import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { inherit } from "./inherit.ts";
+import { outsideReplay } from "./replay.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
 
@@ -27,23 +28,38 @@ let pool: LinkedPool;
 let actor: ActorRunner;
 let forward: LineListener | undefined;
 
-/** Queues the messages that arrive while the preloads run. */
+/** Queues the messages that arrive while the preloads or the code of a bundle run. */
 let early: ToWorker[] | undefined;
 
-/** Turns this process into a worker of its parent. */
-export function runWorker(): void {
+/** Resolves once the top-level code of a bundle has run. */
+let replayed: Promise<void> | undefined;
+
+/** Turns this process into a worker of its parent. In a bundle, it takes no calls until `replay` has resolved. */
+export function runWorker(replay?: () => Promise<void>): void {
   channel = process.send?.bind(process);
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
   process.on("message", receive);
   // Exit with the host, since nothing can use this worker's results without it.
   process.on("disconnect", () => process.exit());
-  // A service manager may signal every process of the service. The host decides when its workers stop. These are
-  // handlers, because subprocesses would inherit ignored signals.
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, ignore);
+  ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
   collectProxies();
+  // The application may have installed its shutdown handlers meanwhile.
+  replayed = replay?.().then(ignoreSignals);
+}
+
+/**
+ * A service manager may signal every process of the service, but the host decides when its workers stop. This installs
+ * handlers, because subprocesses would inherit ignored signals.
+ */
+function ignoreSignals(): void {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    const others = process.listeners(signal);
+    process.on(signal, ignore);
+    for (const listener of others) process.off(signal, listener);
+  }
 }
 
 async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
@@ -51,6 +67,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   early = [];
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
+  await replayed;
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
   // The store is shared by all tasks in this process, so a task's `using` block must not close it.
@@ -75,7 +92,7 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
     runner.add(message);
   },
   actor: message => {
-    actor = new ActorRunner(store, message.actor, send, () => process.exit(1));
+    actor = outsideReplay(() => new ActorRunner(store, message.actor, send, () => process.exit(1)));
   },
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),

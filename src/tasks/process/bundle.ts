@@ -1,0 +1,76 @@
+/**
+ * A bundle or a compiled executable has no worker script beside it, and its tasks register with its own copy of this
+ * package. Its workers therefore run the bundle itself: see worker/replay.ts.
+ */
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { timeouts } from "../../base/timeouts.ts";
+import { isBundled } from "../../native/embedded.ts";
+import { BUNDLE_START_FACTOR, MAX_BUNDLE_START_TIMEOUT_MS } from "../timeouts.ts";
+
+/** JavaScript that `bun build` wrote, or an executable that contains it. */
+export interface Bundle {
+  readonly file: string;
+  readonly kind: "bundle" | "executable";
+}
+
+/** The directory in which an executable sees its modules. */
+export const EMBEDDED_ROOT = "/$bunfs/";
+
+/** What an application must do for its workers to start. */
+export const BUNDLE_RULE =
+  "The workers of a bundled or compiled program run its top-level code up to Pool.open or Pool.connect. Import its tasks first, then await the pool, and only then start anything else";
+
+/** The global that holds the path of the bundle that a worker was started for. */
+export const STARTED_BUNDLE = "plasmidStartedBundle";
+
+/** Imports the bundle instead of running it, so that `import.meta.main` is false and no default export is served. */
+export const BUNDLE_LOADER = `import(globalThis.${STARTED_BUNDLE} = process.argv.splice(1, 1, Bun.main)[0])`;
+
+/** The bundle that this module is part of, if any. */
+export function ownBundle(): Bundle | undefined {
+  if (Bun.isStandaloneExecutable) return { file: ownExecutable(), kind: "executable" };
+  if (!isBundled) return undefined;
+  // In a CommonJS bundle, `import.meta.path` is still the path of the source file.
+  return { file: import.meta.path.endsWith("/process/bundle.ts") ? Bun.main : import.meta.path, kind: "bundle" };
+}
+
+/** If a deployment has replaced the executable, its workers must still run the code of this process. */
+function ownExecutable(): string {
+  const running = "/proc/self/exe";
+  const isInPlace = statSync(process.execPath, { throwIfNoEntry: false })?.ino === statSync(running).ino;
+  return isInPlace ? process.execPath : running;
+}
+
+/** Describes the bundle at this path. Returns undefined for a directory. */
+export function bundleAt(file: string): Bundle | undefined {
+  if (!statSync(file).isFile()) return undefined;
+  const magic = Buffer.alloc(4);
+  const descriptor = openSync(file, "r");
+  try {
+    readSync(descriptor, magic);
+  } finally {
+    closeSync(descriptor);
+  }
+  return { file, kind: magic.toString("latin1") === "\x7fELF" ? "executable" : "bundle" };
+}
+
+/** Returns a function that counts how often it has found the bundle replaced. */
+export function countReplacements({ file }: Pick<Bundle, "file">): () => number {
+  const changedAt = () => statSync(file, { throwIfNoEntry: false })?.ctimeMs;
+  let last = changedAt();
+  let count = 0;
+  return () => {
+    const current = changedAt() ?? last;
+    if (current !== last) count++;
+    last = current;
+    return count;
+  };
+}
+
+let startTimeoutMs: number | undefined;
+
+/** How long a bundle's worker may take to start. It repeats what this process did before its first worker. */
+export function bundleStartTimeoutMs(): number {
+  startTimeoutMs ??= timeouts.bundleStartMs + BUNDLE_START_FACTOR * process.uptime() * 1000;
+  return Math.min(startTimeoutMs, MAX_BUNDLE_START_TIMEOUT_MS);
+}

@@ -1,0 +1,22 @@
+/** The counterpart of main.ts in a bundle or executable, where it runs before the application's code. */
+import { join } from "node:path";
+import { isBundled } from "../../native/embedded.ts";
+import { STARTED_BUNDLE } from "../process/bundle.ts";
+import { isWorker } from "../process/worker-mark.ts";
+import { reportForeignBundle } from "../protocol/definitions.ts";
+import { replayEntry } from "./replay.ts";
+import { runWorker } from "./run-worker.ts";
+
+if (isWorker && Bun.isMainThread) {
+  const file: string | undefined = Bun.isStandaloneExecutable ? Bun.main : Reflect.get(globalThis, STARTED_BUNDLE);
+  if (file !== undefined) {
+    // Only one copy of this package can serve the host.
+    Reflect.deleteProperty(globalThis, STARTED_BUNDLE);
+    // As in other workers, no module of the application is the main one.
+    process.argv[1] = join(Bun.main, "..", "[worker]");
+    Object.assign(Bun, { main: process.argv[1] });
+    runWorker(() => replayEntry(file));
+  } else if (isBundled) {
+    reportForeignBundle();
+  }
+}
