@@ -311,43 +311,43 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).union(new Set([3])) // Set { 1, 2, 3 }`
    */
-  union<U>(other: ReadonlySetLike<U>): Set<K | U>;
+  union<U>(other: SetLike<U>): Set<K | U>;
   /**
    * Returns the members of both sets. Iterates over the smaller one.
    *
    * @example `SharedSet.from([1, 2]).intersection(new Set([2, 3])) // Set { 2 }`
    */
-  intersection<U>(other: ReadonlySetLike<U>): Set<K & U>;
+  intersection<U>(other: SetLike<U>): Set<K & U>;
   /**
    * Returns the members that `other` lacks.
    *
    * @example `SharedSet.from([1, 2]).difference(new Set([2])) // Set { 1 }`
    */
-  difference<U>(other: ReadonlySetLike<U>): Set<K>;
+  difference<U>(other: SetLike<U>): Set<K>;
   /**
    * Returns the members of exactly one of the two sets.
    *
    * @example `SharedSet.from([1, 2]).symmetricDifference(new Set([2, 3])) // Set { 1, 3 }`
    */
-  symmetricDifference<U>(other: ReadonlySetLike<U>): Set<K | U>;
+  symmetricDifference<U>(other: SetLike<U>): Set<K | U>;
   /**
    * Whether `other` has every member of this set.
    *
    * @example `SharedSet.from([1]).isSubsetOf(new Set([1, 2])) // true`
    */
-  isSubsetOf(other: ReadonlySetLike<unknown>): boolean;
+  isSubsetOf(other: SetLike<unknown>): boolean;
   /**
    * Whether this set has every member of `other`.
    *
    * @example `SharedSet.from([1, 2]).isSupersetOf(new Set([1])) // true`
    */
-  isSupersetOf(other: ReadonlySetLike<unknown>): boolean;
+  isSupersetOf(other: SetLike<unknown>): boolean;
   /**
    * Whether the sets have no member in common.
    *
    * @example `SharedSet.from([1]).isDisjointFrom(new Set([2])) // true`
    */
-  isDisjointFrom(other: ReadonlySetLike<unknown>): boolean;
+  isDisjointFrom(other: SetLike<unknown>): boolean;
 }
 
 /**
@@ -389,6 +389,13 @@ type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
 interface List<V> {
   readonly length: number;
   at(index: number): V | undefined;
+}
+
+/** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
+interface SetLike<T> {
+  readonly size: number;
+  has(value: T): boolean;
+  keys(): Iterator<T>;
 }
 
 type StepsOf<T> = unknown extends T

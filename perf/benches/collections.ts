@@ -9,6 +9,7 @@ import { NotInstalled } from "../run/installed.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import type { Batch } from "../run/slice.ts";
+import { formatNumber } from "../stats/format.ts";
 import { randomFrom } from "../stats/random.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -47,7 +48,7 @@ function compare(what: string, unit: string, results: Results, peers: TableName[
 
 function othersOf(results: Results): string {
   const others = names.filter(name => name !== "sharedMap" && name in results);
-  return others.map(name => `${TABLES[name].what}: ${sampleOf(results[name]!).median.toPrecision(3)}`).join("; ");
+  return others.map(name => `${TABLES[name].what}: ${formatNumber(sampleOf(results[name]!).median)}`).join("; ");
 }
 
 /** Builds every table, and returns the keys to look up. */

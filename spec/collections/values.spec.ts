@@ -185,6 +185,7 @@ describe("paths", () => {
     unregister("spec.Secret");
     expect([[...list.column("id")], list.getIn(0, "money", "value")]).toEqual([[1], 5]);
     expect(() => list.at(0)).toThrow(DecodeError);
+    expect(() => SharedMap.from({ list }).getIn("list", 0)).toThrow(/"spec.Secret".* at \$\.get\("list"\)\[0\]/);
     expect((decode(encode(list), { unknown: "keep" }) as typeof list).getIn(0, "secret")).toBeInstanceOf(OpaqueValue);
     expect((decode(encode(list), { resolve: () => Secret }) as typeof list).getIn(0, "secret")).toBeInstanceOf(Secret);
   });

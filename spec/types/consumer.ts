@@ -16,6 +16,7 @@ import "plasmid-store/capture";
 import { Channel, type Job } from "plasmid-store/channel";
 import { connect, type NodeInfo } from "plasmid-store/cluster";
 import * as codec from "plasmid-store/codec";
+import { SharedList, SharedMap, SharedSet } from "plasmid-store/collections";
 import { KeyvPlasmid } from "plasmid-store/keyv";
 import { Counter, Lock, type Permit, type RateLimit, RateLimiter, Semaphore } from "plasmid-store/sync";
 import { actor, Pool, task } from "plasmid-store/tasks";
@@ -180,4 +181,15 @@ export function useCodec(tensor: Tensor<Float32Array>): void {
 /** A program that imports the package dynamically names its types in this way. */
 export function keepAll(refs: ObjectRef[], kept: InstanceType<typeof ObjectRef>[]): void {
   kept.push(...refs);
+}
+
+export function useCollections(products: { sku: string; price: { net: number }; tags?: string[] }[]): void {
+  const catalog = SharedMap.from(products.map(product => [product.sku, product]));
+  expectType<number | undefined>()(catalog.getIn("sku-17", "price", "net"));
+  expectType<string | undefined>()(catalog.getIn("sku-17", "tags", 0));
+  expectType<number[]>()([...SharedList.from(products).column("price", "net")]);
+  // @ts-expect-error: there is no such field
+  catalog.getIn("sku-17", "price", "gross");
+  catalog satisfies ReadonlyMap<string, { sku: string }>;
+  SharedSet.from(catalog.keys()) satisfies ReadonlySet<string>;
 }

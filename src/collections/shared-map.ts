@@ -83,8 +83,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `SharedMap.from({ apple: 3 }).get("apple") // 3`
    */
   get(key: K): V | undefined {
-    const entries = this.#entries;
-    return entries.find(key) ? (entries.value(WHOLE) as V) : undefined;
+    return this.#entries.get(key, WHOLE) as V | undefined;
   }
 
   /**
@@ -94,8 +93,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `SharedMap.from({ apple: { tags: ["red"] } }).getIn("apple", "tags", 0) // "red"`
    */
   getIn<const P extends readonly Step[]>(key: K, ...path: PathIn<V, P>): ValueAt<V, P> | undefined {
-    const entries = this.#entries;
-    return entries.find(key) ? (entries.value(path) as ValueAt<V, P>) : undefined;
+    return this.#entries.get(key, path) as ValueAt<V, P> | undefined;
   }
 
   /**
@@ -190,7 +188,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   }
 
   #entryAt(position: number): [K, V] {
-    return [this.#entries.keyAt(position) as K, this.#entries.value(WHOLE) as V];
+    return this.#entries.entryAt(position) as [K, V];
   }
 
   #between(start: number, end: number): MapIterator<[K, V]> {
@@ -199,7 +197,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /** @internal */
   [GET_IN](key: Step, path: readonly Step[]): unknown {
-    return this.#entries.find(key) ? this.#entries.value(path) : undefined;
+    return this.#entries.get(key, path);
   }
 
   /** @internal */

@@ -8,6 +8,13 @@ import { byteLengthOf } from "./read/layout.ts";
 import { asyncIterable, type CollectionOptions, isSorted, iterable } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
+/** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
+interface SetLike<T> {
+  readonly size: number;
+  has(value: T): boolean;
+  keys(): Iterator<T>;
+}
+
 /**
  * An immutable set of strings, numbers or BigInts that every process reads in place. Methods that return a set, such as
  * `union`, return an ordinary Set.
@@ -165,7 +172,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).union(new Set([3])) // Set { 1, 2, 3 }`
    */
-  union<U>(other: ReadonlySetLike<U>): Set<K | U> {
+  union<U>(other: SetLike<U>): Set<K | U> {
     return new Set(this).union(other);
   }
 
@@ -174,7 +181,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).intersection(new Set([2, 3])) // Set { 2 }`
    */
-  intersection<U>(other: ReadonlySetLike<U>): Set<K & U> {
+  intersection<U>(other: SetLike<U>): Set<K & U> {
     return new Set(this.#common(other));
   }
 
@@ -183,7 +190,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).difference(new Set([2])) // Set { 1 }`
    */
-  difference<U>(other: ReadonlySetLike<U>): Set<K> {
+  difference<U>(other: SetLike<U>): Set<K> {
     return new Set(this).difference(other);
   }
 
@@ -192,7 +199,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).symmetricDifference(new Set([2, 3])) // Set { 1, 3 }`
    */
-  symmetricDifference<U>(other: ReadonlySetLike<U>): Set<K | U> {
+  symmetricDifference<U>(other: SetLike<U>): Set<K | U> {
     return new Set(this).symmetricDifference(other);
   }
 
@@ -201,7 +208,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1]).isSubsetOf(new Set([1, 2])) // true`
    */
-  isSubsetOf(other: ReadonlySetLike<unknown>): boolean {
+  isSubsetOf(other: SetLike<unknown>): boolean {
     return this.size <= sizeOf(other) && this.values().every(member => other.has(member));
   }
 
@@ -210,7 +217,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1, 2]).isSupersetOf(new Set([1])) // true`
    */
-  isSupersetOf(other: ReadonlySetLike<unknown>): boolean {
+  isSupersetOf(other: SetLike<unknown>): boolean {
     return this.size >= sizeOf(other) && Iterator.from(other.keys()).every(member => this.has(member as K));
   }
 
@@ -219,11 +226,11 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    *
    * @example `SharedSet.from([1]).isDisjointFrom(new Set([2])) // true`
    */
-  isDisjointFrom(other: ReadonlySetLike<unknown>): boolean {
+  isDisjointFrom(other: SetLike<unknown>): boolean {
     return !this.#common(other).some(() => true);
   }
 
-  #common<U>(other: ReadonlySetLike<U>): IteratorObject<K & U> {
+  #common<U>(other: SetLike<U>): IteratorObject<K & U> {
     const common =
       this.size <= sizeOf(other)
         ? this.values().filter(member => other.has(member as K & U))
@@ -247,7 +254,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 }
 
 /** Returns the size of the argument of a set operation. @throws TypeError, as a Set does, if it is not like a set */
-function sizeOf(other: ReadonlySetLike<unknown>): number {
+function sizeOf(other: SetLike<unknown>): number {
   new Set().isSubsetOf(other);
   return other.size;
 }

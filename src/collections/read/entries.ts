@@ -1,6 +1,8 @@
 import { showValue, throwPrivateConstructor } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
+import { withPath } from "../../codec/wire/errors.ts";
+import { entryStep } from "../../codec/wire/path.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import type { Layout } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
@@ -39,7 +41,7 @@ export class Entries {
     this.#reader = new ValueReader(layout, options);
   }
 
-  /** Looks up a key. If it returns true, `value` reads that entry. */
+  /** Whether a key exists. If it does, the reader is left at its value. */
   find(key: unknown): boolean {
     if (!isKey(key)) return false;
     const index = this.#index;
@@ -62,21 +64,39 @@ export class Entries {
     return false;
   }
 
-  /** Decodes the key at a position. `value` then reads the same entry. */
+  /** Decodes the key at a position, and leaves the reader at its value. */
   keyAt(position: number): Key {
     this.#reader.open(this.#items, position);
     return this.#reader.readKey();
   }
 
-  /** Decodes a part of the value of the entry that `find` or `keyAt` has just opened. */
-  value(path: readonly Step[]): unknown {
-    return this.#reader.readAt(path);
+  /** Decodes a part of a key's value. Returns undefined if the key is missing. */
+  get(key: unknown, path: readonly Step[]): unknown {
+    try {
+      return this.find(key) ? this.#reader.readAt(path) : undefined;
+    } catch (error) {
+      throw withPath(error, "$", `$${entryStep(1, key)}`);
+    }
+  }
+
+  /** Decodes the key and value at a position of a map. */
+  entryAt(position: number): [Key, unknown] {
+    const key = this.keyAt(position);
+    try {
+      return [key, this.#reader.readAt(WHOLE)];
+    } catch (error) {
+      throw withPath(error, "$", `$${entryStep(1, key)}`);
+    }
   }
 
   /** Decodes a part of an element of a list. */
   elementAt(position: number, path: readonly Step[]): unknown {
-    this.#reader.open(this.#items, position);
-    return this.#reader.readAt(path);
+    try {
+      this.#reader.open(this.#items, position);
+      return this.#reader.readAt(path);
+    } catch (error) {
+      throw withPath(error, "$", `$[${position}]`);
+    }
   }
 
   /** Yields `read(position)` for each position from `start` up to `end`. */
