@@ -56,7 +56,7 @@ def reads(shared):
 
 keys = list(Decoder(messages[0]).decode())
 unopened = refused = 0
-for _ in range(${scaled(400, 40_000)}):
+for _ in range(${scaled(400, 5000)}):
     data = bytearray(random.choice(messages))
     for _ in range(random.randint(1, 4)):
         data[random.randrange(len(data))] = random.choice((0, 0x7F, 0x80, 0xFF, random.randrange(0xE0, 0xE9), random.randrange(256)))

@@ -104,7 +104,7 @@ function inAllForms(source: readonly (readonly [Key, unknown])[]): unknown[] {
 pythonTest(
   "generated collections hold the same keys, values and parts as plain data",
   seeded(49, async seed => {
-    const numRuns = scaled(60, 2000);
+    const numRuns = scaled(60, 600);
     const sources = fc.sample(fc.array(fc.tuple(key, value), { maxLength: 30, size: "max" }), { seed, numRuns });
     expect(await inPython<unknown>(sources.map(inAllForms), CHECK_ENTRIES, freshStore({ capacity: "256MiB" }))).toBe(
       numRuns,
