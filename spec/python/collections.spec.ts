@@ -110,6 +110,7 @@ pythonTest(
       numRuns,
     );
   }),
+  scaled(60_000, 600_000),
 );
 
 pythonTest("shapes, frequent strings, offset tables, messages and several chunks are read", async () => {
