@@ -18,7 +18,7 @@ export const EMBEDDED_ROOT = "/$bunfs/";
 
 /** What an application must do for its workers to start. */
 export const BUNDLE_RULE =
-  "The workers of a bundled or compiled program run its top-level code up to Pool.open or Pool.connect. Import its tasks first, then await the pool, and only then start anything else";
+  "The workers of a bundled or compiled program run its top-level code up to Pool.open or Pool.connect. Import its tasks first, then await the pool in the main thread, and only then start anything else.";
 
 /** The global that holds the path of the bundle that a worker was started for. */
 export const STARTED_BUNDLE = "plasmidStartedBundle";

@@ -164,13 +164,16 @@ export class Child {
       stdio: ["ignore", "inherit", "pipe", ...(file === undefined ? [] : [file])],
       serialization: "json",
       ipc: message => {
-        if (this.#startTimer !== undefined && "ready" in message) this.#endStartTimer();
+        if (this.#startTimer !== undefined && "ready" in message) {
+          this.#startTimer.cancel();
+          this.#startTimer = undefined;
+        }
         onMessage(message as FromWorker);
       },
       onExit: child => {
         running.delete(this);
         killGroup(child.pid);
-        this.#endStartTimer();
+        this.#startTimer?.cancel();
         onExit();
       },
     });
@@ -192,11 +195,12 @@ export class Child {
 
   /** The exit code or signal, followed by the last lines of stderr. */
   get exitSummary(): string {
-    if (this.#isOverdue) return `not ready after ${Math.round(bundleStartTimeoutMs() / 1000)} s. ${BUNDLE_RULE}`;
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
-    const lines = this.#stderr.tail;
-    return lines === "" ? how : `${how}\n${lines}`;
+    // The timer remains set if the worker of a bundle never became ready.
+    if (this.#startTimer === undefined) return [how, this.#stderr.tail].join("\n").trimEnd();
+    const why = this.#isOverdue ? `not ready after ${Math.round(bundleStartTimeoutMs() / 1000)} s` : how;
+    return [why, this.#stderr.tail, BUNDLE_RULE].filter(Boolean).join("\n");
   }
 
   /** The message for actor calls that fail because this process exited. */
@@ -228,11 +232,6 @@ export class Child {
     await this.#child.exited;
     timer.cancel();
     await this.#stderr.ended;
-  }
-
-  #endStartTimer(): void {
-    this.#startTimer?.cancel();
-    this.#startTimer = undefined;
   }
 
   #giveUp(): void {

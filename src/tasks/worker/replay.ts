@@ -7,7 +7,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { race } from "../../base/race.ts";
 import { STDERR, writeOutput } from "../../base/write-all.ts";
 import { taskContext } from "../client/context.ts";
-import { BUNDLE_RULE } from "../process/bundle.ts";
 import { BUNDLE_SETTLE_MS } from "../timeouts.ts";
 
 /** How much of the suppressed stderr is printed if the worker exits during the replay. */
@@ -39,18 +38,18 @@ export async function replayEntry(file: string): Promise<void> {
   // Without a top-level await, the entry point can end before its `main()` has imported all tasks.
   entry = { file, settled: race(stopped.promise, { timeoutMs: BUNDLE_SETTLE_MS }) };
   refuseServers();
-  process.on("exit", explainExit);
+  process.on("exit", printHeldErrors);
   try {
     await evaluate(file);
   } catch (error) {
     heldErrors += `${Bun.inspect(error)}\n`;
     process.exit(1);
   }
-  process.off("exit", explainExit);
+  process.off("exit", printHeldErrors);
 }
 
-function explainExit(): void {
-  writeOutput(STDERR, `${heldErrors}${BUNDLE_RULE}.\n`);
+function printHeldErrors(): void {
+  writeOutput(STDERR, heldErrors);
 }
 
 /** Imports a file of the bundle, but does not wait for code that stops at its pool. Undefined in other workers. */
@@ -88,8 +87,7 @@ function refuseServers(): void {
     const guarded = (options: unknown) => {
       if (new Error().stack?.includes("bun:main:")) return skipDefaultExport();
       if (!isReplayed()) return start(options);
-      heldErrors = "The program starts a server before it opens its pool.\n";
-      process.off("exit", explainExit).on("exit", explainExit);
+      writeOutput(STDERR, "The program starts a server before it opens its pool.\n");
       process.exit(1);
     };
     Object.assign(Bun, { [name]: guarded });
