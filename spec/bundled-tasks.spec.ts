@@ -60,6 +60,12 @@ const FILES = {
     if (mistake === "fork" && process.send) process.exit(Bun.spawnSync([process.execPath, mistake], { stderr: "inherit" }).exitCode);
     await using pool = ${OPEN};
     ${USE}`,
+  "closes-early.ts": `${IMPORT}
+    import { existsSync, writeFileSync } from "node:fs";
+    console.error("starting");
+    if (process.send) await new Promise(() => writeFileSync(process.env.RUNS, ""));
+    await using pool = ${OPEN};
+    while (!existsSync(process.env.RUNS)) await Bun.sleep(5);`,
   "one/app.ts": versioned(1),
   "two/app.ts": versioned(2),
 };
@@ -177,6 +183,11 @@ test("top-level code that cannot run in a worker fails the call with an explanat
     expect(message).toContain(reason);
   }
 }, 300_000);
+
+test("a worker that is stopped while it starts prints nothing", async () => {
+  using app = build("closes-early.ts", "build");
+  expect(await run(app)).toEqual(["", "starting\n"]);
+}, 120_000);
 
 test("after its executable is replaced, a pool still runs its own code, and a server runs the new code", async () => {
   using app = build("one/app.ts", "build --compile");

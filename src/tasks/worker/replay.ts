@@ -49,7 +49,8 @@ export async function replayEntry(file: string): Promise<void> {
 }
 
 function printHeldErrors(): void {
-  writeOutput(STDERR, heldErrors);
+  // If the host has stopped this worker, nothing went wrong.
+  if (process.connected) writeOutput(STDERR, heldErrors);
 }
 
 /** Imports a file of the bundle, but does not wait for code that stops at its pool. Undefined in other workers. */
