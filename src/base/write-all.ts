@@ -1,4 +1,4 @@
-import { writeSync } from "node:fs";
+import { fstatSync, writeSync } from "node:fs";
 
 export const STDOUT = 1;
 export const STDERR = 2;
@@ -27,4 +27,9 @@ export function writeOutput(fd: number, output: string | Uint8Array): void {
   } catch {
     // Nobody reads the output any more.
   }
+}
+
+/** Like `isTTY`, but leaves a pipe blocking. Importing `node:tty` for that would slow every start. */
+export function isTerminal(fd: number): boolean {
+  return fstatSync(fd).isCharacterDevice() && (fd === STDOUT ? process.stdout : process.stderr).isTTY === true;
 }

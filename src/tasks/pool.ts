@@ -1,10 +1,9 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { isatty } from "node:tty";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { STDERR } from "../base/write-all.ts";
+import { isTerminal, STDERR } from "../base/write-all.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
@@ -107,7 +106,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       this.#inline = inline;
       this.#host.runInline = call => inline.add(call, true);
     }
-    if (options.progress && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     beforeBlocking(store, missing => {
       if (missing.some(ref => this.#inline?.isWaiting(ref) ?? this.#host.scheduler.isWaiting(ref))) {
         const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";

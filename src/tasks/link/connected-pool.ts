@@ -1,8 +1,7 @@
 import { join } from "node:path";
-import { isatty } from "node:tty";
 import { checkInteger } from "../../base/arguments.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
-import { STDERR } from "../../base/write-all.ts";
+import { isTerminal, STDERR } from "../../base/write-all.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
@@ -77,7 +76,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#settings = settings;
     this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
     this.#resubmissions = new Resubmissions(link.store);
-    if (settings.progress && isatty(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     this.#flushBeforeBlocking();
     this.#leave = enterPool(this);
     this.#attach(link);

@@ -5,7 +5,6 @@ import { STARTED_BUNDLE } from "../process/bundle.ts";
 import { isWorker } from "../process/worker-mark.ts";
 import { reportForeignBundle } from "../protocol/definitions.ts";
 import { replayEntry } from "./replay.ts";
-import { runWorker } from "./run-worker.ts";
 
 if (isWorker && Bun.isMainThread) {
   const file: string | undefined = Bun.isStandaloneExecutable ? Bun.main : Reflect.get(globalThis, STARTED_BUNDLE);
@@ -15,6 +14,8 @@ if (isWorker && Bun.isMainThread) {
     // As in other workers, no module of the application is the main one.
     process.argv[1] = join(Bun.main, "..", "[worker]");
     Object.assign(Bun, { main: process.argv[1] });
+    // Loaded lazily, because every application imports this file.
+    const { runWorker } = require("./run-worker.ts") as typeof import("./run-worker.ts");
     runWorker(() => replayEntry(file));
   } else if (isBundled) {
     reportForeignBundle();

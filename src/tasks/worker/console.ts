@@ -1,8 +1,7 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
-import { isatty } from "node:tty";
 import { now } from "../../base/clock.ts";
-import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
+import { isTerminal, STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
@@ -22,7 +21,7 @@ function print(fd: number, output: string | Buffer): boolean {
 export function writeSynchronously(): void {
   for (const [name, fd] of Object.entries({ stdout: STDOUT, stderr: STDERR })) {
     // Writes to a terminal are synchronous already.
-    if (isatty(fd)) continue;
+    if (isTerminal(fd)) continue;
     const stream = new Writable({
       write(bytes: Buffer, _encoding, done) {
         print(fd, bytes);
