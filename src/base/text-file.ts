@@ -5,13 +5,36 @@
  * @throws TypeError if the bytes are not valid text
  */
 export function decodeText(bytes: Uint8Array): string {
-  if (isUtf32(bytes)) throw new TypeError("it is in UTF-32: save it as UTF-8");
-  const encoding = encodingOf(bytes);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll("\r\n", "\n");
-  } catch {
-    throw new TypeError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8`);
+  return decoderFor(bytes)(bytes, false).replaceAll("\r\n", "\n");
+}
+
+/** Like `decodeText`, for a file that arrives in chunks. The first chunk must contain the whole byte-order mark. */
+export async function* decodeTextStream(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  let decode: Decode | undefined;
+  let held = "";
+  for await (const chunk of chunks) {
+    decode ??= decoderFor(chunk);
+    const text = held + decode(chunk, true);
+    // The next chunk may start with the LF of a CRLF.
+    held = text.endsWith("\r") ? "\r" : "";
+    yield text.slice(0, text.length - held.length).replaceAll("\r\n", "\n");
   }
+  yield held + (decode?.(new Uint8Array(0), false) ?? "");
+}
+
+type Decode = (bytes: Uint8Array, hasMore: boolean) => string;
+
+function decoderFor(head: Uint8Array): Decode {
+  if (isUtf32(head)) throw new TypeError("it is in UTF-32: save it as UTF-8");
+  const encoding = encodingOf(head);
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  return (bytes, stream) => {
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      throw new TypeError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8`);
+    }
+  };
 }
 
 /** Detects the encoding from the byte-order mark. Defaults to UTF-8. */

@@ -150,7 +150,9 @@ function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefi
   const text = isJsonGiven ? textOrEmpty(bytes) : head;
   if (given === "jsonLines" && isJsonText(text)) return { name: "one JSON value, not JSON Lines", readAs: "json" };
   if (startsAsJsonLines(text)) return JSON_LINES;
-  if (/^\s*[[{]/.test(head)) return isJsonGiven ? undefined : { name: "JSON", readAs: "json" };
+  // JSON after a comment or a title has enough commas to pass for CSV.
+  if (isJsonGiven && /^[ \t]*[[{]/m.test(head)) return undefined;
+  if (/^\s*[[{]/.test(head)) return { name: "JSON", readAs: "json" };
   const isOtherText = !isJsonGiven && !head.includes("\ufffd");
   return csvFormatOf(head, encodingOf(bytes)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined);
 }

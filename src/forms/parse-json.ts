@@ -36,9 +36,12 @@ export function isJsonText(text: string): boolean {
   }
 }
 
-/** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers and errors. */
 function parseRange(text: string, start: number, end: number): unknown {
-  const json = text.slice(start, end);
+  return parseText(text.slice(start, end), offset => positionText(advance(START, text, start + offset)));
+}
+
+/** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers and errors. */
+export function parseText(json: string, positionOf: (offset: number) => string): unknown {
   if (!isTooDeep(json)) {
     try {
       const value: unknown = JSON.parse(json);
@@ -47,7 +50,7 @@ function parseRange(text: string, start: number, end: number): unknown {
       // JSON.parse's error has no position, so parse again to get one.
     }
   }
-  return new JsonParser(json, offset => positionOf(text, start + offset)).parse();
+  return new JsonParser(json, positionOf).parse();
 }
 
 function isTooDeep(json: string): boolean {
@@ -77,7 +80,7 @@ function hasManyOpenings(json: string): boolean {
   return false;
 }
 
-function isClosing(code: number): boolean {
+export function isClosing(code: number): boolean {
   return code === 0x5d || code === 0x7d;
 }
 
@@ -100,16 +103,26 @@ function visit(value: unknown, containers: object[]): boolean {
   return false;
 }
 
-/** Formats an offset as a line and column. Columns count code points, as editors do. */
-function positionOf(text: string, offset: number): string {
-  let line = 1;
-  let column = 1;
-  for (let at = 0; at < offset; at++) {
+/** A place in a text. Columns count code points, as editors do. */
+export interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+export const START: Position = { line: 1, column: 1 };
+
+/** Returns the position after the first `length` characters of a text that starts at the given position. */
+export function advance({ line, column }: Position, text: string, length = text.length): Position {
+  for (let at = 0; at < length; at++) {
     const code = text.charCodeAt(at);
     if (code === 0x0a || code === 0x0d) {
       line++;
       column = 1;
     } else if (code < 0xdc00 || code > 0xdfff) column++;
   }
+  return { line, column };
+}
+
+export function positionText({ line, column }: Position): string {
   return `line ${line}, column ${column}`;
 }
