@@ -1,8 +1,9 @@
+import { SharedList } from "../collections/index.ts";
 import { fitsDouble, MAX_JSON_DIGITS } from "./json-parser.ts";
 
 const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
 
-/** Whether a value survives a round trip through `writeJson` and `parseJson`. */
+/** Whether a value survives a round trip through `writeJson` and `parseJson`. A SharedList counts as an array. */
 export function isJson(value: unknown): boolean {
   // Iterative, because deeply nested values would overflow the call stack.
   const seen = new Set<object>();
@@ -21,6 +22,11 @@ export function isJson(value: unknown): boolean {
     }
     if (typeof next !== "object" || seen.has(next)) return false;
     seen.add(next);
+    if (next instanceof SharedList) {
+      // Check each element separately, so that `seen` does not hold them all.
+      if (!next.values().every(isJson)) return false;
+      continue;
+    }
     const prototype: unknown = Object.getPrototypeOf(next);
     if (Array.isArray(next)) {
       if (prototype !== Array.prototype || Object.keys(next).length !== next.length) return false;

@@ -1,8 +1,10 @@
 import { types } from "node:util";
 import { OpaqueValue } from "../codec/index.ts";
+import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
 import { type Cell, Group, rowsOf } from "./cells.ts";
+import type { Collection } from "./collections.ts";
 import { isJson } from "./is-json.ts";
 import { opaqueParts } from "./opaque-parts.ts";
 import { int64Json, Scalar } from "./scalars.ts";
@@ -23,13 +25,42 @@ export interface JsonOptions {
 /**
  * Converts any value to its closest JSON representation. docs/output.md lists the conversions.
  *
- * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep
+ * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep;
+ * DecodeError if a collection is damaged
  */
 export function toJson(value: unknown, options: JsonOptions = {}): string {
   // Fast path: the native JSON.stringify.
   const { indent, lines, maxParts, maxLength } = options;
   if (!indent && !lines && (maxParts ?? maxLength) === undefined && isJson(value)) return writeJson(value);
   return new Writer(options).value(value) ?? "null";
+}
+
+/** Yields the text of `toJson(collection, { lines })` entry by entry, so that its length is not limited. */
+export function* collectionJson(collection: Collection, lines: boolean): Generator<string> {
+  let separator = "";
+  if (collection instanceof SharedMap && hasDistinctNames(collection)) {
+    yield "{";
+    for (const [key, value] of collection) {
+      if (value === undefined) continue;
+      yield `${separator}${JSON.stringify(propertyNameOf(key))}:${toJson(value)}`;
+      separator = ",";
+    }
+    yield "}";
+    return;
+  }
+  if (!lines) yield "[";
+  for (const member of collection) {
+    yield separator + toJson(member);
+    separator = lines ? "\n" : ",";
+  }
+  if (!lines) yield "]";
+}
+
+function hasDistinctNames(map: SharedMap): boolean {
+  return map.keys().every(key => {
+    const name = propertyNameOf(key);
+    return name === key || (name !== undefined && !map.has(name));
+  });
 }
 
 const MAX_LABELS = 1000;
@@ -75,8 +106,9 @@ class Writer {
     if (value instanceof DataView)
       return this.#elements(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
     if (ArrayBuffer.isView(value)) return this.#elements(value as Uint8Array);
-    if (value instanceof Set) return this.value([...value]);
-    if (value instanceof Map) return this.#map(value);
+    if (value instanceof SharedList) return this.#sequence(value.length, value.values());
+    if (value instanceof Set || value instanceof SharedSet) return this.#sequence(value.size, value.values());
+    if (value instanceof Map || value instanceof SharedMap) return this.#map(value);
     if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueParts(value) });
     if (value instanceof Error) {
       const { name, message, cause, errors } = value as AggregateError;
@@ -97,13 +129,16 @@ class Writer {
   }
 
   /** Writes a Map as an object if its keys are distinct strings, otherwise as an array of pairs. */
-  #map(map: ReadonlyMap<unknown, unknown>): string | undefined {
-    const keys = Array.from(map.keys(), key =>
-      typeof key === "bigint" && !Number.isSafeInteger(Number(key)) ? String(key) : stringOf(key),
-    );
-    if (keys.includes(undefined) || new Set(keys).size < keys.length) return this.value([...map]);
-    const values = [...map.values()];
-    return this.#container(keys.length, i => this.value(values[i]), keys as string[]);
+  #map(map: ReadonlyMap<unknown, unknown>): string {
+    this.#checkParts(map.size);
+    const keys = Array.from(map.keys(), propertyNameOf);
+    if (keys.includes(undefined) || new Set(keys).size < keys.length) return this.#sequence(map.size, map.entries());
+    return this.#sequence(map.size, map.values(), keys as string[]);
+  }
+
+  /** Takes the members from an iterator, so that a shared collection is decoded one entry at a time. */
+  #sequence(length: number, members: Iterator<unknown>, keys?: readonly string[]): string {
+    return this.#container(length, () => this.value(members.next().value), keys);
   }
 
   #elements(array: ArrayLike<number | bigint>): string {
@@ -129,8 +164,8 @@ class Writer {
 
   /** Writes an array, or an object if `keys` is given. */
   #container(length: number, member: (index: number) => string | undefined, keys?: readonly string[]): string {
+    this.#checkParts(length);
     this.#partsLeft -= length;
-    if (this.#partsLeft < 0) throw new TypeError("the value has too many parts for JSON");
     const { indent = 0, lines = false, maxLength = MAX_STRING_LENGTH } = this.#options;
     const isLines = lines && this.#depth === 0 && keys === undefined;
     const outer = indent === 0 ? "" : `\n${" ".repeat(indent * this.#depth)}`;
@@ -154,6 +189,10 @@ class Writer {
     return keys === undefined ? `[${body}]` : `{${body}}`;
   }
 
+  #checkParts(count: number): void {
+    if (count > this.#partsLeft) throw new TypeError("the value has too many parts for JSON");
+  }
+
   /** Returns a quoted key followed by a colon. Caches up to `MAX_LABELS` results, because rows repeat their keys. */
   #label(key: string): string {
     let label = this.#labels.get(key);
@@ -163,6 +202,11 @@ class Writer {
     }
     return label;
   }
+}
+
+/** Returns the name that a map's key has in a JSON object, or undefined if it can't be one. */
+function propertyNameOf(key: unknown): string | undefined {
+  return typeof key === "bigint" && !Number.isSafeInteger(Number(key)) ? String(key) : stringOf(key);
 }
 
 /** Returns the string that represents a value in JSON, or undefined if it is not represented as a string. */

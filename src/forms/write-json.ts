@@ -1,13 +1,16 @@
+import { SharedList } from "../collections/index.ts";
 import { fitsDouble } from "./json-parser.ts";
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
 /** Serializes a value that `isJson` accepts, with exact numbers. @throws RangeError if it is too deep or long */
 export function writeJson(value: unknown): string {
-  if (!hasSpecialNumber(value)) return JSON.stringify(value);
-  return JSON.stringify(value, (_, part) =>
-    isSpecialNumber(part) ? rawJSON(typeof part === "bigint" ? String(part) : numberJson(part)) : part,
-  );
+  if (value instanceof SharedList) return `[${value.values().map(writeJson).toArray().join(",")}]`;
+  if (!needsReplacer(value)) return JSON.stringify(value);
+  return JSON.stringify(value, (_, part) => {
+    if (part instanceof SharedList) return part.slice();
+    return isSpecialNumber(part) ? rawJSON(typeof part === "bigint" ? String(part) : numberJson(part)) : part;
+  });
 }
 
 /** Formats a double as JSON. NaN and the infinities become null, as in `JSON.stringify`. */
@@ -24,7 +27,7 @@ function isSpecialNumber(value: unknown): boolean {
   return Object.is(value, -0) || (Math.abs(value) > Number.MAX_SAFE_INTEGER && !fitsDouble(String(value)));
 }
 
-function hasSpecialNumber(value: unknown): boolean {
+function needsReplacer(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return isSpecialNumber(value);
-  return (Array.isArray(value) ? value : Object.values(value)).some(hasSpecialNumber);
+  return value instanceof SharedList || (Array.isArray(value) ? value : Object.values(value)).some(needsReplacer);
 }

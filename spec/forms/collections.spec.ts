@@ -1,0 +1,89 @@
+import { describe, expect, test } from "bun:test";
+import type { PlasmidError } from "../../src/base/errors.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { isCollection } from "../../src/forms/collections.ts";
+import { entryOf } from "../../src/forms/entry.ts";
+import { isJson } from "../../src/forms/is-json.ts";
+import { collectionJson, toJson } from "../../src/forms/to-json.ts";
+import fc from "../support/fast-check.ts";
+import { damaged, MARK } from "./damaged-collection.ts";
+
+function lookUp(value: unknown, text: string) {
+  try {
+    return entryOf(value, text);
+  } catch (error) {
+    return (error as PlasmidError).code;
+  }
+}
+const NO_KEY = "ERR_PLASMID_NO_KEY";
+
+describe("a key given as text", () => {
+  const keys = ["17", 17, 17n, "007", 7, 8n, -1.5, 2 ** 53, 2n ** 64n + 1n, 1e21, Number.NaN, "", 0];
+
+  test.each<[string, Key]>([
+    ["17", "17"],
+    ["17.0", 17],
+    ["17n", 17n],
+    ["007", "007"],
+    ["7", 7],
+    ["8", 8n],
+    ["-1.50", -1.5],
+    ["9007199254740992", 2 ** 53],
+    ["18446744073709551617", 2n ** 64n + 1n],
+    ["1e21", 1e21],
+    ["1000000000000000000000", 1e21],
+    ["NaN", Number.NaN],
+    ["", ""],
+    ["0", 0],
+    ...["07", "7n", " 7", "0x7", "9007199254740993", "9".repeat(400), "x"].map((text): [string, Key] => [text, NO_KEY]),
+  ])("%j finds %p", (text, key) => {
+    const entries = keys.map(key => [key, key] as const);
+    for (const map of [new Map(entries), SharedMap.from(entries)]) expect(lookUp(map, text)).toBe(key);
+    for (const set of [new Set(keys), SharedSet.from(keys)]) expect(lookUp(set, text)).toBe(key !== NO_KEY || key);
+  });
+
+  test("is an index of a list", () => {
+    for (const list of [["a", "b"], SharedList.from(["a", "b"])]) {
+      expect(["0", "1", "-1", "-2"].map(text => lookUp(list, text))).toEqual(["a", "b", "b", "a"]);
+      for (const text of ["2", "-3", "0.5", "", "length", "1n"]) expect(lookUp(list, text)).toBe(NO_KEY);
+    }
+  });
+
+  test("is an own property of a plain object, and nothing in other values", () => {
+    expect(["a", "b", "constructor"].map(text => lookUp({ a: 1, b: undefined }, text))).toEqual([1, undefined, NO_KEY]);
+    for (const value of ["text", null, 1, new Date(), new Uint8Array(1)])
+      expect(lookUp(value, "0")).toBe("ERR_PLASMID_INVALID");
+  });
+});
+
+test("the JSON of a collection is that of a Map, Set or Array", () => {
+  const key = fc.oneof(fc.string(), fc.integer(), fc.bigInt(), fc.constantFrom(2n ** 64n, String(2n ** 64n)));
+  const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.bigInt(), fc.date(), fc.constant(undefined));
+  fc.assert(
+    fc.property(fc.array(fc.tuple(key, value), { maxLength: 4 }), entries => {
+      const [keys, values] = [entries.map(([key]) => key), entries.map(([, value]) => value)];
+      for (const [shared, ordinary] of [
+        [SharedMap.from(entries), new Map(entries)],
+        [SharedSet.from(keys), new Set(keys)],
+        [SharedList.from(values), values],
+        [{ in: [SharedList.from(values)] }, { in: [values] }],
+        [SharedList.from([SharedMap.from(entries)]), [new Map(entries)]],
+        [SharedList.from([{ in: SharedList.from(values) }]), [{ in: values }]],
+      ]) {
+        expect(isJson(shared)).toBe(isJson(ordinary));
+        for (const options of [{}, { indent: 2 }, { lines: true }])
+          expect(toJson(shared, options)).toBe(toJson(ordinary, options));
+        if (!isCollection(shared)) continue;
+        for (const lines of [false, true])
+          expect([...collectionJson(shared, lines)].join("")).toBe(toJson(ordinary, { lines }));
+      }
+    }),
+  );
+});
+
+test("a collection with too many parts for JSON is refused before it is decoded", () => {
+  for (const collection of [SharedMap.from({ a: MARK, b: 1 }), SharedList.from([MARK, 1]), SharedSet.from([1, 2])]) {
+    const value = collection instanceof SharedSet ? collection : damaged(collection);
+    expect(() => toJson(value, { maxParts: 1 })).toThrow("too many parts");
+  }
+});

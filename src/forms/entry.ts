@@ -1,0 +1,54 @@
+/** Looks up one entry of a value by a key that was given as text, on a command line or in a URL. */
+import { PlasmidError } from "../base/errors.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
+const INTEGER = /^-?(?:0|[1-9]\d*)$/;
+
+/**
+ * Returns a map's value, a list's element or an object's property, or true for a member of a set.
+ *
+ * @throws PlasmidError ERR_PLASMID_NO_KEY if there is no such entry; ERR_PLASMID_INVALID if the value has no entries
+ */
+export function entryOf(value: unknown, text: string): unknown {
+  if (value instanceof SharedMap || value instanceof Map) return value.get(findKey(value, text, "map"));
+  if (value instanceof SharedSet || value instanceof Set) return value.has(findKey(value, text, "set"));
+  if (value instanceof SharedList || Array.isArray(value)) {
+    const { length } = value;
+    const index = INTEGER.test(text) ? Number(text) : Number.NaN;
+    if (index >= -length && index < length) return value.at(index);
+    throw noKey(`the list has no index ${JSON.stringify(text)}: its length is ${length}`);
+  }
+  if (!isPlainObject(value))
+    throw new PlasmidError(
+      "ERR_PLASMID_INVALID",
+      "the value is not a map, set, list, array or plain object, so it has no keys: get it without a key",
+    );
+  if (Object.hasOwn(value, text)) return value[text];
+  throw noKey(`the object has no property ${JSON.stringify(text)}`);
+}
+
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+}
+
+function findKey(container: { has(key: Key): boolean }, text: string, kind: string): Key {
+  const key = keysSpelled(text).find(key => container.has(key));
+  if (key !== undefined) return key;
+  throw noKey(`the ${kind} has no key ${JSON.stringify(text)}`);
+}
+
+/** The keys that a text can stand for, in order of preference. `17.0` and `17n` reach what the string "17" hides. */
+function keysSpelled(text: string): Key[] {
+  if (text.endsWith("n") && INTEGER.test(text.slice(0, -1))) return [text, BigInt(text.slice(0, -1))];
+  const number = Number(text);
+  const isPrinted = String(number) === text;
+  if (!INTEGER.test(text)) return isPrinted || NUMBER.test(text) ? [text, number] : [text];
+  // A large integer must not find the neighbor that it rounds to.
+  const isExact = Number.isFinite(number) && BigInt(number) === BigInt(text);
+  return isPrinted || isExact ? [text, number, BigInt(text)] : [text, BigInt(text)];
+}
+
+function noKey(message: string): PlasmidError {
+  return new PlasmidError("ERR_PLASMID_NO_KEY", message);
+}
