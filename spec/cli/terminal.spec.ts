@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
+import { damaged, MARK } from "../forms/damaged-collection.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { output } from "./plasmid.ts";
@@ -49,6 +51,7 @@ test("values and names cannot send control characters to the terminal", async ()
   store.put({ [evil]: evil }, { name: `name${evil}` });
   store.put(`line\n${evil}`, { name: "text" });
   store.put([{ a: evil }, { a: 1 }], { name: "rows" });
+  store.put(SharedMap.from({ [evil]: evil }), { name: "map" });
   const at = ["--store", store.name];
   const variables = { NO_COLOR: "1" };
   for (const args of [
@@ -57,6 +60,7 @@ test("values and names cannot send control characters to the terminal", async ()
     ["get", "text", ...at],
     ["get", "rows", ...at],
     ["get", evil, ...at],
+    ["get", "map", ...at],
   ]) {
     const { shown } = await onTerminal(args, { variables });
     expect(shown).toMatch(/\\u00(1b|1B)\]0;title/);
@@ -76,6 +80,23 @@ test("a terminal gets styles and readable values, but no raw bytes", async () =>
     code: 1,
     shown: expect.stringContaining("-o"),
   });
+});
+
+test("a terminal gets the first entries of a collection, and the rest is not decoded", async () => {
+  const store = freshStore();
+  const entries = Array.from({ length: 1000 }, (_, i) => [i, { note: i === 20 ? MARK : i }] as const);
+  store.put({ map: damaged(SharedMap.from(entries)) }, { name: "value" });
+  const { code, shown } = await onTerminal(["get", "value", "--store", store.name]);
+  expect([code, shown]).toEqual([0, expect.stringMatching(/SharedMap\(1000\).* 19 => \{ note: 19 \}.* 980 more/s)]);
+});
+
+test("a slow put --key shows its progress, and stores nothing after Ctrl-C", async () => {
+  const store = freshStore();
+  // The input is the terminal, on which no record is ever typed.
+  const { code } = await onTerminal(["put", "map", "--key", "id", "--store", store.name], {
+    until: shown => shown.includes("map: 0 bytes"),
+  });
+  expect([code, store.stats().objects]).toEqual([130, 0]);
 });
 
 test("Ctrl-C ends top --live and restores the screen", async () => {

@@ -15,7 +15,7 @@ export function inspectEntries(
   const { name, count } = entries;
   if (depth !== null && depth < 0) return `[${name}(${count})]`;
   if (count === 0) return `${name}(0) {}`;
-  const show = (part: unknown) => inspect(part, { colors: options.colors, depth: depth === null ? null : depth - 1 });
+  const show = (part: unknown) => inspect(part, { ...options, depth: depth === null ? null : depth - 1 });
   const shown = entries.each(partsAt, 0, Math.min(count, MAX_SHOWN_ENTRIES));
   const lines = shown.map(parts => parts.map(show).join(" => ")).toArray();
   if (count > lines.length) lines.push(`... ${count - lines.length} more`);

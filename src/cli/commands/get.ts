@@ -1,14 +1,17 @@
 import { NotSealedError } from "../../base/errors.ts";
-import { Decoder, encodeAsync } from "../../codec/index.ts";
-import { isTable, loadArrow, toArrow } from "../../forms/arrow.ts";
+import { DecodeError, encodeAsync } from "../../codec/index.ts";
+import { isTable, toArrow } from "../../forms/arrow.ts";
+import { type Collection, isCollection } from "../../forms/collections.ts";
+import { entryOf } from "../../forms/entry.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
-import { type JsonOptions, toJson } from "../../forms/to-json.ts";
+import { collectionJson, type JsonOptions, toJson } from "../../forms/to-json.ts";
 import { writeJson } from "../../forms/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
+import { decodeObject } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
@@ -27,6 +30,7 @@ const KINDS = {
 type Kind = keyof typeof KINDS;
 
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
+  key?: string;
   output?: string;
   depth: number;
 }
@@ -38,9 +42,12 @@ export const get = command("get", {
     "On a terminal, prints an object as a tree or table. When writing a file, the extension selects the format: " +
     ".json, .jsonl, .npy, .arrow, .feather or .arrows. For a pipe or an unknown extension, the value's default " +
     "format is used: bytes, text, JSON, .npy or Arrow. A format option overrides both. Never runs code from the " +
-    "value, and does not need its classes.",
+    "value, and does not need its classes. --key selects one entry: of a map or plain object by its key, or of a " +
+    "list or array by its index. For a set it prints true. A missing key gives exit code 1. Of a SharedMap, " +
+    "SharedSet or SharedList, only the selected or printed entries are decoded.",
   examples: [
     "plasmid get config --store main",
+    "plasmid get catalog --key sku-17 --store main",
     "plasmid get features --json --store main | jq .",
     "plasmid get features -o features.npy --store main",
     "plasmid get photo -o photo.jpg --store main",
@@ -49,6 +56,7 @@ export const get = command("get", {
   .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .argument("<name>")
+  .option("--key <KEY>", "get only this entry; 17 finds the string, or else the number or BigInt")
   .option("-o, --output <FILE>", "write to this file")
   .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
@@ -58,7 +66,8 @@ get.action(async (name: string, options: Options) => {
   const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
   // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
   await lease.use(async message => {
-    const value = await decodeObject(message as EncodedValue);
+    const whole = await decodeObject(message as EncodedValue);
+    const value = options.key === undefined ? whole : entryOf(whole, options.key);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
       print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
       return;
@@ -66,10 +75,11 @@ get.action(async (name: string, options: Options) => {
     if (options.output === undefined && process.stdout.isTTY)
       throw new Failure(`--${kind} cannot be printed on a terminal: write it to a file with -o, or to a pipe`);
     const bytes = await bytesOf(value, kind, options.output ?? "");
+    const [pieces, of] = bytes instanceof Uint8Array ? [[bytes], bytes.length] : [bytes, undefined];
     await interruptible(signal =>
       writingFile(options.output ?? "-", signal, async writer => {
-        using _ = showProgress(name, () => ({ bytes: writer.position, of: bytes.length }));
-        await writer.write(bytes);
+        using _ = showProgress(name, () => ({ bytes: writer.position, of }));
+        for (const piece of pieces) await writer.write(piece);
       }),
     );
   });
@@ -96,48 +106,54 @@ function asJson(write: () => string): string {
   try {
     return write();
   } catch (error) {
-    throw new Failure(`${(error as Error).message}: use --encoded`);
+    throw jsonFailure(error);
   }
 }
 
+/** Converts a collection while it is written, so that neither its entries nor its JSON are in memory together. */
+function* streamedJson(collection: Collection, lines: boolean): Generator<Uint8Array> {
+  let isEmpty = true;
+  try {
+    for (const text of collectionJson(collection, lines)) {
+      isEmpty = false;
+      yield Buffer.from(printableLines(text));
+    }
+  } catch (error) {
+    throw jsonFailure(error);
+  }
+  if (!isEmpty) yield Buffer.from("\n");
+}
+
+function jsonFailure(error: unknown): Error {
+  return error instanceof DecodeError ? error : new Failure(`${(error as Error).message}: use --encoded`);
+}
+
+type Output = Uint8Array | Generator<Uint8Array>;
+
 /** Serializes a value for output. @throws Failure if the chosen format can't hold the value, or no format applies */
-function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8Array | Promise<Uint8Array> {
+function bytesOf(value: unknown, option: Kind | undefined, file: string): Output | Promise<Output> {
   // For a .feather file, write Arrow's file format, because Feather readers do not accept the stream format.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";
   const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
   if (kind === "json" || kind === "jsonLines") {
+    if (isCollection(value)) return streamedJson(value, kind === "jsonLines");
     const text = nearestJson(value, { lines: kind === "jsonLines" });
     return Buffer.from(text === "" ? "" : `${text}\n`);
   }
   if (kind === "arrowFile" && isTable(value)) return toArrow(value, "file");
   const source = kind === "npy" ? (plainBytes(value) ?? value) : value;
-  const forms = FORMS.filter(form => form.fits(source));
   const isWanted = ({ name }: Form) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
-  const form = forms.find(isWanted);
+  const form = FORMS.find(form => isWanted(form) && form.fits(source));
+  if (form?.name === "json" && isCollection(value)) return streamedJson(value, false);
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // Async, because the value may contain Blobs.
   if (form?.name === "encoded") return encodeAsync(value);
   if (form !== undefined) return form.write(source);
+  const forms = FORMS.filter(form => form.fits(source));
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
   const wanted = option === undefined ? `a ${extensionOf(file)} file` : `--${option}`;
   const what =
     kind === undefined ? "the value has no default file format" : `the value cannot be converted for ${wanted}`;
   throw new Failure(`${what}: use ${options.map(name => `--${name}`).join(" or ")}`);
-}
-
-/**
- * Decodes an object without needing its classes or running its code. Arrays in the result are views into the store.
- *
- * @throws DecodeError
- */
-async function decodeObject({ inband, buffers, references }: EncodedValue): Promise<unknown> {
-  // Load Arrow only on demand: it dominates startup time, and few objects need it.
-  if (Buffer.from(inband.buffer, inband.byteOffset, inband.length).includes("plasmid-store/arrow")) await loadArrow();
-  const noLimit = Number.POSITIVE_INFINITY;
-  return new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit }).decode(
-    inband,
-    buffers,
-    references,
-  );
 }

@@ -1,11 +1,13 @@
 import { readFileSync } from "node:fs";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
-import { readTree } from "../../codec/inspect/tree.ts";
+import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
+import { type CollectionSummary, summarizeCollections, summaryLines } from "../shared/collection-summary.ts";
 import { command, count, Failure } from "../shared/command.ts";
+import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { useCommandFor } from "../shared/files.ts";
-import { jsonText, print, printable } from "../shared/output.ts";
+import { jsonText, print, printable, report } from "../shared/output.ts";
 
 interface Options {
   depth: number;
@@ -19,8 +21,9 @@ export const inspect = command("inspect", {
   summary: "print an encoded value as a tree",
   about:
     "Prints the parts of an encoded value and their sizes in bytes. Never runs code from the value, and does " +
-    "not need its classes. FILE contains the output of encode(); - reads standard input. Exits with 1 if the " +
-    "file cannot be read or is not a valid message.",
+    "not need its classes. FILE contains the output of encode(); - reads standard input. The first entries of " +
+    "each SharedMap, SharedSet and SharedList follow the tree. Exits with 1 if the file cannot be read or is not a " +
+    "valid message.",
   examples: ["plasmid inspect value.plasmid --depth 2", "plasmid get config --encoded | plasmid inspect -"],
 })
   .argument("<file>")
@@ -28,18 +31,19 @@ export const inspect = command("inspect", {
   .option("--items <N>", "number of parts to print per level", count("--items"), 10)
   .option("--lines <N>", "total number of lines to print", count("--lines"), 500)
   .option("--json", "print the tree as one JSON value, ignoring --lines")
-  .action((file: string, options: Options) => {
-    print(treeOf(file, options).join("\n"));
+  .action(async (file: string, options: Options) => {
+    print((await treeOf(file, options)).join("\n"));
   });
 
-function treeOf(file: string, { depth, items, lines, json }: Options): string[] {
+async function treeOf(file: string, { depth, items, lines, json }: Options): Promise<string[]> {
   let message = new Uint8Array(0);
   try {
     message = readFileSync(file === "-" ? 0 : file);
     const tree = readTree(message, { depth, items });
-    if (json) return [jsonText({ bytes: message.length, ...tree })];
+    const collections = await collectionsOf(message, depth, items);
+    if (json) return [jsonText({ bytes: message.length, ...tree, ...(collections.length > 0 && { collections }) })];
     const printed: string[] = [`${printable(file)}: ${message.length.toLocaleString("en-US")} bytes`];
-    for (const line of treeLines(tree)) {
+    for (const line of linesOf(tree, collections)) {
       if (printed.length < lines) printed.push(printable(line));
       else {
         printed.push(`… and more: --lines ${lines * 10}, or fewer --items`);
@@ -55,4 +59,23 @@ function treeOf(file: string, { depth, items, lines, json }: Options): string[] 
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     throw new Failure(`${file}: ${(error as Error).message}`);
   }
+}
+
+function* linesOf(tree: MessageTree, collections: readonly CollectionSummary[]): Generator<string> {
+  yield* treeLines(tree);
+  for (const collection of collections) yield* summaryLines(collection);
+}
+
+/** Decodes the message only if it has collections. @throws DecodeError if one of their first entries is damaged */
+async function collectionsOf(inband: Uint8Array, depth: number, items: number): Promise<CollectionSummary[]> {
+  if (!mentionsModule(inband, "collections")) return [];
+  let value: unknown;
+  try {
+    value = await decodeObject({ inband, buffers: [], references: [] });
+  } catch (error) {
+    // The tree is still of use, for example if the message contains code or has its buffers elsewhere.
+    if (!(error instanceof DecodeError)) throw error;
+    report(`warning: the entries of collections cannot be shown: ${error.message}`);
+  }
+  return summarizeCollections(value, depth, items);
 }

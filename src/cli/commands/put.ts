@@ -9,9 +9,11 @@ import { parseJsonLines } from "../../forms/parse-json.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
-import { command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
+import { command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION, UsageError } from "../shared/command.ts";
 import { optionOf, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
+import { readKeyedRecords } from "../shared/keyed-records.ts";
+import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
 
@@ -28,6 +30,8 @@ const KINDS = {
 type Kind = keyof typeof KINDS;
 
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
+  key?: string;
+  sorted?: true;
   replace?: true;
   pin?: true;
   pinName?: true;
@@ -43,9 +47,12 @@ export const put = command("put", {
     "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
     `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold ` +
     `become BigInts of up to ${MAX_JSON_DIGITS} digits. For other formats, such as Parquet, CSV or gzip, the ` +
-    "error message suggests a conversion command.",
+    "error message suggests a conversion command. With --key, the input is JSON Lines or a JSON array of objects, " +
+    "and is streamed into a SharedMap of these records. Each record needs a string or number in the field; of " +
+    "records with the same key, the last is kept. If no field has exactly that name, a.b means the field b of a.",
   examples: [
     "plasmid put photo photo.jpg --store main --create --pin",
+    "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
     "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
   ],
 })
@@ -55,20 +62,31 @@ export const put = command("put", {
   .argument("[file]");
 for (const [kind, about] of Object.entries(KINDS)) put.addOption(new Option(optionOf(kind as Kind), about));
 put
+  .option("--key <FIELD>", "the file has JSON records: put a SharedMap of them, keyed by this field")
+  .option("--sorted", "with --key: order the map by key, for range and prefix queries")
   .option("--replace", "rebind the name if it is already taken")
   .option("--pin", "keep the object until it is unpinned or removed")
   .option("--pin-name", "keep the object as long as the name is bound to it")
   .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
     const kind = formatOption(KINDS, options);
+    const { key, sorted = false } = options;
+    if (sorted && key === undefined) throw new UsageError("--sorted needs --key FIELD");
+    if (key !== undefined && kind !== undefined && kind !== "json" && kind !== "jsonLines")
+      throw new UsageError(`--key reads JSON Lines or a JSON array, so it cannot be combined with ${optionOf(kind)}`);
     const { store, isNew } = openTarget(options);
     using _ = store;
     const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
+    let warning: string | undefined;
     const putting = interruptible(() =>
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
         using _ = showProgress(name, () => ({ bytes: reader.position, of }));
-        if (kind === undefined) await putBytes(store, reader, of, putOptions);
+        if (key !== undefined) {
+          const records = await readKeyedRecords(reader, inputName(file), key, sorted);
+          await store.putAsync(records.map, putOptions);
+          warning = records.warning;
+        } else if (kind === undefined) await putBytes(store, reader, of, putOptions);
         else await store.putAsync(await parse(kind, await readAll(reader), file), putOptions);
       }),
     );
@@ -76,7 +94,12 @@ put
       if (isNew) destroyUnused(store, options);
       throw error;
     });
+    if (warning !== undefined) report(`warning: ${warning}`);
   });
+
+function inputName(file: string): string {
+  return file === "-" ? "the standard input" : file;
+}
 
 function openTarget(options: Options): { store: Store; isNew: boolean } {
   try {
@@ -144,7 +167,6 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unkno
       arrow: "valid Arrow",
       encoded: "a valid encoded value",
     };
-    const where = file === "-" ? "the standard input" : file;
-    throw new Failure(`${where} is not ${what[kind]}: ${reasonOf(error, explanation)}`, { cause: error });
+    throw new Failure(`${inputName(file)} is not ${what[kind]}: ${reasonOf(error, explanation)}`, { cause: error });
   }
 }

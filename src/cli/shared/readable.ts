@@ -11,6 +11,7 @@ import { printable, printableLines } from "./output.ts";
 const MAX_ROWS = 20;
 const MAX_ELEMENTS = 1000;
 const MAX_CELL_LENGTH = 1000;
+const MAX_LINE_LENGTH = 200;
 
 /** Formats a value as a tree or table, with terminal control characters escaped. */
 export function readable(value: unknown, depth: number): string {
@@ -19,12 +20,21 @@ export function readable(value: unknown, depth: number): string {
 
 function textOf(value: unknown, depth: number): string {
   if (typeof value === "string") return value;
-  if (isRows(value)) return objectsText(value);
+  return isRows(value) ? objectsText(value) : treeText(value, { depth });
+}
+
+/** Formats the beginning of a value on one line. Control characters are not escaped. */
+export function readableLine(value: unknown): string {
+  const text = treeText(value, { depth: 2, breakLength: Number.POSITIVE_INFINITY }).replace(/\n\s*/g, " ");
+  return text.length > MAX_LINE_LENGTH ? `${text.slice(0, MAX_LINE_LENGTH)}…` : text;
+}
+
+function treeText(value: unknown, options: InspectOptions): string {
   // Install the `inspect` hook on all objects, because tables and tensors can be nested anywhere in the value.
   Object.defineProperty(Object.prototype, inspect.custom, { value: inspectPart, configurable: true });
   try {
     // Use Node's `inspect`: Bun.inspect omits properties named "constructor", and prints -0 in typed arrays as 0.
-    return inspect(value, { depth, stylize } as InspectOptions);
+    return inspect(value, { ...options, stylize } as InspectOptions);
   } finally {
     Reflect.deleteProperty(Object.prototype, inspect.custom);
   }

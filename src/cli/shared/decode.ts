@@ -1,0 +1,24 @@
+import { Decoder } from "../../codec/index.ts";
+import { loadArrow } from "../../forms/arrow.ts";
+import type { EncodedValue } from "../../object/item.ts";
+
+/** Whether a message names a module of this package, or merely contains that text. */
+export function mentionsModule(message: Uint8Array, module: "arrow" | "collections"): boolean {
+  return Buffer.from(message.buffer, message.byteOffset, message.length).includes(`plasmid-store/${module}`);
+}
+
+/**
+ * Decodes an object without needing its classes or running its code. Arrays in the result are views into the store.
+ *
+ * @throws DecodeError
+ */
+export async function decodeObject({ inband, buffers, references }: EncodedValue): Promise<unknown> {
+  // Load Arrow only on demand: it dominates startup time, and few objects need it. Any entry of a collection might.
+  if (mentionsModule(inband, "arrow") || mentionsModule(inband, "collections")) await loadArrow();
+  const noLimit = Number.POSITIVE_INFINITY;
+  return new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit }).decode(
+    inband,
+    buffers,
+    references,
+  );
+}
