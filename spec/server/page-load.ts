@@ -1,6 +1,7 @@
 /** Fills a store for the page's test, and works on it until it is killed: it puts so much that the store spills and evicts. */
 import * as flechette from "@uwdata/flechette";
 import { useArrow } from "../../src/arrow/index.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { type ObjectRef, Store } from "../../src/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 
@@ -19,6 +20,8 @@ store.put(
 );
 const cities = { id: Int32Array.of(1, 2, 3), name: ["Lyon", "<b>Oslo</b>", "Quito"] };
 store.put(flechette.tableFromArrays(cities), { name: "tables/cities", pin: true });
+const products = Array.from({ length: 1000 }, (_, i) => [`<i>sku-${i}</i>`, { price: i, tags: ["new"] }] as const);
+store.put(SharedMap.from(products), { name: "catalog", pin: true });
 const part = store.put({ weights: new Float64Array(1000) }, { name: "models/part" });
 store.put(
   { title: "<img src=x onerror=alert(1)>", layers: [64, 64, 10], part, trained: new Date("2026-11-20T08:00:00Z") },

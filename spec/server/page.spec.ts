@@ -496,6 +496,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         objects: "tbody a",
         "object?name=features/image": ".histogram",
         "object?name=tables/cities": "td:text('Quito')",
+        "object?name=catalog": "b:text('<i>sku-0</i>')",
         "object?name=models/current": ".tree",
         processes: "td:text('page-load')",
         events: "td:text('seal')",

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { EncodeError } from "../../codec/index.ts";
+import { DecodeError, EncodeError } from "../../codec/index.ts";
 import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
 import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
@@ -147,6 +147,7 @@ function approximateJson(value: unknown): Body {
   try {
     return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MAX_PARTS, maxLength })) };
   } catch (error) {
+    if (error instanceof DecodeError) throw error;
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or read it with the library`);
   }
 }

@@ -21,6 +21,7 @@ const STATUS: Record<string, number> = {
   LINK: 401,
   LINK_VERSION: 400,
   NOT_FOUND: 404,
+  NO_KEY: 404,
   NO_STORE: 404,
   TIMED_OUT: 404,
   NAME_TAKEN: 409,

@@ -18,14 +18,17 @@ const MAX_LINES = 300;
 /** Builds a preview of bounded size, without running any code stored in the value. */
 export function previewOf({ inband, buffers, references }: EncodedValue): Preview {
   if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
-  let value: unknown;
   try {
-    value = decode(inband, { buffers, references, unknown: "keep", maxElements: MAX_ELEMENTS });
+    // Building the preview can fail too, because it decodes the first entries of collections.
+    return previewValue(decode(inband, { buffers, references, unknown: "keep", maxElements: MAX_ELEMENTS }));
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));
     return { kind: "message", reason: error.message, lines: lines.take(MAX_LINES).toArray() };
   }
+}
+
+function previewValue(value: unknown): Preview {
   if (isTable(value)) return previewTable(value);
   if (value instanceof Tensor) return previewArray(value.dtype, value);
   if (isNumeric(value)) return previewArray(value.constructor.name, new Tensor(value, [value.length]));

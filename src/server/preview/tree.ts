@@ -1,6 +1,8 @@
+import { formatBytes } from "../../base/size-text.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../forms/arrow.ts";
 import { Group, rowsOf } from "../../forms/cells.ts";
+import { type Collection, describeCollection, isCollection, lazyEntries } from "../../forms/collections.ts";
 import { Scalar } from "../../forms/scalars.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { textOf, truncate } from "./text.ts";
@@ -11,13 +13,20 @@ const MAX_CHILDREN = 100;
 /** Maximum nodes in the whole tree. */
 const MAX_NODES = 2000;
 const MAX_ROOT_TEXT_LENGTH = 10_000;
+/** Maximum bytes decoded from the entries of all collections in the tree. More would block the event loop. */
+const MAX_DECODED_BYTES = 2 ** 21;
 
 type Entry = readonly [key: string, value: unknown];
 
 interface Container {
   type: string;
   count: number;
-  entries(): Iterable<Entry>;
+  entries(budget: { bytes: number }): Generator<Entry>;
+}
+
+/** Stands in for an entry of a collection that exceeds the budget. */
+class Skipped {
+  constructor(readonly bytes: number) {}
 }
 
 /** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
@@ -28,6 +37,7 @@ export function treeOf(value: unknown): TreePart {
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
   let left = MAX_NODES;
+  const budget = { bytes: MAX_DECODED_BYTES };
   for (const { part, value } of queue) {
     const container = containerOf(value);
     if (container === undefined || container.count === 0) continue;
@@ -37,8 +47,7 @@ export function treeOf(value: unknown): TreePart {
     }
     seen.add(value);
     part.parts = [];
-    for (const [key, child] of container.entries()) {
-      if (part.parts.length === MAX_CHILDREN || left === 0) break;
+    for (const [key, child] of container.entries(budget).take(Math.min(MAX_CHILDREN, left))) {
       left--;
       const childPart = { key: truncate(key), ...partOf(child) };
       part.parts.push(childPart);
@@ -55,6 +64,7 @@ function partOf(value: unknown): TreePart {
   const container = containerOf(value);
   if (container !== undefined) return { type: container.type };
   if (value === null) return { type: "null" };
+  if (value instanceof Skipped) return { type: `${formatBytes(value.bytes)}, not shown` };
   if (value instanceof Scalar) return { type: "cell", text: value.text };
   if (typeof value === "object") return { type: value.constructor?.name ?? "object", text: textOf(value) };
   return typeof value === "string"
@@ -73,6 +83,10 @@ function containerOf(value: unknown): Container | undefined {
     return { type: `Map, ${value.size}`, count: value.size, entries: () => keyed(value) };
   }
   if (value instanceof Set) return { type: `Set, ${value.size}`, count: value.size, entries: () => numbered(value) };
+  if (isCollection(value)) {
+    const { type, size } = describeCollection(value);
+    return { type: `${type}, ${size}`, count: size, entries: budget => decoded(value, budget) };
+  }
   if (isTable(value)) {
     const { numRows } = value;
     return { type: `table, ${numRows}`, count: numRows, entries: () => members(rowsOf(value)) };
@@ -102,6 +116,14 @@ function* members({ length, at, names }: Group): Generator<Entry> {
 
 function* keyed(map: Map<unknown, unknown>): Generator<Entry> {
   for (const [key, value] of map) yield [textOf(key), value];
+}
+
+function* decoded(collection: Collection, budget: { bytes: number }): Generator<Entry> {
+  for (const { key, bytes, read } of lazyEntries(collection)) {
+    const fits = bytes <= budget.bytes;
+    if (fits) budget.bytes -= bytes;
+    yield [textOf(key), fits ? read() : new Skipped(bytes)];
+  }
 }
 
 function* ownEntries(value: object, keys: readonly string[]): Generator<Entry> {

@@ -23,15 +23,23 @@ const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", 
 
 /**
  * Returns the ETag of a response body. If the format's bytes can differ between releases or nodes, the tag ends with a
- * hash of the body. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes.
+ * hash of the body. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes. The tag of
+ * one entry also has a hash of its `key`.
  */
-export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBufferLike[]): string {
-  if (body.form !== undefined && FIXED_FORMS.has(body.form)) return formTag(ref, body.form);
+export function etagOf(
+  ref: ObjectRef,
+  body: Body,
+  buffers: readonly ArrayBufferLike[],
+  key: string | null = null,
+): string {
+  const entry = key === null ? "" : `-key${Bun.hash(key).toString(16)}`;
+  const prefix = `${idText(ref)}${entry}-${body.form ?? "nearest"}`;
+  if (body.form !== undefined && FIXED_FORMS.has(body.form)) return `"${prefix}"`;
   const stored = new Set(buffers);
   let hash = 0n;
   for (const piece of body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes)
     hash = Bun.hash(stored.has(piece.buffer) ? String(piece.length) : piece, hash);
-  return `"${idText(ref)}-${body.form ?? "nearest"}-${hash.toString(16)}"`;
+  return `"${prefix}-${hash.toString(16)}"`;
 }
 
 /** Returns the ETag checks for a request that modifies an object. The object's ETag in any format matches. */

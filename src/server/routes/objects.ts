@@ -34,13 +34,19 @@ function targetOf({ path, query }: ServerCall): string {
   return name;
 }
 
+/** Like `targetOf`, for a request that modifies. Ignoring `?key` would free or replace all entries instead of one. */
+function wholeTargetOf(call: ServerCall): string {
+  if (!call.query.has("key")) return targetOf(call);
+  throw badRequest("only GET and HEAD accept ?key: objects are immutable, so replace or free the whole object");
+}
+
 /**
  * Checks preconditions and returns the name or ref of the object to modify. A conditional request gets the ref, because
  * the name could be rebound after the check.
  * @throws HttpError
  */
 function checkedTargetOf(call: ServerCall, store: Store): string {
-  const text = targetOf(call);
+  const text = wholeTargetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
   // If the ref's object is missing, skip the preconditions, so that the request fails with the usual error. In a
@@ -89,7 +95,7 @@ async function write(call: ServerCall): Promise<void> {
   const { request, response, context, query } = call;
   checkContent(request);
   const store = context.stores.get(call.path.store!);
-  const name = targetOf(call);
+  const name = wholeTargetOf(call);
   const onlyNew = isCreateOnly(request);
   const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
   const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
@@ -174,6 +180,7 @@ const GET = {
     200: "the value; each form has its own ETag",
     206: "the requested range",
     304: "If-None-Match matches the ETag",
+    404: "the object does not exist, or it has no entry for `key` (ERR_PLASMID_NO_KEY)",
     406: "the value is not available in an accepted format",
     412: "If-Match is not met",
     416: "the range is not satisfiable",
@@ -182,6 +189,12 @@ const GET = {
 } as const;
 
 const WAIT = { name: "wait", about: "how long to wait for the object, such as 5s" } as const;
+
+const KEY = {
+  name: "key",
+  about:
+    "return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. 17 finds the string, or else the number or BigInt",
+} as const;
 
 const PUT = {
   method: "PUT",
@@ -284,6 +297,7 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
       { name: "limit", about: "objects per page, at most 10,000 (default 100)", type: "integer" },
       { name: "cursor", about: "the cursor returned with the previous page" },
       NAME,
+      KEY,
       WAIT,
     ],
     headers: GET.headers,
@@ -293,6 +307,6 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
   },
   // Must precede the `{name}` routes, so that "pin" in .../objects/pin?name=NAME is not taken for an object name.
   ...routesFor(OBJECTS_PATH),
-  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [WAIT] },
+  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [KEY, WAIT] },
   ...routesFor(`${OBJECTS_PATH}/{name}`),
 ];

@@ -1,0 +1,111 @@
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { decode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
+import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { Store } from "../../src/index.ts";
+import { fromNpy } from "../../src/tensor/index.ts";
+import { damaged, MARK } from "../forms/damaged-collection.ts";
+import { TestServer } from "./client.ts";
+
+let server: TestServer;
+let store: Store;
+const JSON_ONLY = { accept: "application/json" };
+const put = (name: string, value: unknown) => store.put(value, { name, pin: true, replace: true });
+const get = (path: string, headers = {}, method = "GET") =>
+  server.fetch(`/v1/stores/main/objects${path}`, { headers, method });
+const failure = async (response: Response) => [response.status, JSON.parse(await response.text()).error.code];
+const preview = async (name: string) =>
+  JSON.parse(await (await server.fetch(`/v1/stores/main/preview?name=${name}`)).text()).value;
+
+beforeAll(async () => {
+  server = await TestServer.start();
+  store = Store.open("main", { directory: server.directory });
+  const entries = Array.from(
+    { length: 5000 },
+    (_, i) => [`sku-${i}`, { price: i, note: i === 100 ? MARK : null }] as const,
+  );
+  put(
+    "catalog",
+    damaged(SharedMap.from<string | number, unknown>([...entries, [17, "number"], ["a b&/", "odd"], ["", "empty"]])),
+  );
+});
+
+afterAll(async () => {
+  store.close();
+  await server[Symbol.asyncDispose]();
+});
+
+test("?key returns one entry, and decodes no other", async () => {
+  expect(await (await get("/catalog?key=sku-17")).json()).toEqual({ price: 17, note: null });
+  expect(await (await get("?name=catalog&key=17")).text()).toBe("number");
+  expect(await (await get("/catalog?key=a+b%26%2F")).text()).toBe("odd");
+  expect(await (await get("/catalog?key=")).text()).toBe("empty");
+  const encoded = await get("/catalog?key=sku-1", { accept: "application/x-plasmid" });
+  expect(decode(await encoded.bytes())).toEqual({ price: 1, note: null });
+  expect(await failure(await get("/catalog?key=none", { "if-none-match": "*" }))).toEqual([404, "ERR_PLASMID_NO_KEY"]);
+  expect(await failure(await get("/none?key=sku-1"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
+  put("text", "x".repeat(200_000));
+  expect(await failure(await get("/text?key=bytes"))).toEqual([400, "ERR_PLASMID_INVALID"]);
+  expect(store.objects().find(({ name }) => name === "catalog")!.leases).toBe(0);
+});
+
+test("a damaged entry is a decode error", async () => {
+  for (const path of ["/catalog?key=sku-100", "/catalog"])
+    expect(await failure(await get(path, JSON_ONLY))).toEqual([400, "ERR_PLASMID_DECODE"]);
+});
+
+test.each([10, 200_000])("entries of %i elements have their own ETags, bodies and ranges", async length => {
+  const arrays = { a: new Float64Array(length).fill(1), b: new Float64Array(length).fill(2) };
+  put("arrays", SharedMap.from(arrays));
+  const npy = { accept: "application/x-npy" };
+  // The first response is still in progress when the second one starts.
+  const [a, b] = [await get("/arrays?key=a", npy), await get("/arrays?key=b", npy)];
+  expect([fromNpy(await a.bytes()).data, fromNpy(await b.bytes()).data]).toEqual([arrays.a, arrays.b]);
+  const etag = a.headers.get("etag");
+  const head = await get("/arrays?key=a", npy, "HEAD");
+  expect([head.headers.get("etag"), Number(head.headers.get("content-length"))]).toEqual([etag, 128 + 8 * length]);
+  const statusOf = async (path: string, headers: object) => (await get(path, headers, "HEAD")).status;
+  expect(await statusOf("/arrays?key=a", { ...npy, "if-none-match": etag })).toBe(304);
+  expect(await statusOf("/arrays?key=b", { ...npy, "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?key=a", { "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays", { "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?key=b", { "if-match": etag })).toBe(200);
+  const range = await get("/arrays?key=b", { range: "bytes=8-15" });
+  expect([range.status, ...new Float64Array(await range.arrayBuffer())]).toEqual([206, 2]);
+  put("arrays", SharedMap.from(arrays));
+  expect(await statusOf("/arrays?key=a", { ...npy, "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?key=a", { "if-match": etag })).toBe(412);
+});
+
+test("a request that modifies refuses ?key, and leaves the object alone", async () => {
+  expect(await failure(await get("/catalog?key=sku-1", {}, "DELETE"))).toEqual([400, "ERR_PLASMID_INVALID"]);
+  const replaced = await server.fetch("/v1/stores/main/objects/catalog?key=a&replace", { method: "PUT", body: "x" });
+  expect(await failure(replaced)).toEqual([400, "ERR_PLASMID_INVALID"]);
+  expect(store.peek<SharedMap>("catalog")!.size).toBe(5003);
+});
+
+test("a whole collection is sent as a Map, Set or Array is, and can be put back", async () => {
+  const name = new OpaqueName("Unknown", null);
+  put("whole", { map: SharedMap.from({ a: new OpaqueValue(41, name, [null, name]) }), set: SharedSet.from([1]) });
+  const json = { map: { a: { class: "Unknown", value: {} } }, set: [1] };
+  expect(await (await get("/whole", JSON_ONLY)).json()).toEqual(json);
+  const message = await get("/whole");
+  const headers = { "content-type": message.headers.get("content-type")! };
+  await server.fetch("/v1/stores/main/objects/copy?pin", { method: "PUT", body: await message.bytes(), headers });
+  expect(await (await get("/copy", JSON_ONLY)).json()).toEqual(json);
+  expect((await preview("copy")).root.parts[0].parts).toMatchObject([{ key: "a", type: "Unknown, unknown class" }]);
+  put("list", SharedList.from([{ a: 1 }]));
+  expect(await (await get("/list")).json()).toEqual([{ a: 1 }]);
+});
+
+test("a preview decodes only the entries that it shows", async () => {
+  const { root } = await preview("catalog");
+  expect(root).toMatchObject({ type: "SharedMap, 5003", more: 4903 });
+  expect(root.parts[1]).toMatchObject({ key: "sku-1", parts: [{ key: "price", text: "1" }, { key: "note" }] });
+  put("mixed", [SharedSet.from(["b", "a"], { sorted: true }), SharedList.from(["x".repeat(3 * 2 ** 20), 5])]);
+  expect((await preview("mixed")).root.parts).toMatchObject([
+    { type: "sorted SharedSet, 2", parts: [{ text: "a" }, { text: "b" }] },
+    { type: "SharedList, 2", parts: [{ key: "0", type: "3.0 MiB, not shown" }, { text: "5" }] },
+  ]);
+  put("damaged", damaged(SharedList.from([MARK])));
+  expect(await preview("damaged")).toMatchObject({ kind: "message", reason: expect.stringContaining("is damaged") });
+});
