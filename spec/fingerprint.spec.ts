@@ -29,8 +29,8 @@ test("every field of every struct in a segment is in the fingerprint", () => {
     ),
   );
   const all = [...structs(read("segment/layout.h")), ...structs(read("base/heap_records.h")).entries()];
-  // The input of a heap rebuild is on the stack, and not in the segment.
-  const shared = all.filter(([name]) => name !== "pm_used");
+  // The input of a heap rebuild is on the stack, and the annex is in what older releases treat as padding.
+  const shared = all.filter(([name]) => name !== "pm_used" && name !== "pm_annex");
   expect(shared.length).toBeGreaterThan(9);
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(shared));
   expect(read("segment/fingerprint.c").match(/FOLD\(of_/g)).toHaveLength(shared.length);

@@ -21,6 +21,8 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	r = pm_locate_sealed(client, slot, id, &found);
 	if (r == 0 && client->spill == NULL)
 		pm_weak_pins_end_of(client, found);
+	/* A transient object ends with its last weak pin. */
+	bool is_gone = r == 0 && !pm_state_sealed(pm_state_of(pm_entry_at(client, found)));
 	bool is_evictable = r == 0 && pm_evictable(pm_entry_at(client, found));
 	bool is_copy = r == 0 && !is_evictable && pm_state_of(pm_entry_at(client, found)) == PLASMID_SEALED &&
 	               !pm_leased(client, found) && pm_promise_is_copy(client, found);
@@ -29,7 +31,7 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	if (is_copy)
 		pm_promise_reset(client, found);
 	pm_exit_call(store);
-	if (r != 0 || is_evictable || is_copy)
+	if (r != 0 || is_gone || is_evictable || is_copy)
 		return r;
 	if (client->spill == NULL)
 		return pm_fail(PLASMID_E_INVALID, "the object is still referenced, and the store has no spill directory");

@@ -20,7 +20,7 @@
 #include "platform/futex.h"
 #include "object/space/quota.h"
 #include "recovery/reap.h"
-#include "object/space/space.h"
+#include "object/space/free_pages.h"
 #include "object/table/object_table.h"
 #include "object/holders/token.h"
 #include "spill/file_table.h"
@@ -77,7 +77,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	pm_held_objects(client, &leases, &handles);
 	*stats = (plasmid_stats){
 			.capacity = pm_capacity(client),
-			.committed = (uint64_t)super->committed * PM_GRANULE,
+			.committed = (uint64_t)(super->committed - pm_hole_granules(client, 0, super->committed)) * PM_GRANULE,
 			.used = (uint64_t)super->heap.used * PM_GRANULE,
 			.largest = (uint64_t)largest(client) * PM_GRANULE,
 			.metadata = metadata_bytes(client),
@@ -172,16 +172,17 @@ PLASMID_API int32_t plasmid_verify(plasmid_store *store) {
 }
 
 PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store) {
-	int64_t released = 0, some;
-	do {
+	uint64_t released = 0;
+	for (;;) {
 		int32_t r = pm_enter_call(store);
 		if (r != 0)
 			return r;
-		some = pm_space_trim(store->client);
-		released += some > 0 ? some : 0;
+		r = pm_free_pages_return(store->client, false, &released);
 		pm_exit_call(store);
-	} while (some > 0);
-	return some < 0 ? some : released;
+		if (r <= 0)
+			return r < 0 ? r : (int64_t)released;
+		pm_lock_await_handoff(store->client);
+	}
 }
 
 PLASMID_API int32_t plasmid_trim(plasmid_store *store) {

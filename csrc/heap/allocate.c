@@ -108,6 +108,21 @@ uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32
 	return take_from_top(heap, nodes, size, align);
 }
 
+uint32_t pm_heap_allocate_at(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t start, uint32_t size) {
+	uint32_t lead = start - nodes[node].start;
+	PM_VERIFY(is_free(nodes, node) && start >= nodes[node].start && (uint64_t)lead + size <= nodes[node].size);
+	if (node != TOP)
+		free_remove(heap, nodes, node);
+	if (lead)
+		free_insert(heap, nodes, split_front(heap, nodes, node, lead));
+	if (node != TOP && nodes[node].size == size)
+		return mark_used(heap, nodes, node);
+	uint32_t used = split_front(heap, nodes, node, size);
+	if (node != TOP)
+		free_insert(heap, nodes, node);
+	return mark_used(heap, nodes, used);
+}
+
 void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	PM_VERIFY(heap->node_high <= heap->node_reserved);
 	PM_VERIFY(node > TOP && node < heap->node_high && nodes[node].link[KIND] == IS_USED);

@@ -59,6 +59,10 @@ void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved);
  * spare slots. */
 uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32_t align);
 
+/* Allocates the granules [start, start + size) from the free extent `node`, which must contain them. Returns the new
+ * node. The node table must have two spare slots. */
+uint32_t pm_heap_allocate_at(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t start, uint32_t size);
+
 /* Frees a used extent and merges it with its free neighbours. */
 void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
@@ -80,6 +84,10 @@ uint32_t pm_heap_top(const pm_extent *nodes);
 
 /* Returns the size of the largest free extent in granules. Space that the heap could gain by growing does not count. */
 uint32_t pm_heap_largest(const pm_heap *heap, const pm_extent *nodes);
+
+/* Iterates over the free extents that may hold `size` granules: those in the tree bins by size, then the designated
+ * victim, then the top. Returns the extent after `node`, the first if `node` is 0, and 0 at the end. */
+uint32_t pm_heap_next_free(const pm_heap *heap, const pm_extent *nodes, uint32_t node, uint32_t size);
 
 /* Rebuilds the heap from the used extents, which must be sorted by start and disjoint. The previous contents of `heap`
  * and `nodes` are ignored. Returns `count` on success. On failure it modifies nothing but used[].node, and returns:

@@ -45,6 +45,26 @@ uint32_t pm_heap_top(const pm_extent *nodes) {
 	return nodes[TOP].size;
 }
 
+/* Returns the extent that follows `node` in the tree bins, or the first that may hold `size` granules, or 0. */
+static uint32_t next_in_trees(const pm_heap *heap, const pm_extent *nodes, uint32_t node, uint32_t size) {
+	if (node != 0 && nodes[node].link[NEXT] != 0)
+		return valid_node(heap, nodes[node].link[NEXT]);
+	uint64_t key = node != 0 ? key_of(&nodes[node]) + 1 : 2 * (uint64_t)size / MIN_KEY * MIN_KEY;
+	return key > MAX_KEY ? 0 : pm_trie_at_least(heap, nodes, key < MIN_KEY ? MIN_KEY : key);
+}
+
+uint32_t pm_heap_next_free(const pm_heap *heap, const pm_extent *nodes, uint32_t node, uint32_t size) {
+	if (node == TOP)
+		return 0;
+	uint32_t next = node != 0 && node == heap->dv ? TOP : next_in_trees(heap, nodes, node, size);
+	if (next == 0)
+		next = heap->dv != 0 ? valid_node(heap, heap->dv) : TOP;
+	/* Callers discard the extent's pages, so its bounds must be right. */
+	PM_VERIFY(is_free(nodes, next));
+	verify_neighbours(heap, nodes, next);
+	return next;
+}
+
 uint32_t pm_heap_largest(const pm_heap *heap, const pm_extent *nodes) {
 	uint32_t largest = nodes[TOP].size, node;
 	if (heap->dv && nodes[valid_node(heap, heap->dv)].size > largest)

@@ -220,12 +220,13 @@ typedef struct plasmid_span {
 } plasmid_span;
 
 enum plasmid_item_flag {
-	PLASMID_ITEM_REPLACE = 1,  /* atomically rebind the name when the object is sealed */
-	PLASMID_ITEM_PIN = 2,      /* seal the object with one pin */
-	PLASMID_ITEM_ZERO = 4,     /* fill the reserved buffers (those with address 0) with zeros */
-	PLASMID_ITEM_PIN_NAME = 8, /* pin the object for as long as its name is bound to it */
-	PLASMID_ITEM_REMOTE = 16,  /* plasmid_create only: fulfils the promised object `ref`; takes no name */
-	PLASMID_ITEM_RAW = 32      /* plasmid_create only: the caller writes the payload itself */
+	PLASMID_ITEM_REPLACE = 1,   /* atomically rebind the name when the object is sealed */
+	PLASMID_ITEM_PIN = 2,       /* seal the object with one pin */
+	PLASMID_ITEM_ZERO = 4,      /* fill the reserved buffers (those with address 0) with zeros */
+	PLASMID_ITEM_PIN_NAME = 8,  /* pin the object for as long as its name is bound to it */
+	PLASMID_ITEM_REMOTE = 16,   /* plasmid_create only: fulfils the promised object `ref`; takes no name */
+	PLASMID_ITEM_RAW = 32,      /* plasmid_create only: the caller writes the payload itself */
+	PLASMID_ITEM_TRANSIENT = 64 /* remove the unnamed object once nothing retains it, instead of making it evictable */
 };
 
 /* Describes an object to create. Addresses are in this process. */
@@ -635,7 +636,8 @@ enum plasmid_event {
 	PLASMID_EVENT_WAKE = 1,    /* an awaited object or event may be available */
 	PLASMID_EVENT_COLLECT = 2, /* another process needs space: call plasmid_collection_asked */
 	PLASMID_EVENT_DESTROYED = 4,
-	PLASMID_EVENT_STRAY = 8 /* a view was written to: plasmid_next_write_fault returns the object */
+	PLASMID_EVENT_STRAY = 8,       /* a view was written to: plasmid_next_write_fault returns the object */
+	PLASMID_EVENT_COLLECTABLE = 16 /* plasmid_collectable_changes has changed */
 };
 
 /* Returns the events since the last call, as bits of enum plasmid_event. */
@@ -672,6 +674,19 @@ PLASMID_API int32_t plasmid_others(plasmid_store *store);
 /* Polls for a garbage collection request, for threads that do not return to their event loop. Returns 1, once per
  * request, if this thread should collect garbage and then call plasmid_drain; else 0. Lock-free. */
 PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store);
+
+/* Returns the size in KiB of the collectable objects that this process holds or, if `own` is 0, that others hold.
+ * An object of at least 4 KiB is collectable if only leases and handles keep its bytes, and it is freed, replaced under
+ * its name, or otherwise transient. Lock-free, but scans the object table. */
+PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t own);
+
+/* Returns a counter that changes whenever an object may have become collectable. Lock-free. */
+PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
+
+/* Returns 1 if `bytes` fit into free space that already has memory. Otherwise has pending PLASMID_EVENT_COLLECTABLE
+ * events sent to the other processes now, blocks until space may have been freed or `timeout_ms` is over, and returns
+ * 0. */
+PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes, uint32_t timeout_ms);
 
 /* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
  * Fails with TIMED_OUT after `timeout_ms`, by which time dead clients have been reaped. */
@@ -934,7 +949,7 @@ PLASMID_API int32_t plasmid_node(plasmid_store *store, uint64_t *node);
  * and this store has no server that can fetch it. */
 PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, uint32_t count);
 
-/* Promises a new object that a local process will create. Returns a handle's token and sets exchange.ref. Errors: as
+/* Promises a new object that a local process will create. Like PLASMID_ITEM_TRANSIENT, it is never evictable. Returns a handle's token and sets exchange.ref. Errors: as
  * for plasmid_promise. */
 PLASMID_API int32_t plasmid_promise_new(plasmid_store *store);
 
@@ -1227,7 +1242,8 @@ typedef struct plasmid_payload_check {
 PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repairs, plasmid_payload_check *check,
                                            plasmid_object_row *rows, uint32_t limit);
 
-/* Releases free pages at the end of the heap to the operating system. Returns the amount in MiB. */
+/* Returns the heap's free pages to the operating system now, as happens automatically once they have been unused for 5
+ * to 10 seconds. Returns the amount in MiB. */
 PLASMID_API int32_t plasmid_trim(plasmid_store *store);
 
 /* Like plasmid_trim, but returns bytes. */

@@ -120,6 +120,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
+		record->fills_holes = client->epoch;
 		record->mapped = (uint32_t)(client->size.heap_mapped / PM_GRANULE);
 		pm_store_relaxed(&record->preallocated, 0);
 		pm_store_relaxed(&record->notifying, 0);

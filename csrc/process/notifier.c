@@ -14,7 +14,8 @@
 #include "platform/thread.h"
 #include "recovery/reap.h"
 #include "segment/registry.h"
-#include "object/space/space.h"
+#include "object/space/free_pages.h"
+#include "process/housekeeping.h"
 #include "spill/io_thread.h"
 #include "segment/write_fault.h"
 #include "object/holders/token.h"
@@ -50,6 +51,15 @@ static bool seems_idle(const pm_client *client) {
 	return idle;
 }
 
+/* Returns PLASMID_EVENT_COLLECTABLE if this process may hold new collectable objects, else 0. */
+static uint32_t collectable_event(pm_client *client) {
+	uint32_t changes = pm_load(&pm_annex_of(client)->collectable_changes);
+	if (changes == client->notifier.collectable_changes || pm_load_relaxed(&client->tokens.live) == 0)
+		return 0;
+	client->notifier.collectable_changes = changes;
+	return PLASMID_EVENT_COLLECTABLE;
+}
+
 /* Delivers pending events to this process's event loops. The caller passes `woken` = true if an object that a loop is
  * waiting for may have arrived. */
 static void notify_stores(pm_client *client, bool woken) {
@@ -59,9 +69,10 @@ static void notify_stores(pm_client *client, bool woken) {
 	bool collect_requested = collect != record->collect && !pm_reaped_alive(client);
 	if (collect_requested)
 		record->collect = collect;
+	uint32_t common = (collect_requested ? PLASMID_EVENT_COLLECT : 0) | collectable_event(client);
 	pm_mutex_lock(&pm_registry_mutex);
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
-		uint32_t events = collect_requested ? PLASMID_EVENT_COLLECT : 0;
+		uint32_t events = common;
 		/* Set the WAKE event before clearing `armed` (the loop's waiting flag). In the other order, the event loop could
 		 * see neither and conclude that no wake-up is coming. */
 		if (woken && pm_load(&store->armed) != 0) {
@@ -159,7 +170,7 @@ static bool prefault_step(pm_client *client, range *ahead) {
 		return false;
 	}
 	if (pm_load(&client->super->committed) < to / PM_GRANULE)
-		pm_space_punch(client, from, to);
+		pm_free_pages_punch(client, from, to);
 	return ahead->from < ahead->to;
 }
 
@@ -213,6 +224,7 @@ static void *run(void *argument) {
 			pm_futex_wait(&client->notifier_wakes, notifier_wakes, LINGER_NS);
 			continue;
 		}
+		pm_housekeeping_when_due(client);
 		if (compact(client, &compaction_since))
 			sleep_ns = sleep_ns < COMPACT_DELAY_NS ? sleep_ns : COMPACT_DELAY_NS;
 		if (pm_futex_wait(notifier_seq, seen, sleep_ns) != 0 && loop_waiting && seems_idle(client))
@@ -225,6 +237,7 @@ int32_t pm_notifier_start(pm_client *client) {
 	/* Reset the wake-up counter before starting the thread. If the thread reset it, a wake-up sent before the thread
 	 * first runs would be lost. */
 	pm_store(&client->records[client->slot].wake_seq, 0);
+	client->notifier.first_sweep_ms = pm_monotonic_ms() + PM_SWEEP_INTERVAL_MS;
 	if (pm_thread_start(&client->notifier.thread, "plasmid", run, client) != 0)
 		return pm_fail_errno("starting the notifier thread");
 	client->notifier.running = true;

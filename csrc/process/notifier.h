@@ -1,7 +1,7 @@
 /* notifier.h - the notifier thread. A process has one per segment.
  *
  * It sleeps on `notifier_seq` in its client record. When woken, it notifies waiting event loops through their wake
- * sockets and drains released tokens. While there are waiters it also checks for dead clients. It detaches from the
+ * sockets and drains released tokens. While there are waiters it also checks for dead clients. It runs the housekeeping, and detaches from the
  * segment once no store is open and the last lease is released. */
 #ifndef PM_PROCESS_NOTIFIER_H
 #define PM_PROCESS_NOTIFIER_H

@@ -524,10 +524,12 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 			pm_promise_relink(client, slot);
 	}
 	rebuild_evictable(client, order);
-	/* Free spilled and promised objects that are no longer referenced, because a dead client held their last handle. */
+	/* Remove the spilled, promised and transient objects that are no longer referenced, because a dead client held their
+	 * last handle or had just taken their name. */
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
-		uint32_t state = pm_state_of(pm_entry_at(client, slot));
-		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED)
+		const pm_entry *entry = pm_entry_at(client, slot);
+		uint32_t state = pm_state_of(entry);
+		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED || (state == PLASMID_SEALED && pm_entry_transient(entry)))
 			pm_update_retention(client, slot);
 	}
 	PM_FAILPOINT("rebuild:done");

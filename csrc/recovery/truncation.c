@@ -1,6 +1,7 @@
 #include "recovery/truncation.h"
 
 #include "segment/capacity.h"
+#include "segment/chunk_map.h"
 #include "segment/copy_on_write.h"
 #include "segment/descriptors.h"
 #include "segment/lock.h"
@@ -39,15 +40,15 @@ static bool wait_for_release(const pm_client *client) {
 	return false;
 }
 
-/* Handles a lock-free read of a page that was freed when the heap shrank, by mapping zeros over the page. Returns false
+/* Handles a lock-free read of a page that was returned to the system, by mapping zeros over the page. Returns false
  * if it mapped nothing. This never hides an object that another thread is leasing at the same time: either that thread
- * waits for `hole_faults` to reach 0, or the object's pages were committed before this function read `committed`. */
+ * waits for `hole_faults` to reach 0, or the object's pages were reserved before this function checked them. */
 static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_client *client = mapping->client;
 	pm_store(&client->truncation.hole_seen, 1);
 	pm_add(&client->truncation.hole_faults, 1);
 	pm_fence_after_update();
-	bool hole = at - mapping->at >= (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
+	bool hole = pm_granule_missing(client, (uint32_t)((at - mapping->at) / PM_GRANULE));
 	uintptr_t page = (mapping->address + (at - mapping->at)) & ~(uintptr_t)(pm_page_bytes() - 1);
 	if (hole)
 		hole = pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_READ) == 0;

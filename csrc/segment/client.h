@@ -112,6 +112,7 @@ typedef struct pm_client_shortage {
 	uint32_t wanted;     /* requested size in granules, or PM_WANTED_SLOT if the object table was full */
 	uint32_t usable;     /* heap granules usable for that allocation; below the capacity if the file system is full */
 	uint64_t file_bytes; /* size of the last spill file requested */
+	uint32_t hole_from, hole_to; /* the granules that it would have taken, if some had not been in a hole */
 } pm_client_shortage;
 
 /* The segment's file and this client's descriptors; see segment/descriptors.h. */
@@ -194,6 +195,8 @@ typedef struct pm_client_notifier {
 	void (*end_late)(struct pm_client *client);
 	uint32_t compaction_requested; /* the thread should check whether spill files need compacting */
 	uint32_t stop;
+	uint32_t collectable_changes; /* the value of annex.collectable_changes that the event loops were last told of */
+	uint64_t first_sweep_ms;      /* monotonic time before which the thread does no housekeeping */
 	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
 } pm_client_notifier;
 
@@ -365,6 +368,9 @@ struct plasmid_store {
 	pm_put_condition condition; /* applies to the next plasmid_put_many or plasmid_seal */
 };
 
+static inline pm_annex *pm_annex_of(const pm_client *client) {
+	return (pm_annex *)(client->super + 1);
+}
 static inline pm_entry *pm_entry_at(const pm_client *client, uint32_t slot) {
 	return &client->entries[slot];
 }

@@ -35,6 +35,13 @@ static inline bool pm_entry_pinned(const pm_entry *entry) {
 	return entry->pins != 0 || entry->pin_records != 0 || pm_entry_pinned_by_name(entry);
 }
 
+/* Returns true if a sealed object is removed as soon as nothing retains it, instead of becoming evictable. That applies
+ * to an object that has lost its name to another, to one that was promised locally, and to PLASMID_ITEM_TRANSIENT. The
+ * mark is `name_order` rather than a flag, because release c123aaf0 resets that field when it reuses a slot. */
+static inline bool pm_entry_transient(const pm_entry *entry) {
+	return entry->name_order != 0 && entry->name_bytes == 0;
+}
+
 /* Returns true if refs, pins and containers can retain the object. That includes promised objects whose bytes have
  * not arrived. Requires the lock. */
 static inline bool pm_entry_retainable(const pm_entry *entry) {

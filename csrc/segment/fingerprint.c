@@ -69,7 +69,7 @@ static const fact of_client_record[] = {
 	ALL, F(epoch), F(state), F(pid), F(file), F(opened_ms), F(charge), F(quota), F(oldest), F(subscriptions),
 	F(waiting), F(pad), F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
-	F(mapped), F(tail)
+	F(mapped), F(tail), ADDED(fills_holes)
 };
 #undef T
 

@@ -1,6 +1,7 @@
 /* layout.h - all data of a segment except the payload.
  *
  *   0                superblock: identity of the file, the lock, shared words, the heads of all derived structures
+ *                    pm_annex, in the rest of the superblock's last page
  *   clients_at       pm_client_record[max_clients]
  *   waits_at         one bit per client in each of PM_WAIT_ROWS buckets: by hash, for events, for requests
  *   names_at         u32[max_objects]: heads of the name chains            \
@@ -110,7 +111,10 @@ typedef struct pm_client_record {
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
 	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the last plasmid_woken */
 	uint32_t mapped;         /* heap granules that the client has mapped; see segment/capacity.h */
-	uint8_t tail[40];        /* zeroed; reserved for future fields */
+	union {
+		uint8_t tail[40];     /* zeroed; reserved for future fields */
+		uint32_t fills_holes; /* equals `epoch` unless the client is of release c123aaf0; see segment/chunk_map.h */
+	};
 } pm_client_record;
 
 enum pm_serves {
@@ -130,7 +134,7 @@ enum pm_client_state {
  *   word   [ version:32 | creator slot + 1 : 16 | reservation : 8 | state : 8 ]   one atomic write changes the state
  *
  *   (absent) --create--> CREATED --seal--> SEALED --free--> FREED --last lease and handle--> (absent)
- *                           |                 \--evict (nothing refers to it)--------------> (absent)
+ *                           |                 \--nothing refers to it: evicted, or transient--> (absent)
  *                           \--abort, or its creator died--> GONE (while a handle exists) --last handle--> (absent)
  *
  *   SEALED <--spill, restore--> SPILLED --free, or nothing keeps it--> as from SEALED
@@ -173,8 +177,10 @@ typedef struct pm_entry {
 	uint32_t linked;     /* how many of its references have been added to their targets' `contained` counts */
 	uint32_t check;      /* checksums of the immutable fields, written before SEALED: see segment/entry.h */
 	uint32_t creator_epoch;
-	uint64_t name_order; /* if two SEALED objects have the same name, the greater value wins */
-	uint64_t stamp;      /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
+	/* If two SEALED objects have the same name, the greater value wins. Also set in transient objects, which have no
+	 * name; see pm_entry_transient. */
+	uint64_t name_order;
+	uint64_t stamp; /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
 	uint32_t pins;
 	uint16_t name_bytes;    /* length of the name, which is stored after the refs; 0: no name, or name removed */
 	uint16_t name_capacity; /* length of the name at creation; never changes */
@@ -449,6 +455,18 @@ typedef struct pm_superblock {
 	pm_queue queue;
 } pm_superblock;
 
+#define PM_CHUNKS 3072u /* see segment/chunk_map.h */
+
+/* Follows the superblock. In release c123aaf0 these bytes were padding, so they are not part of the fingerprint. Zeros
+ * are a valid state, and a wrong value never damages an object. */
+typedef struct pm_annex {
+	uint32_t has_marks; /* 0 if no chunk is idle or a hole, so that allocations need not check */
+	uint32_t swept_ms;  /* monotonic time of the last sweep; see process/housekeeping.h */
+	uint64_t idle[PM_CHUNKS / 64], holes[PM_CHUNKS / 64];
+	uint32_t collectable_changes; /* see object/holders/collectable.h */
+} pm_annex;
+
+_Static_assert(sizeof(pm_superblock) % PM_PAGE + sizeof(pm_annex) <= PM_PAGE, "the annex fits into the padding");
 _Static_assert(sizeof(pm_plan) == 272, "plan");
 _Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");

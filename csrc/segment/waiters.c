@@ -79,6 +79,16 @@ void pm_wake_all(pm_client *client) {
 			wake_client(client, i, true);
 }
 
+void pm_wake_notifiers(pm_client *client) {
+	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
+		pm_client_record *record = &client->records[i];
+		if (i == client->slot || pm_load(&record->state) != PM_CLIENT_ACTIVE)
+			continue;
+		pm_add(&record->notifier_seq, 1);
+		pm_futex_wake(&record->notifier_seq, 1);
+	}
+}
+
 void pm_notify(pm_client *client, uint32_t hash) {
 	client->pending_wakeups.buckets |= 1ull << hash % PM_WAIT_BUCKETS;
 }

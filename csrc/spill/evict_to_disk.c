@@ -64,8 +64,8 @@ static void end_pass(pm_client *client) {
 /* Copies the object's references and name (its trailer) to a new extent, because they stay in memory when the payload
  * is spilled. Returns that extent's node, or 0 if the heap is full. */
 static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granules) {
-	uint32_t node = pm_heap_allocate(&client->super->heap, client->nodes, granules, 1);
-	if (node == 0 || node == PM_HEAP_NEEDS_NODES)
+	uint32_t node = pm_space_try_extent(client, granules);
+	if (node == 0)
 		return 0;
 	uint64_t at = pm_references_at(entry->bytes);
 	memcpy(client->heap_writable + (uint64_t)client->nodes[node].start * PM_GRANULE + at % PM_GRANULE,

@@ -5,8 +5,11 @@
  * Only debug builds have failpoints. Other builds report the test as skipped. */
 #include <errno.h>
 #include <signal.h>
+#include <sys/stat.h>
 
 #include "promised.h"
+
+#include "segment/client.h"
 
 #define SEALED 40
 
@@ -17,7 +20,7 @@ static const char *const OPERATIONS[] = {
 		"destroy:published",   "segment:initialized", "preallocate:filled", "preallocate:published",
 		"preallocate:claimed", "revoke:published",    "evict:absent",       "promise:filled",
 		"promise:published",   "promise:again",       "promise:redirected", "resize:extended",
-		"resize:published"};
+		"resize:published",    "seal:unbound",        "hole:published",     "hole:filled"};
 static const char *const RECOVERIES[] = {"none",       "rebuild:judged", "rebuild:indexed", "rebuild:done",
                                          "reap:swept", "lock:taken",     "lock:released"};
 
@@ -81,9 +84,25 @@ static void keep_a_promise(plasmid_store *store, uint32_t number) {
 	WELL(plasmid_forget(store, token));
 }
 
+/* Returns the pages of an object that has another behind it, and uses them again. */
+static void make_and_fill_a_hole(plasmid_store *store) {
+	plasmid_span spans[2] = {{.bytes = 600000}, {.bytes = 100000}};
+	plasmid_item items[2];
+	for (int i = 0; i < 2; i++)
+		items[i] = (plasmid_item){.buffers = (uint64_t)(uintptr_t)&spans[i], .buffer_count = 1};
+	WELL(plasmid_put_many(store, items, 2));
+	WELL(plasmid_free(store, REF(items[0].ref)));
+	WELL(plasmid_trim(store));
+	WELL(plasmid_put_many(store, items, 1));
+	for (int i = 0; i < 2; i++)
+		WELL(plasmid_free(store, REF(items[i].ref)));
+}
+
 /* Runs all operations, in an order that reaches every failpoint several times. */
 static void operate(plasmid_store *store) {
 	plasmid_exchange *exchange = plasmid_exchange_of(store);
+	for (uint32_t i = 0; i < 3; i++)
+		make_and_fill_a_hole(store);
 	for (uint32_t turn = 0; turn < 30; turn++) {
 		int32_t token = 0;
 		WELL(plasmid_watch_space(store)); /* so that there is a waiter to wake */
@@ -152,6 +171,10 @@ static void verify(void) {
 	WELL(plasmid_stats_of(store, &stats));
 	CHECK(stats.leases == 0 && stats.handles == 0 && stats.quarantined_total == 0 && stats.clients == 1);
 	CHECK(stats.objects - stats.evictable <= SEALED + stats.evictable); /* pinned, or contained in a cached object */
+	/* All pages that the store would write to without reserving them exist. */
+	struct stat file;
+	CHECK(fstat(store->client->file.fd, &file) == 0 &&
+	      (uint64_t)file.st_blocks * 512 >= stats.committed + stats.metadata);
 	WELL(plasmid_put_small(store, 5000));
 	WELL(plasmid_check(store));
 	WELL(plasmid_close(store));

@@ -8,11 +8,14 @@
 #include "segment/client.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
+#include "object/eviction/list.h"
 #include "object/holders/holder_bits.h"
 #include "object/structures/channel_rows.h"
 #include "object/structures/claims.h"
 #include "object/table/name_index.h"
 #include "object/structures/structure.h"
+#include "process/housekeeping.h"
+#include "segment/chunk_map.h"
 
 #define MOST 160
 #define SURVIVOR 0u /* client records are allocated in order */
@@ -105,6 +108,7 @@ static bool promises; /* the survivor is a server, and retains promised objects 
 
 static void open_store(void) {
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	stop_housekeeping(store);
 }
 
 static plasmid_item item_of(uint32_t bytes, const char *label, const plasmid_ref *refs, uint32_t count,
@@ -437,6 +441,49 @@ static void do_grow(void) {
 static void do_trim(void) {
 	WELL(plasmid_trim(store));
 }
+
+/* A replaced version that only this process's handle keeps. It contains another object. */
+static void begin_replaced(void) {
+	open_store();
+	const plasmid_ref inner = named("cache/1");
+	put(300, "version", &inner, 1, PLASMID_ITEM_PIN_NAME);
+	uint32_t first = token;
+	do_replace_pinned();
+	token = first;
+}
+static void begin_transient(void) {
+	open_store();
+	put(300, NULL, NULL, 0, PLASMID_ITEM_TRANSIENT);
+}
+
+/* Leaves a free extent of two chunks in front of a pinned object, and more free space behind it. */
+static void begin_gap(void) {
+	open_store();
+	plasmid_span spans[2] = {{.bytes = 720000}, {.bytes = 40000}};
+	plasmid_item items[2];
+	for (int i = 0; i < 2; i++)
+		items[i] = (plasmid_item){.buffers = (uint64_t)(uintptr_t)&spans[i], .buffer_count = 1, .flags = PLASMID_ITEM_PIN};
+	WELL(plasmid_put_many(store, items, 2));
+	WELL(plasmid_free(store, REF(items[0].ref)));
+}
+static void do_housekeeping(void) {
+	WELL(pm_housekeeping(store->client));
+}
+static void begin_idle(void) {
+	begin_gap();
+	do_housekeeping();
+}
+static void begin_hole(void) {
+	begin_gap();
+	do_trim();
+	CHECK(pm_hole_granules(store->client, 0, store->client->super->committed) > 0);
+}
+static void do_fill_hole(void) {
+	plasmid_span span = {.bytes = 600000};
+	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
+	WELL(plasmid_create(store, &item));
+}
+
 static void do_resize(void) {
 	WELL(plasmid_resize(store, 4 * options.capacity));
 }
@@ -879,6 +926,12 @@ static const operation OPERATIONS[] = {
 		{.what = "privatize", .prepare = begin_viewed, .act = do_privatize},
 		{.what = "privatize, told of", .prepare = begin_viewed, .act = do_privatize, .told = true, .repeats = true},
 		{.what = "trim", .prepare = begin_full, .act = do_trim},
+		{.what = "trim, makes a hole", .prepare = begin_gap, .act = do_trim},
+		{.what = "sweep, marks", .prepare = begin_gap, .act = do_housekeeping, .repeats = true},
+		{.what = "sweep, returns", .prepare = begin_idle, .act = do_housekeeping, .repeats = true},
+		{.what = "create, fills a hole", .prepare = begin_hole, .act = do_fill_hole},
+		{.what = "drop, replaced", .prepare = begin_replaced, .act = do_forget, .told = true},
+		{.what = "drop, transient", .prepare = begin_transient, .act = do_forget},
 		{.what = "resize", .prepare = begin, .act = do_resize},
 		{.what = "resize, full", .prepare = begin_full, .act = do_resize},
 		{.what = "join", .act = do_open},
@@ -979,15 +1032,19 @@ static void compare(const picture *before, const picture *now, findings *out) {
 			out->fresh.objects[out->fresh.count++] = now->objects[i];
 }
 
-/* Nothing of the dead process is left: no draft, lease or handle. */
+/* Nothing of the dead process is left: no draft, lease or handle, and no transient object that only it kept. No object is
+ * in a hole. */
 static void nothing_of_the_dead(const segment_view *view, uint32_t self) {
 	uint64_t living = 1ull << SURVIVOR | 1ull << self;
 	for (uint32_t slot = 1; slot <= view->super->entries_reserved; slot++) {
 		const pm_entry *entry = entry_at(view, slot);
 		CHECK(((holder_bits_at(view, slot)[0] | holder_bits_at(view, slot)[1]) & ~living) == 0);
 		CHECK(pm_word_state(entry->word) != PLASMID_CREATED);
-		if (pm_word_state(entry->word) == PLASMID_SEALED)
-			CHECK(as_written(view, entry));
+		if (pm_word_state(entry->word) != PLASMID_SEALED)
+			continue;
+		CHECK(as_written(view, entry));
+		CHECK(!pm_entry_transient(entry) || !pm_evictable(entry));
+		CHECK(pm_hole_granules(store->client, entry->start, entry->start + entry->granules) == 0);
 	}
 }
 

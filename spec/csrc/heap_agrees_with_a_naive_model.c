@@ -208,6 +208,24 @@ static void do_allocate(uint32_t size, uint32_t align) {
 	truth.count++;
 }
 
+/* The iteration finds each gap that has the pages for a request once. Allocates a random part of one of them. */
+static void do_allocate_at(void) {
+	uint32_t size = PM_HEAP_PAGE * (2 + below(4)), expected = 0, found = 0, chosen = 0;
+	for (uint32_t i = 0; i <= truth.count; i++)
+		expected += gap_fits(gap_before(&truth, i), size, PM_HEAP_PAGE);
+	for (uint32_t node = 0; (node = pm_heap_next_free(&heap, nodes, node, size)) != 0;)
+		if (gap_fits((gap){nodes[node].start, nodes[node].size, false}, size, PM_HEAP_PAGE) && below(++found) == 0)
+			chosen = node;
+	EXPECT(found == expected, "found other gaps", found);
+	if (chosen == 0 || heap.spare < 2)
+		return;
+	size = below(2) ? size : nodes[chosen].size;
+	uint32_t start = nodes[chosen].start + below((uint64_t)nodes[chosen].size - size + 1), at = place_of(&truth, start);
+	uint32_t node = pm_heap_allocate_at(&heap, nodes, chosen, start, size);
+	memmove(&truth.live[at + 1], &truth.live[at], (truth.count++ - at) * sizeof truth.live[0]);
+	truth.live[at] = (pm_used){start, size, 0, node};
+}
+
 static void do_free(uint32_t i) {
 	pm_heap_free(&heap, nodes, truth.live[i].node);
 	truth.count--;
@@ -296,6 +314,8 @@ static void one_step(const profile *how) {
 		do_trim();
 	else if (dice < 80)
 		do_grow();
+	else if (dice < 120 && truth.count < how->live_most)
+		do_allocate_at();
 	else if (truth.count && dice < 300)
 		do_shrink(below(truth.count));
 	else if (truth.count && (below(100) < how->free_percent || truth.count == how->live_most))

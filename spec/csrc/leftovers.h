@@ -48,9 +48,10 @@ static inline void check_all_is_usable(plasmid_store *store) {
 		bool sealed = rows[i].state == PLASMID_SEALED;
 		bool absent = rows[i].state == PLASMID_SPILLED || rows[i].state == PLASMID_PROMISED;
 		CHECK((absent || sealed) && rows[i].leases == 0 && rows[i].handles == 0);
-		/* Such an object is never evictable, so it may have been removed with its container. */
+		/* Such an object is never evictable, nor is a replaced one, so it may have been removed with its container. */
+		bool may_be_replaced = rows[i].contained > 0 && rows[i].name_bytes == 0;
 		int32_t r = plasmid_free(store, REF(rows[i].ref));
-		if (r != PLASMID_E_LOST || !absent)
+		if (r != PLASMID_E_LOST || !(absent || may_be_replaced))
 			WELL(r);
 	}
 	free(rows);

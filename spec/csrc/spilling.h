@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <sys/stat.h>
 
+#include "no_housekeeping.h"
 #include "support.h"
 
 #define CAPACITY (2u << 20)
@@ -38,6 +39,7 @@ static inline void spilling_begin(spilling *s, uint32_t folders) {
 static inline plasmid_store *spilling_open(spilling *s) {
 	plasmid_store *store;
 	WELL(plasmid_open(DIRECTORY, s->name, &s->options, &store));
+	stop_housekeeping(store);
 	return store;
 }
 

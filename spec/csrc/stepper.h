@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 
 #include "segment/layout.h"
+#include "no_housekeeping.h"
 #include "support.h"
 
 /* A segment's file, mapped for reading. */

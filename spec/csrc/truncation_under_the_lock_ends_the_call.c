@@ -24,6 +24,7 @@ static uint32_t landed, token;
 static void open_store(void) {
 	plasmid_options options = {.capacity = 1u << 20, .max_objects = 64, .max_clients = 8, .lock_timeout_ms = 60000};
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	stop_housekeeping(store);
 }
 
 static int32_t put(uint32_t bytes, const char *label, plasmid_ref *ref, const plasmid_ref *inner, uint32_t flags) {

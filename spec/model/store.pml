@@ -15,6 +15,11 @@
  *
  * With PROMISES, processes fetch and drop copies of one object instead of putting others.
  *
+ * With RELEASES, they replace the object under its name, and return and reserve its pages. That also proves:
+ *
+ *   - A replaced object is gone once nothing keeps it (asserted in pm_unlock).
+ *   - Only pages that exist are allocated (asserted in pm_space_take).
+ *
  * MUTANT is the number of a planted error. The tests check that the model finds each of them. */
 
 #define WAITERS 4            /* the lock's high bit */
@@ -40,6 +45,9 @@
 #define BROKEN_PROMISE 12  /* the end of a draft ends the promise, too */
 #define STALE_WAKING 13    /* a waiter sleeps while it counts as woken */
 #define ENDLESS_TURN 14    /* long work waits for the turn of a dead process */
+#define STALE_VERSION 15   /* recovery keeps a replaced object that nothing keeps */
+#define PUNCH_FIRST 16     /* pages are returned before their hole is recorded */
+#define STALE_FILL 17      /* a hole counts as filled although it was punched again */
 #ifndef MUTANT
 #define MUTANT 0
 #endif
@@ -49,7 +57,12 @@ mtype = { ABSENT, CREATED, RESERVED, CLAIMED, SEALED, PROMISED };
 /* ---- the segment: the slot has an object that nothing keeps, and with PROMISES a copy of another node's object ---- */
 byte lock;
 bool waking;           /* a woken process is on its way to the lock */
-mtype state = SEALED;  /* state, version and creator are one word */
+#ifdef RELEASES
+#define HAS_OBJECT false /* instead, the slot is empty, and its pages are in a hole */
+#else
+#define HAS_OBJECT true
+#endif
+mtype state = (HAS_OBJECT -> SEALED : ABSENT); /* state, version and creator are one word */
 byte version;
 byte creator;
 byte id;
@@ -61,13 +74,17 @@ bool promised = false;
 #endif
 bool handle[2];
 byte pins;
-bool evictable = true; /* derived */
+bool replaced;
+bool hole = !HAS_OBJECT;
+byte trims;
+bool evictable = HAS_OBJECT; /* derived */
 bool interest[2];      /* the wait bucket */
 byte wake[2];
 bool listed[2] = true; /* the records */
 
 /* ---- the system ---- */
 bool alive[2] = true;
+bool has_pages = HAS_OBJECT;
 bool at_lock[2];       /* it sleeps on the futex of the lock */
 bool at_wake[2];       /* it sleeps on its own wake word */
 
@@ -93,6 +110,12 @@ inline enter() {
 /* Computes `evictable` from the primary data. */
 #define SETTLED (state == SEALED && !handle[0] && !handle[1] && pins == 0)
 inline pm_update_retention() {
+#ifdef RELEASES
+	if
+	:: SETTLED && replaced -> state = ABSENT
+	:: else
+	fi;
+#endif
 	evictable = SETTLED;
 	if
 	:: state == PROMISED && !handle[0] && !handle[1] && pins == 0 -> state = ABSENT
@@ -168,7 +191,9 @@ inline clear_dead() {
 
 inline pm_rebuild() {
 	clear_dead();
-#if MUTANT != STALE_ORDER
+#if MUTANT == STALE_VERSION
+	evictable = SETTLED;
+#elif MUTANT != STALE_ORDER
 	pm_update_retention();
 #endif
 	pm_notify_all()
@@ -219,7 +244,7 @@ inline pm_lock() {
 }
 
 inline pm_unlock() {
-	assert(evictable == SETTLED);
+	assert(evictable == SETTLED && !(SETTLED && replaced));
 	d_step { seen = lock; lock = 0; inside = 0 };
 #if MUTANT != QUIET_UNLOCK
 	if
@@ -259,7 +284,7 @@ inline pm_space_take() {
 	:: else
 	fi;
 	if
-	:: state == ABSENT -> taken = true; promised = false;
+	:: state == ABSENT && !hole -> d_step { assert(has_pages); taken = true; replaced = false }; promised = false;
 #if MUTANT != SAME_VERSION
 		version++;
 #endif
@@ -386,6 +411,57 @@ inline fulfil() {
 	fi
 }
 
+/* Another object takes the name. */
+inline replace() {
+	pm_lock();
+	if
+	:: state == SEALED -> replaced = true; pm_update_retention()
+	:: else
+	fi;
+	pm_unlock()
+}
+
+inline make_hole() {
+	pm_lock();
+	if
+	:: state == ABSENT && !hole ->
+		trims++;
+#if MUTANT == PUNCH_FIRST
+		has_pages = false;
+		hole = true
+#else
+		hole = true;
+		has_pages = false
+#endif
+	:: else
+	fi;
+	pm_unlock()
+}
+
+/* Reserves the pages without the lock. */
+inline fill_holes() {
+	pm_lock();
+	d_step { taken = hole; mine = trims };
+	pm_unlock();
+	if
+	:: taken ->
+		taken = false;
+		has_pages = true;
+		pm_lock();
+		if
+#if MUTANT == STALE_FILL
+		:: hole = false
+#else
+		:: trims == mine -> hole = false
+		:: else
+#endif
+		fi;
+		pm_unlock()
+	:: else
+	fi;
+	mine = 0
+}
+
 inline get() {
 	pm_lock();
 	if
@@ -478,6 +554,12 @@ proctype client(bit me) {
 		:: round < ROUNDS ->
 			round++;
 			if
+			:: let_go()
+#ifdef RELEASES
+			:: fill_holes(); put_locked()
+			:: fill_holes(); make_hole()
+			:: replace()
+#else
 			:: get()
 			:: peek()
 #ifdef PROMISES
@@ -488,9 +570,9 @@ proctype client(bit me) {
 			:: put_draft()
 			:: put_reserved()
 #endif
-			:: let_go()
 			:: pin()
 			:: await()
+#endif
 			:: pm_reap()
 			fi
 		:: round == ROUNDS -> break

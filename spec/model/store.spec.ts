@@ -13,6 +13,15 @@ const mutants = [...text.matchAll(/^#define (\w+) +(\d+) +\/\* (.+) \*\/$/gm)]
   .map(([, name, number, planted]) => ({ name: name!, number: number!, planted: planted! }))
   .filter(({ name }) => new RegExp(`MUTANT [!=]= ${name}\\b`).test(text));
 
+/** The mutants that only a variant of the model can find. */
+const VARIANTS: Record<string, string> = {
+  SAME_COPY: "-DPROMISES",
+  BROKEN_PROMISE: "-DPROMISES",
+  STALE_VERSION: "-DRELEASES",
+  PUNCH_FIRST: "-DRELEASES",
+  STALE_FILL: "-DRELEASES",
+};
+
 interface Proof {
   errors: number;
   states: number;
@@ -21,11 +30,11 @@ interface Proof {
 }
 
 /** Checks all reachable states of the model, up to the first wrong one. Fails if it exceeds the memory limit. */
-async function check(mutant: string, optimise: string, promises = false): Promise<Proof> {
+async function check(mutant: string, optimise: string, variant = ""): Promise<Proof> {
   using folder = temporaryFolder("model");
   const inFolder = (command: string) => run(["sh", "-c", `cd '${folder.path}' && ${command}`], { timeoutMs: 240_000 });
   const built = await inFolder(
-    `'${spin}' -DMUTANT=${mutant} ${promises ? "-DPROMISES" : ""} -a '${model}' && cc ${optimise} -w -DSAFETY -DMEMLIM=3000 -o pan pan.c`,
+    `'${spin}' -DMUTANT=${mutant} ${variant} -a '${model}' && cc ${optimise} -w -DSAFETY -DMEMLIM=3000 -o pan pan.c`,
   );
   expect(built).toMatchObject({ code: 0 });
   const { output } = await inFolder("./pan -m100000 -w25");
@@ -52,16 +61,26 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
   );
 
   test("lose no promised object and read no bytes of a dropped copy", async () => {
-    const { errors, states } = await check("0", "-O2", true);
+    const { errors, states } = await check("0", "-O2", "-DPROMISES");
     expect(errors).toBe(0);
     expect(states).toBeGreaterThan(1e5);
   }, 300_000);
 
-  test("the model has 14 mutants", () => expect(mutants.length).toBe(14));
+  test.if(isLong)(
+    "keep no replaced object and write to no missing page",
+    async () => {
+      const { errors, states } = await check("0", "-O2", "-DRELEASES");
+      expect(errors).toBe(0);
+      expect(states).toBeGreaterThan(1e5);
+    },
+    300_000,
+  );
+
+  test("the model has 17 mutants", () => expect(mutants.length).toBe(17));
 
   for (const { name, number, planted } of mutants.filter((_, i) => isLong || i % 4 === 3)) {
     test(`the model fails if ${planted} (${name})`, async () => {
-      const { errors, said } = await check(number, "-O0", ["SAME_COPY", "BROKEN_PROMISE"].includes(name));
+      const { errors, said } = await check(number, "-O0", VARIANTS[name]);
       expect(errors).toBe(1);
       expect(said).toMatch(/^(assertion violated|invalid end state)/);
     }, 300_000);

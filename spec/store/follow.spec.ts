@@ -20,7 +20,7 @@ const bound = (name = "n") => ({ name, replace: true, pin: "name" }) as const;
 
 /** Whether a ref of this process keeps the object. */
 function keeps(store: Store, ref: ObjectRef | string): boolean {
-  return store.holders(String(ref)).some(({ kind }) => kind === "handle");
+  return store.objects().some(object => object.ref === String(ref) && object.handles > 0);
 }
 
 const over = { done: true, value: undefined } as const;

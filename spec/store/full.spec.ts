@@ -336,16 +336,17 @@ test('trim with unit: "bytes" returns the number of released bytes', () => {
   expect(() => store.trim({ unit: "bytes" })).toThrow(StoreClosedError);
 });
 
-test("trim keeps the free space that lies before the last object", () => {
+test("trim returns the free space that lies before the last object, and counts it once", () => {
   const store = freshStore({ capacity: "64MiB" });
   const first = store.put(new Uint8Array(20_000_000));
   const last = store.put(new Uint8Array(40_000));
   store.free(first);
-  store.trim({ unit: "bytes" });
-  expect(store.trim({ unit: "bytes" })).toBe(0);
-  expect(store.stats().committed).toBeGreaterThan(20_000_000);
-  store.free(last);
   expect(store.trim({ unit: "bytes" })).toBeGreaterThan(20_000_000);
+  expect(store.trim({ unit: "bytes" })).toBe(0);
+  const { committed } = store.stats();
+  expect(committed).toBeLessThan(500_000);
+  store.free(last);
+  expect(store.trim({ unit: "bytes" })).toBe(committed);
 });
 
 test("space that is preallocated for small puts is available to other puts", () => {

@@ -33,7 +33,7 @@ export const Code = {
 } as const;
 
 /** The values of the C enum `plasmid_item_flag` in plasmid.h. */
-export const ItemFlag = { REPLACE: 1, PIN: 2, ZERO: 4, PIN_NAME: 8, REMOTE: 16, RAW: 32 } as const;
+export const ItemFlag = { REPLACE: 1, PIN: 2, ZERO: 4, PIN_NAME: 8, REMOTE: 16, RAW: 32, TRANSIENT: 64 } as const;
 
 /** The values of the C enum `plasmid_export_flag` in plasmid.h. */
 export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
@@ -51,7 +51,7 @@ export const ReceiveFlag = { PROGRESS: 1 } as const;
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;
 
 /** The values of the C enum `plasmid_event` in plasmid.h. */
-export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8 } as const;
+export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8, COLLECTABLE: 16 } as const;
 
 /** The values of the C enum `plasmid_mine` in plasmid.h. */
 export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME: 16 } as const;

@@ -20,29 +20,14 @@ static void advance(pm_superblock *super, const pm_entry *entry) {
 		return_hand(super);
 }
 
-/* Returns true if this object is unreachable because another object has taken its name. */
-static bool replaced(const pm_entry *entry) {
-	return entry->name_bytes == 0 && entry->name_capacity != 0;
-}
-
 void pm_eviction_insert(pm_client *client, uint32_t slot) {
-	if (pm_eviction_exact(client) || !replaced(pm_entry_at(client, slot))) {
-		pm_list_push(client, slot);
-		return;
-	}
-	pm_eviction_demote(client, slot);
+	pm_list_push(client, slot);
 }
 
 void pm_eviction_demote(pm_client *client, uint32_t slot) {
 	pm_eviction_remove(client, slot);
 	pm_list_push_oldest(client, slot);
 	client->super->behind_hand += client->super->hand != 0;
-}
-
-void pm_eviction_replaced(pm_client *client, uint32_t slot) {
-	if (pm_eviction_exact(client) || !pm_evictable(pm_entry_at(client, slot)))
-		return;
-	pm_eviction_demote(client, slot);
 }
 
 void pm_eviction_remove(pm_client *client, uint32_t slot) {
@@ -64,11 +49,11 @@ void pm_eviction_touch(pm_client *client, uint32_t slot) {
 	pm_list_push(client, slot);
 }
 
-/* Picks the object to evict under the SIEVE policy. That is the oldest object if it has expired or lost its name to
- * another. Otherwise the scan continues from `hand` to the first object that is not marked as recently used. */
+/* Picks the object to evict under the SIEVE policy. That is the oldest object if it has expired.
+ * Otherwise the scan continues from `hand` to the first object that is not marked as recently used. */
 static uint32_t sieve(pm_client *client) {
 	pm_superblock *super = client->super;
-	if (replaced(pm_entry_linked(client, super->oldest)) || pm_expired(pm_entry_linked(client, super->oldest)))
+	if (pm_expired(pm_entry_linked(client, super->oldest)))
 		return super->oldest;
 	if (super->evicted_total - super->hand_returned >= 2 * (uint64_t)super->evictable)
 		return_hand(super);

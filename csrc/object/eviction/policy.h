@@ -7,9 +7,7 @@
  *   SIEVE   A use sets a mark, lock-free and only if it is not already set. A hand sweeps from the old end to the
  *           new end, clearing marks, and evicts the first unmarked object. The hand returns to the old end once it
  *           has passed three quarters of the objects, which protects the newest quarter. It also returns after
- *           twice as many evictions as there are objects, so that long-unused objects do not linger. Objects
- *           replaced under their name are unreachable and are evicted first, the most recent one first because it
- *           is still in the CPU's caches.
+ *           twice as many evictions as there are objects, so that long-unused objects do not linger.
  *
  * Under both policies, expired objects (expiry.h) are evicted first.
  *
@@ -27,9 +25,6 @@ static inline bool pm_eviction_exact(const pm_client *client) {
 
 /* Adds an object that became evictable. That counts as a use. */
 void pm_eviction_insert(pm_client *client, uint32_t slot);
-
-/* Call when another object has taken this object's name. No-op if it is not evictable. */
-void pm_eviction_replaced(pm_client *client, uint32_t slot);
 
 /* Makes an evictable object the next one to evict. */
 void pm_eviction_demote(pm_client *client, uint32_t slot);

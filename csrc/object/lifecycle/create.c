@@ -35,7 +35,7 @@ static bool reserves_name(const plasmid_item *item) {
 }
 
 /* Initializes an entry, except for its extent and its state word. If `promised` is set, the entry already exists and
- * keeps its id, pins and containment count. Always inlined, because this is most of the work of a small put. */
+ * keeps its id, pins, containment count and transience. Always inlined, because this is most of the work of a small put. */
 static inline __attribute__((always_inline)) void fill(pm_client *client, uint32_t slot, uint32_t node,
                                                        const plasmid_item *item, uint64_t bytes, uint32_t made_s,
                                                        bool promised) {
@@ -49,6 +49,7 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 			pm_store_relaxed(&entry->id[i], id[i]);
 		entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;
 		entry->contained = entry->pin_records = 0;
+		entry->name_order = item->flags & PLASMID_ITEM_TRANSIENT;
 	}
 	PM_EXTENT_OWNER(client->nodes[node]) = slot;
 	pm_store_relaxed(&entry->bytes, bytes);
@@ -57,7 +58,6 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	pm_store_relaxed(&entry->references, item->reference_count);
 	entry->linked = 0;
 	entry->creator_epoch = client->epoch;
-	entry->name_order = 0;
 	pm_store_relaxed(&entry->name_bytes, (uint16_t)item->name_bytes);
 	entry->name_capacity = (uint16_t)item->name_bytes;
 	entry->made_s = made_s;
@@ -424,7 +424,7 @@ static void publish(const pm_client *client, pm_entry *entry) {
 void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(entry->linked == entry->references);
-	if (entry->name_bytes > 0)
+	if (entry->name_bytes > 0 || entry->name_order != 0)
 		entry->name_order = ++client->super->order;
 	entry->stamp = pm_recency_tick(client);
 	PM_FAILPOINT("seal:filled");
@@ -441,10 +441,8 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 		pm_entry *replaced = pm_entry_at(client, claim->replaces);
 		pm_index_remove_name(client, claim->replaces);
 		pm_store(&replaced->name_bytes, 0);
-		if (replaced->name_pins)
-			pm_update_retention(client, claim->replaces);
-		else
-			pm_eviction_replaced(client, claim->replaces);
+		PM_FAILPOINT("seal:unbound");
+		pm_update_retention(client, claim->replaces);
 	}
 	if (entry->name_bytes > 0 && !entry->named)
 		pm_index_add_name(client, slot, claim->hash);

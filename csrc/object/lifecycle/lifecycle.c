@@ -5,6 +5,7 @@
 #include "base/failpoint.h"
 #include "segment/entry.h"
 #include "object/lifecycle/event_log.h"
+#include "object/holders/collectable.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
 #include "object/eviction/policy.h"
@@ -71,6 +72,13 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 	uint32_t state = pm_state_of(entry);
 	if (state == PLASMID_SEALED) {
 		bool kept = pm_entry_pinned(entry) || entry->contained != 0 || pm_leased_or_handled(client, slot);
+		if (pm_entry_transient(entry)) {
+			if (!kept) {
+				pm_retire(client, slot, PLASMID_GONE);
+				return;
+			}
+			pm_collectable_note(client, entry);
+		}
 		if (kept && pm_evictable(entry)) {
 			pm_eviction_remove(client, slot);
 			if (entry->promised)
@@ -100,6 +108,8 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
 	if (entry->node != 0 && (!leased || oversize) && !entry->in_drop)
 		release_extent(client, entry);
+	if (leased && state == PLASMID_FREED)
+		pm_collectable_note(client, entry);
 	if (oversize && !leased) {
 		pm_disk_location_clear(client, slot);
 		pm_space_released(client);

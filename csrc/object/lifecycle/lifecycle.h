@@ -4,7 +4,8 @@
  *   a lease         not evicted            the bytes stay
  *   pin, handle,    not evicted            handles: the slot stays, so that
  *   containment     (may be spilled)       their refs report FREED, not LOST
- *   nothing         evictable              bytes and slot are released
+ *   nothing         evictable, or removed  bytes and slot are released
+ *                   if it is transient
  *
  * An unfulfilled promise (object/lifecycle/promise.h) is removed when nothing retains it.
  *
@@ -14,8 +15,8 @@
 
 #include "segment/client.h"
 
-/* Updates an object according to what still retains it: makes it evictable or not, or releases a removed object's bytes
- * and slot. Call it after each change to its leases, handles, pins, containers or state. */
+/* Updates an object according to what still retains it: makes it evictable or not, removes it if it is transient, or
+ * releases a removed object's bytes and slot. Call it after each change to its leases, handles, pins, containers or state. */
 void pm_update_retention(pm_client *client, uint32_t slot);
 
 /* Removes a SEALED, SPILLED, CREATED or PROMISED object. `state` is FREED for an explicit free, else GONE. */

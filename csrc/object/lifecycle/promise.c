@@ -145,7 +145,6 @@ static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 		pm_store_relaxed(&entry->id[i], id[i]);
 	pm_promise_clear_bytes(entry);
 	entry->creator_epoch = client->epoch;
-	entry->name_order = 0;
 	entry->stamp = client->super->clock;
 	entry->pins = 0;
 	pm_store_relaxed(&entry->name_bytes, 0);
@@ -163,6 +162,7 @@ void pm_promise_create(pm_client *client, uint32_t slot, const uint32_t id[4], c
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_promise *promise = &client->promises[slot];
 	fill(client, slot, id);
+	entry->name_order = home->node == 0; /* see pm_entry_transient */
 	promise->node = home->node;
 	promise->slot = home->slot;
 	promise->list = PM_PROMISE_UNLISTED;

@@ -1,8 +1,6 @@
 #include "heap/heap.h"
 #include "object/space/space.h"
 
-#include <errno.h>
-
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"
 #include "segment/descriptors.h"
@@ -12,9 +10,11 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
+#include "segment/entry.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"
 #include "platform/file.h"
+#include "object/space/free_pages.h"
 #include "object/space/space_queue.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
@@ -22,6 +22,8 @@
 #define ENTRIES_STEP_MAX 32768u
 #define CHILDREN_PER_STEP 1024u
 #define STEPS_PER_SECTION 64u
+/* Result of `allocate`: the space that it found overlaps a hole, and is described by client.shortage. */
+#define NEEDS_PAGES (PM_HEAP_NEEDS_NODES - 1)
 
 static int32_t reserve_range(const pm_client *client, uint64_t at, uint64_t from, uint64_t to) {
 	uint64_t first = (at + from) & ~(uint64_t)(PM_PAGE - 1), end = pm_align(at + to, PM_PAGE);
@@ -202,6 +204,27 @@ static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	return 0;
 }
 
+/* Reserves the pages of the holes that the last allocation ran into. */
+static int32_t fill_holes(pm_client *client, bool *locked) {
+	pm_superblock *super = client->super;
+	pm_chunks chunks = pm_chunks_touching(client->shortage.hole_from, client->shortage.hole_to);
+	uint32_t trims = super->trims, end = pm_chunk_start(chunks.end);
+	end = end < super->committed ? end : super->committed;
+	pm_unlock(client);
+	int32_t r = pm_space_commit(client, pm_chunk_start(chunks.first), end);
+	PM_FAILPOINT("hole:filled");
+	int32_t taken = pm_relock(client);
+	*locked = taken == 0;
+	if (taken != 0 || r != 0)
+		return taken != 0 ? taken : r;
+	/* The check and the fence have the same reasons as in grow_heap. */
+	if (super->trims == trims) {
+		pm_chunks_assign(pm_annex_of(client)->holes, chunks, false);
+		pm_fence();
+	}
+	return 0;
+}
+
 /* Yields the lock periodically, because one large object may need many evictions. */
 static int32_t yield_lock(pm_client *client, uint32_t attempt, bool *locked) {
 	if (attempt % STEPS_PER_SECTION != 0)
@@ -267,7 +290,16 @@ static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refuse
 	               (unsigned long long)granules * PM_GRANULE, (unsigned long long)largest * PM_GRANULE);
 }
 
-/* Takes one step towards satisfying an allocation: adds heap nodes, grows the heap, or evicts an object. Sets *slot
+/* Evicts the oldest object if it is transient. Processes of release c123aaf0 leave such objects evictable. */
+static bool evict_transient(pm_client *client) {
+	uint32_t oldest = client->super->oldest;
+	if (oldest == 0 || !pm_entry_transient(pm_entry_linked(client, oldest)))
+		return false;
+	pm_evict_object(client, oldest);
+	return true;
+}
+
+/* Takes one step towards satisfying an allocation: adds heap nodes, reserves pages, or evicts an object. Sets *slot
  * and *node if the evicted object's slot and extent can be reused, and *refused if the file system is full. */
 static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node,
                           int32_t *refused, bool *locked) {
@@ -278,14 +310,18 @@ static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, 
 	*slot = 0;
 	if (*node == PM_HEAP_NEEDS_NODES && super->nodes_reserved < pm_max_nodes(client->plan.max_objects))
 		r = grow_nodes(client, locked);
+	else if (*node == NEEDS_PAGES && *refused == 0)
+		r = fill_holes(client, locked);
 	else if (*refused == 0 &&
 	         (limit = pm_heap_wanted_limit(&super->heap, client->nodes, granules, align)) > super->committed)
-		r = grow_heap(client, limit, locked);
+		r = evict_transient(client) ? 0 : grow_heap(client, limit, locked);
 	else if (!reuse_evicted(client, granules, align, slot, node) && !free_unused(client) && !pm_evict_copy(client, false))
 		return does_not_fit(client, granules, *refused);
 	if (r == 0 || !*locked)
 		return r;
 	*refused = r;
+	if (*node == NEEDS_PAGES)
+		return 0; /* other free space may still have its pages */
 	return free_unused(client) || pm_evict_copy(client, false) ? 0 : does_not_fit(client, granules, r);
 }
 
@@ -320,9 +356,35 @@ static int32_t enforce_quota(pm_client *client, uint32_t granules, bool *locked)
 	return 0;
 }
 
-static uint32_t allocate(pm_client *client, uint32_t granules, uint32_t align) {
-	return pm_queued(client) ? pm_queue_allocate(client, granules, align)
-	                         : pm_heap_allocate(&client->super->heap, client->nodes, granules, align);
+/* Gives up a new extent that overlaps a hole, and looks for one that doesn't. Small objects fill the hole instead, so
+ * that only one of them per chunk comes here, and so do puts that must leave space for a waiter. `refused` is set if the
+ * hole cannot be filled. */
+static __attribute__((noinline, cold)) uint32_t avoid_holes(pm_client *client, uint32_t node, uint32_t granules,
+                                                            uint32_t align, bool refused) {
+	pm_heap *heap = &client->super->heap;
+	uint32_t start = client->nodes[node].start;
+	client->shortage.hole_from = start;
+	client->shortage.hole_to = start + granules;
+	pm_heap_free(heap, client->nodes, node);
+	node = refused || (align > 1 && !pm_queued(client)) ? pm_free_pages_find(client, granules, align, &start) : 0;
+	if (node == 0)
+		return NEEDS_PAGES;
+	node = pm_heap_allocate_at(heap, client->nodes, node, start, granules);
+	pm_free_pages_claim(client, node);
+	return node;
+}
+
+static bool is_node(uint32_t result) {
+	return result != 0 && result < NEEDS_PAGES;
+}
+
+/* Returns the node of a new extent whose pages are reserved, 0 if nothing fits, PM_HEAP_NEEDS_NODES or NEEDS_PAGES. */
+static inline uint32_t allocate(pm_client *client, uint32_t granules, uint32_t align, bool queued, int32_t refused) {
+	uint32_t node = queued ? pm_queue_allocate(client, granules, align)
+	                       : pm_heap_allocate(&client->super->heap, client->nodes, granules, align);
+	if (!is_node(node) || pm_free_pages_claim(client, node))
+		return node;
+	return avoid_holes(client, node, granules, align, refused != 0);
 }
 
 static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node,
@@ -348,8 +410,8 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 			continue; /* another thread used up quota while the table was growing */
 		/* Allocate the extent and the slot in one critical section, so that other processes never see an extent without a
 		 * slot. */
-		*node = allocate(client, granules, align);
-		if (*node != 0 && *node != PM_HEAP_NEEDS_NODES) {
+		*node = allocate(client, granules, align, pm_queued(client), refused);
+		if (is_node(*node)) {
 			*slot = pm_slot_allocate(client);
 			return 0;
 		}
@@ -380,8 +442,8 @@ int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t alig
 	*locked = true;
 	for (uint32_t attempt = 1;; attempt++) {
 		uint32_t slot;
-		*node = pm_heap_allocate(&client->super->heap, client->nodes, granules, align);
-		if (*node != 0 && *node != PM_HEAP_NEEDS_NODES)
+		*node = allocate(client, granules, align, false, refused);
+		if (is_node(*node))
 			return 0;
 		int32_t r = make_space(client, granules, align, &slot, node, &refused, locked);
 		if (r == 0 && slot != 0) {
@@ -396,6 +458,11 @@ int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t alig
 	}
 }
 
+uint32_t pm_space_try_extent(pm_client *client, uint32_t granules) {
+	uint32_t node = allocate(client, granules, 1, false, PLASMID_E_NO_SPACE);
+	return is_node(node) ? node : 0;
+}
+
 int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked) {
 	*locked = true;
 	int32_t r = ensure_slot(client, locked);
@@ -407,54 +474,4 @@ int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked) {
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node) {
 	pm_heap_free(&client->super->heap, client->nodes, node);
 	pm_slot_return(client, slot);
-}
-
-/* Punches a hole in the store's file to free the memory of a byte range. Returns 1 on success, 0 if the file system
- * does not support this, or an error. */
-static int32_t punch(const pm_client *client, uint64_t from, uint64_t to) {
-	int file = pm_store_fd(client);
-	if (file < 0)
-		return pm_descriptor_lost(client);
-	if (pm_file_punch(file, from, to) == 0)
-		return 1;
-	return errno == EOPNOTSUPP ? 0 : pm_fail_errno("returning pages to the system");
-}
-
-int64_t pm_space_trim(pm_client *client) {
-	pm_superblock *super = client->super;
-	uint32_t before = super->committed, max = PM_RESERVE_STEP / PM_GRANULE;
-	uint32_t released = pm_heap_trim(&super->heap, client->nodes, 0);
-	if (released > max) {
-		/* The critical section must stay short, so the next call releases the rest. */
-		pm_heap_grow(&super->heap, client->nodes, before - max);
-		released = max;
-	}
-	if (released == 0)
-		return 0;
-	pm_store_relaxed(&super->trims, super->trims + 1);
-	if (super->touched > before - released)
-		super->touched = before - released;
-	pm_store(&super->committed, before - released);
-	PM_FAILPOINT("trim:published");
-	uint64_t at = client->plan.heap_at + (uint64_t)(before - released) * PM_GRANULE;
-	int32_t r = punch(client, at, at + (uint64_t)released * PM_GRANULE);
-	return r < 0 ? r : r == 0 ? 0 : (int64_t)released * PM_GRANULE;
-}
-
-int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to) {
-	pm_superblock *super = client->super;
-	int32_t r = pm_lock(client);
-	if (r != 0)
-		return r;
-	uint64_t real = (uint64_t)super->committed * PM_GRANULE;
-	from = from > real ? from : real;
-	/* Another process may be growing the heap into this range without the lock. Incrementing `trims` makes that process
-	 * start over. */
-	if (from < to) {
-		pm_store_relaxed(&super->trims, super->trims + 1);
-		r = punch(client, client->plan.heap_at + from, client->plan.heap_at + pm_align(to, PM_PAGE));
-		r = r > 0 ? 0 : r;
-	}
-	pm_unlock(client);
-	return r;
 }

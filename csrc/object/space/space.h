@@ -18,6 +18,9 @@ int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked);
  * check that the object still exists. */
 int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked);
 
+/* Allocates an unaligned extent if one is free and has its pages. Never releases the lock. Returns its node, or 0. */
+uint32_t pm_space_try_extent(pm_client *client, uint32_t granules);
+
 /* Grows the table of heap nodes until `spare` nodes are unused, or the table has its maximum size. Errors: NO_SPACE;
  * LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked);
@@ -30,14 +33,6 @@ int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
 
 /* Frees a slot and an extent that were allocated but not used. */
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node);
-
-/* Gives free pages at the end of the heap back to the system, at most PM_RESERVE_STEP bytes per call. Returns the
- * number of bytes freed, or an error. */
-int64_t pm_space_trim(pm_client *client);
-
-/* Frees the memory behind the heap's byte range [from, to), skipping any part below the heap's committed size. Errors:
- * LOCK_TIMEOUT, SYSTEM. */
-int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to);
 
 /* Allocates file space for the given ranges of table entries and heap nodes. Needs no lock. Returns 0 or an error. */
 int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32_t entries_to, uint32_t nodes_from,

@@ -1,0 +1,25 @@
+/* collectable.h - finds objects whose memory only waits for a garbage collection.
+ *
+ * An object is collectable if only leases and handles keep its bytes, and they will be released with the last of those:
+ * it has been freed, or it is transient (segment/entry.h). The core cannot know whether the application still uses the
+ * refs and views, so it reports such objects, and the binding decides when to collect garbage. */
+#ifndef PM_OBJECT_COLLECTABLE_H
+#define PM_OBJECT_COLLECTABLE_H
+
+#include "segment/client.h"
+
+/* Smaller objects are ignored, because the garbage of their refs triggers collections often enough. */
+#define PM_COLLECTABLE_GRANULES PM_PAGE_GRANULES
+
+/* Reports that the object may be collectable now. Requires the lock. */
+static inline void pm_collectable_note(pm_client *client, const pm_entry *entry) {
+	uint32_t *changes = &pm_annex_of(client)->collectable_changes;
+	if (entry->granules >= PM_COLLECTABLE_GRANULES)
+		pm_store(changes, pm_load_relaxed(changes) + 1);
+}
+
+/* Returns the granules of the collectable objects that this process holds or, if `own` is false, that other
+ * processes hold. It scans the table without the lock, so the result is an estimate. */
+uint64_t pm_collectable_granules(const pm_client *client, bool own);
+
+#endif

@@ -1,0 +1,178 @@
+#include "heap/heap.h"
+#include "object/space/free_pages.h"
+
+#include <errno.h>
+
+#include "base/error.h"
+#include "base/failpoint.h"
+#include "platform/file.h"
+#include "segment/descriptors.h"
+#include "segment/lock.h"
+
+#define STEP (PM_RESERVE_STEP / PM_GRANULE)
+#define MIN_CHUNK (1u << PM_CHUNK_SHIFT)
+
+/* Iterates over the free extents that hold at least `granules`, starting with `node` 0. */
+static uint32_t next_free(const pm_client *client, uint32_t node, uint32_t granules, uint32_t *steps) {
+	PM_VERIFY((*steps)++ <= client->super->heap.node_high);
+	return pm_heap_next_free(&client->super->heap, client->nodes, node, granules);
+}
+
+static pm_chunks chunks_within(const pm_extent *extent) {
+	return pm_chunks_within(extent->start, extent->start + extent->size);
+}
+
+void pm_free_pages_mark_idle(pm_client *client) {
+	pm_annex *annex = pm_annex_of(client);
+	pm_chunks all = pm_chunks_touching(0, pm_heap_granules(client));
+	pm_chunks_assign(annex->idle, all, false);
+	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, MIN_CHUNK, &steps)) != 0;)
+		pm_chunks_assign(annex->idle, chunks_within(&client->nodes[node]), true);
+	pm_store(&annex->has_marks, pm_chunks_any(annex->idle, all) || pm_chunks_any(annex->holes, all));
+}
+
+/* Punches a hole in the store's file to free the memory of the granules [from, to). Returns 1 on success, 0 if the file
+ * system does not support this, or an error. */
+static int32_t punch(pm_client *client, uint32_t from, uint32_t to) {
+	int file = pm_store_fd(client);
+	if (file < 0)
+		return pm_descriptor_lost(client);
+	uint64_t heap_at = client->plan.heap_at;
+	if (pm_file_punch(file, heap_at + (uint64_t)from * PM_GRANULE, heap_at + (uint64_t)to * PM_GRANULE) == 0)
+		return 1;
+	return errno == EOPNOTSUPP ? 0 : pm_fail_errno("returning pages to the system");
+}
+
+/* Another process may be reserving pages without the lock. Call this before a punch, to make it start over. */
+static void count_trim(pm_superblock *super) {
+	pm_store_relaxed(&super->trims, super->trims + 1);
+}
+
+/* Returns the granule from which the heap is idle up to its end. A last, partial chunk is never marked, so it counts as
+ * idle if the one before it is. */
+static uint32_t idle_end_start(const pm_client *client) {
+	uint32_t committed = client->super->committed;
+	pm_chunks top = pm_chunks_within(committed - pm_heap_top(client->nodes), committed);
+	uint32_t first = top.end;
+	while (first > top.first && pm_chunk_test(pm_annex_of(client)->idle, first - 1))
+		first--;
+	return first < top.end ? pm_chunk_start(first) : committed;
+}
+
+/* Shrinks the heap by at most one step, and not below `min` granules. Returns like pm_free_pages_return. */
+static int32_t shrink(pm_client *client, uint32_t min, uint64_t *bytes) {
+	pm_superblock *super = client->super;
+	uint32_t before = super->committed, top = pm_heap_top(client->nodes);
+	PM_VERIFY(before == super->heap.limit && min <= before);
+	uint32_t most = before - min < STEP ? before - min : STEP;
+	uint32_t after = before - pm_heap_trim(&super->heap, client->nodes, top > most ? top - most : 0);
+	if (after == before)
+		return 0;
+	uint32_t present = before - after - pm_hole_granules(client, after, before);
+	count_trim(super);
+	if (super->touched > after)
+		super->touched = after;
+	pm_store(&super->committed, after);
+	PM_FAILPOINT("trim:published");
+	pm_chunks gone = pm_chunks_within(after, pm_chunk_start(pm_chunks_touching(after, before).end));
+	pm_chunks_assign(pm_annex_of(client)->holes, gone, false);
+	pm_chunks_assign(pm_annex_of(client)->idle, gone, false);
+	int32_t r = punch(client, after, before);
+	*bytes += r > 0 ? (uint64_t)present * PM_GRANULE : 0;
+	return r;
+}
+
+static bool is_returnable(const pm_annex *annex, uint32_t chunk, bool idle_only) {
+	return !pm_chunk_test(annex->holes, chunk) && (!idle_only || pm_chunk_test(annex->idle, chunk));
+}
+
+/* Returns the first run of returnable chunks among `chunks`. It ends with the chunk that brings it to STEP granules. */
+static pm_chunks returnable_run(const pm_annex *annex, pm_chunks chunks, bool idle_only) {
+	uint32_t first = chunks.first;
+	while (first < chunks.end && !is_returnable(annex, first, idle_only))
+		first++;
+	uint32_t end = first;
+	while (end < chunks.end && is_returnable(annex, end, idle_only) && pm_chunk_start(end) - pm_chunk_start(first) < STEP)
+		end++;
+	return (pm_chunks){first, end};
+}
+
+static int32_t make_hole(pm_client *client, pm_chunks run, uint64_t *bytes) {
+	pm_annex *annex = pm_annex_of(client);
+	uint32_t from = pm_chunk_start(run.first), to = pm_chunk_start(run.end);
+	count_trim(client->super);
+	pm_store(&annex->has_marks, 1);
+	pm_chunks_assign(annex->holes, run, true);
+	PM_FAILPOINT("hole:published");
+	int32_t r = punch(client, from, to);
+	if (r == 0)
+		pm_chunks_assign(annex->holes, run, false);
+	*bytes += r > 0 ? (uint64_t)(to - from) * PM_GRANULE : 0;
+	return r;
+}
+
+/* A client that doesn't reserve a hole's pages would get SIGBUS if the file system is full. */
+static bool all_fill_holes(const pm_client *client) {
+	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
+		const pm_client_record *record = &client->records[i];
+		if (pm_load(&record->state) == PM_CLIENT_ACTIVE && record->fills_holes != pm_load(&record->epoch))
+			return false;
+	}
+	return true;
+}
+
+int32_t pm_free_pages_return(pm_client *client, bool idle_only, uint64_t *bytes) {
+	int32_t r = shrink(client, idle_only ? idle_end_start(client) : 0, bytes);
+	if (r != 0 || !all_fill_holes(client))
+		return r;
+	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, MIN_CHUNK, &steps)) != 0;) {
+		pm_chunks run = returnable_run(pm_annex_of(client), chunks_within(&client->nodes[node]), idle_only);
+		if (run.first < run.end)
+			return make_hole(client, run, bytes);
+	}
+	return 0;
+}
+
+int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	uint32_t first = (uint32_t)(from / PM_GRANULE), end = (uint32_t)(pm_align(to, PM_PAGE) / PM_GRANULE);
+	first = first > client->super->committed ? first : client->super->committed;
+	if (first < end) {
+		count_trim(client->super);
+		r = punch(client, first, end);
+	}
+	pm_unlock(client);
+	return r < 0 ? r : 0;
+}
+
+bool pm_free_pages_claim_slow(pm_client *client, uint32_t node) {
+	pm_annex *annex = pm_annex_of(client);
+	const pm_extent *extent = &client->nodes[node];
+	pm_chunks chunks = pm_chunks_touching(extent->start, extent->start + extent->size);
+	if (pm_chunks_any(annex->holes, chunks))
+		return false;
+	pm_chunks_assign(annex->idle, chunks, false);
+	return true;
+}
+
+/* Finds the lowest position in a free extent at which `granules` overlap no hole. */
+static bool find_in(const pm_annex *annex, const pm_extent *extent, uint32_t granules, uint32_t align,
+                    uint32_t *start) {
+	uint32_t end = extent->start + extent->size;
+	pm_chunks chunks = pm_chunks_touching(extent->start, end);
+	*start = (uint32_t)pm_align(extent->start, align);
+	for (uint32_t chunk = chunks.first; chunk < chunks.end && pm_chunk_start(chunk) < (uint64_t)*start + granules;
+	     chunk++)
+		if (pm_chunk_test(annex->holes, chunk))
+			*start = pm_chunk_start(chunk + 1);
+	return (uint64_t)*start + granules <= end;
+}
+
+uint32_t pm_free_pages_find(const pm_client *client, uint32_t granules, uint32_t align, uint32_t *start) {
+	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, granules, &steps)) != 0;)
+		if (find_in(pm_annex_of(client), &client->nodes[node], granules, align, start))
+			return node;
+	return 0;
+}
