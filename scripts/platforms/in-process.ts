@@ -21,6 +21,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/store/guard.spec.ts": FAULTS,
   "spec/store/hand-over.spec.ts": OTHERS,
   "spec/store/in-process.spec.ts": "it chooses the kind of store itself",
+  "spec/store/live-data-readers.spec.ts": OTHERS,
   "spec/store/model-deaths.spec.ts": OTHERS,
   "spec/store/private-views.spec.ts": MOVES,
   "spec/store/processes.spec.ts": OTHERS,

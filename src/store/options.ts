@@ -264,7 +264,10 @@ function integerOption(options: OpenOptions, name: IntegerOption, min: number, m
 export interface PutOptions {
   /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
   name?: string;
-  /** Atomically rebinds the name if it is taken. Default: false, which throws NameTakenError. */
+  /**
+   * Atomically rebinds the name if it is taken. The replaced object is removed once nothing retains it. Default: false,
+   * which throws NameTakenError.
+   */
   replace?: boolean;
   /**
    * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the

@@ -119,7 +119,8 @@ export class Refs {
   }
 
   /**
-   * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first.
+   * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first,
+   * and freed once nothing retains it.
    * Pass `words` (slot and id) to take over an object that another process was going to create.
    *
    * @throws TableFullError, FreedError, ObjectLostError

@@ -422,7 +422,7 @@ export class Store implements Disposable {
   get #following(): Following {
     let following = followed.get(this);
     if (following === undefined) {
-      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc, this);
+      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc.collectable, this);
       followed.set(this, following);
     }
     return following;
@@ -630,7 +630,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Returns the free pages at the end of the heap to the operating system, and reports the number of bytes released.
+   * Returns the heap's free pages to the operating system now, and reports the number of bytes released. Pages that stay
+   * unused for 5 to 10 seconds are returned automatically.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */

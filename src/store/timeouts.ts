@@ -12,6 +12,9 @@ export const OBJECT_RESTORE_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
+/** Maximum time for which a put waits for other processes to release old versions, before it takes new pages. */
+export const MAX_REUSE_WAIT_MS = 100;
+
 /** Maximum duration of one blocking core call, because a Worker cannot be terminated while in native code. */
 export const MAX_BLOCKING_CALL_MS = 25;
 
@@ -32,5 +35,5 @@ export const DROPPED_STORE_POLL_MS = 2000;
 /** How often an upload reports its progress. */
 export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
 
-/** After a name's value is replaced, the GC is delayed this long, so that the application can drop the old value. */
-export const OLD_VERSION_DELAY_MS = 10;
+/** Delay before a garbage collection for replaced versions and task results that take little memory. */
+export const LAZY_COLLECTION_DELAY_MS = 100;

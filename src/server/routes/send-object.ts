@@ -136,8 +136,7 @@ function sendCached({ call, store, name, reserved }: Get): Promise<void> | undef
   const shared = bodies.find(key);
   const etag = shared?.etag ?? bodies.findTag(key);
   // Once an object is freed, only responses already in progress may use its body.
-  if (etag === undefined || !store.contains(ref)) return undefined;
-  store.touch(ref);
+  if (etag === undefined || !store.internals.server.touch(ref)) return undefined;
   if (sendNotModified(call, ref, etag)) return Promise.resolve();
   if (shared === undefined) return undefined;
   reserved?.();

@@ -54,6 +54,11 @@ export class ServerAccess {
     return containers.slice(0, MAX_CONTAINERS);
   }
 
+  /** Marks an object as recently used. Returns false if it is not in the store. */
+  touch({ slot, a, b, c, d }: ObjectRef): boolean {
+    return this.#segment.core.plasmid_touch(this.#segment.at, slot, a, b, c, d) === 0;
+  }
+
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
     return objectInfoOf(this.#segment, ref);
   }

@@ -2,13 +2,12 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
+import type { CollectableObjects } from "../wait/collectable-objects.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { Current } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions } from "./name-versions.ts";
-import { OldVersions } from "./old-versions.ts";
 
 export interface VersionReader {
   peek(ref: ObjectRef): unknown;
@@ -21,12 +20,12 @@ export class Following {
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
   readonly #reader: VersionReader;
-  readonly #old: OldVersions;
+  readonly #collectable: CollectableObjects;
   /** All readers of a name share one `Current`. */
   readonly #currents = new Map<string, WeakRef<Current>>();
 
-  constructor(segment: Segment, refs: Refs, waits: WaitQueue, gc: GcTrigger, reader: VersionReader) {
-    this.#old = new OldVersions(segment, gc);
+  constructor(segment: Segment, refs: Refs, waits: WaitQueue, collectable: CollectableObjects, reader: VersionReader) {
+    this.#collectable = collectable;
     this.#segment = segment;
     this.#refs = refs;
     this.#waits = waits;
@@ -60,6 +59,6 @@ export class Following {
 
   /** @throws BadNameError */
   #versionsOf(name: string): NameVersions {
-    return new NameVersions(this.#segment, this.#refs, this.#old, checkObjectName(name));
+    return new NameVersions(this.#segment, this.#refs, this.#collectable, checkObjectName(name));
   }
 }

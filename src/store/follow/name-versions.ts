@@ -1,7 +1,7 @@
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
-import type { OldVersions } from "./old-versions.ts";
+import type { CollectableObjects } from "../wait/collectable-objects.ts";
 
 /** Result code of `plasmid_watch_rebound`: the name is now bound to a different object than the one passed in. */
 const REBOUND = 0;
@@ -12,14 +12,14 @@ const UNBOUND = 2;
 export class NameVersions {
   readonly #segment: Segment;
   readonly #refs: Refs;
-  readonly #old: OldVersions;
+  readonly #collectable: CollectableObjects;
   readonly #name: string;
   /** The id of the object that `next` last returned; all zeros if there is none. */
   #last: readonly [number, number, number, number] = [0, 0, 0, 0];
   #isBound = false;
 
-  constructor(segment: Segment, refs: Refs, old: OldVersions, name: string) {
-    this.#old = old;
+  constructor(segment: Segment, refs: Refs, collectable: CollectableObjects, name: string) {
+    this.#collectable = collectable;
     this.#segment = segment;
     this.#refs = refs;
     this.#name = name;
@@ -44,7 +44,7 @@ export class NameVersions {
       if (code !== REBOUND) return undefined;
       const ref = this.#refs.tryHold(words);
       if (ref === undefined) continue; // Replaced and freed in the meantime.
-      this.#old.replacedBy(ref);
+      this.#collectable.checkSoon();
       this.#last = [ref.a, ref.b, ref.c, ref.d];
       return ref;
     }

@@ -193,6 +193,7 @@ export class Resolver {
       this.#warnings.flush();
       this.#gc.serveRequest();
       code = this.#lease(target, mode);
+      this.#gc.collectable.afterRead();
       if (code >= 0 && mode === ReadMode.COPY) return { value: this.#codec.leasedCopy() };
       if (code >= 0)
         return isLease

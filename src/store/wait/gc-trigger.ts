@@ -2,6 +2,7 @@ import { edenGC, heapSize } from "bun:jsc";
 import { now } from "../../base/clock.ts";
 import { awaitCompiler, installCompiledCode } from "../../engine/jit-roots.ts";
 import type { Segment } from "../../native/segment.ts";
+import { CollectableObjects } from "./collectable-objects.ts";
 
 /** Every Nth collection is a full one, because survivors of young collections are promoted to the old generation. */
 const FULL_EVERY = 16;
@@ -20,6 +21,7 @@ const COOLDOWN_FACTOR = 10;
  * loop check for one with `serveRequest`. All times are on the `now()` clock.
  */
 export class GcTrigger {
+  readonly collectable: CollectableObjects;
   readonly #segment: Segment;
   #at = -Infinity;
   #retries = 0;
@@ -39,6 +41,7 @@ export class GcTrigger {
 
   constructor(segment: Segment) {
     this.#segment = segment;
+    this.collectable = new CollectableObjects(segment, this);
   }
 
   /** When the last collection finished. */
@@ -60,6 +63,11 @@ export class GcTrigger {
     return code;
   }
 
+  /** Like `collect`, for the young generation only. */
+  collectYoung(): number {
+    return this.#collectBy(edenGC);
+  }
+
   /**
    * Collects garbage and retries `attempt`. Tries a young-generation collection first, because it is much faster than a
    * full one and keeps compiled code. Once a young collection fails to help, later calls run full ones, because only a
@@ -70,7 +78,7 @@ export class GcTrigger {
     if (this.#retries === 0) {
       this.#youngHelps = true;
     } else if (this.#youngHelps) {
-      this.#segment.check(this.#collectBy(edenGC));
+      this.#segment.check(this.collectYoung());
       const code = attempt();
       if (code >= 0) return code;
       this.#youngHelps = false;
@@ -96,7 +104,7 @@ export class GcTrigger {
 
   /** Runs a young-generation garbage collection, then calls `attempt` again. */
   retryYoung(attempt: () => number): number {
-    this.#segment.check(this.#collectBy(edenGC));
+    this.#segment.check(this.collectYoung());
     return attempt();
   }
 
@@ -125,23 +133,25 @@ export class GcTrigger {
     core.plasmid_collection_asked(at);
   }
 
-  /** Runs `collectBriefly` if another process or thread has requested a collection. */
+  /** Runs `collectBriefly` if another process or thread has requested a collection, or collects if that is due. */
   serveRequest(): void {
     const { core, at } = this.#segment;
-    if (core.plasmid_collection_asked(at) !== 1) return;
-    this.onRequest();
-    if (this.collectBriefly()) core.plasmid_collection_helped(at);
+    if (core.plasmid_collection_asked(at) === 1) {
+      this.onRequest();
+      if (this.#collectBriefly()) core.plasmid_collection_helped(at);
+    }
+    this.collectable.poll();
   }
 
   /**
    * Runs a young-generation GC, then a rate-limited full one if that released nothing or the previous call skipped it.
    * Returns whether any store object was released. No-op if this thread holds no store objects.
    */
-  collectBriefly(): boolean {
+  #collectBriefly(): boolean {
     const { core, at } = this.#segment;
     const before = core.plasmid_tokens(at);
     if (before <= 0) return false;
-    this.#collectBy(edenGC);
+    this.collectYoung();
     const young = core.plasmid_tokens(at) < before && !this.#lastWasYoung;
     this.#lastWasYoung = young;
     if (!young && now() >= this.#nextFullAt) this.collect();

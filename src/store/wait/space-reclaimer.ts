@@ -7,6 +7,7 @@ import { statsOf } from "../admin/stats.ts";
 import { SPACE_POLL_MS } from "../timeouts.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { SpaceQueue } from "./space-queue.ts";
+import { SpaceReuse } from "./space-reuse.ts";
 import type { WaitOptions } from "./wait-options.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
@@ -27,6 +28,8 @@ const RECENT_MS = 1000;
  * hit the spill limit. A collection takes milliseconds, so step 2 comes first after a recent one.
  */
 export class SpaceReclaimer {
+  /** Reclaims space before the store is full. */
+  readonly reuse: SpaceReuse;
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #gc: GcTrigger;
@@ -49,6 +52,7 @@ export class SpaceReclaimer {
     this.#fullTimeoutMs = fullTimeoutMs;
     this.#privateViews = privateViews;
     this.#queue = new SpaceQueue(segment);
+    this.reuse = new SpaceReuse(segment, gc.collectable, fullTimeoutMs);
   }
 
   /** Whether `code` is a shortage that `reclaim` may be able to fix. */

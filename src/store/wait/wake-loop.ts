@@ -87,6 +87,7 @@ export class WakeLoop implements WakeTarget {
     const { core, at } = this.segment;
     const events = core.plasmid_events(at);
     if ((events & Event.COLLECT) !== 0) this.#gc.serveRequest();
+    if ((events & Event.COLLECTABLE) !== 0) this.#gc.collectable.pollSoon();
     if ((events & Event.STRAY) !== 0) this.#warnings.flushAll();
     if ((events & Event.DESTROYED) !== 0) this.#handler.destroyed();
     if ((events & Event.WAKE) === 0 || this.#pollScheduled) return;

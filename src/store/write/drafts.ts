@@ -59,6 +59,7 @@ export class Drafts implements DraftHome {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.allocate(type, length, zero, options));
     this.#gc.serveRequest();
     const bytes = this.#viewBytes(type, length);
+    this.#reclaimer.reuse.collectAndWait(bytes);
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
@@ -94,6 +95,7 @@ export class Drafts implements DraftHome {
       if (token >= 0) draft = this.#draftOfItem(token, type, bytes);
       return token;
     };
+    this.#reclaimer.reuse.collect(bytes);
     if (SpaceReclaimer.isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
     // If no draft was created, the failure was not a lack of space. `allocate` handles or throws it.
     return draft ?? this.allocate(type, length, zero, options);
@@ -113,6 +115,7 @@ export class Drafts implements DraftHome {
   allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
     this.#gc.serveRequest();
     const bytes = messageBytes(message);
+    this.#reclaimer.reuse.collectAndWait(bytes);
     const items = messageItems(message, options);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
     return this.#draftOfMessage(token, items, bytes);
@@ -132,6 +135,7 @@ export class Drafts implements DraftHome {
       if (token >= 0) draft = this.#draftOfMessage(token, items, bytes);
       return token;
     };
+    this.#reclaimer.reuse.collect(bytes);
     if (SpaceReclaimer.isOutOfSpace(attempt()))
       await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
     // If no draft was created, the failure was not a lack of space. `allocateMessage` handles or throws it.

@@ -25,9 +25,12 @@ export function publisherOf(
     const advice = 'use the store of connect(), from "plasmid-store/cluster"';
     throw new InvalidArgumentError("only a node of a cluster can publish names", { store }, advice);
   }
+  // Other nodes resolve the name to the replaced version until the directory has the new one, so keep it until then.
+  const replaced = replace ? home.refs.find(name) : undefined;
+  const publish = (ref: ObjectRef) => publisher(name, ref, replace).finally(() => replaced?.[Symbol.dispose]());
   return {
     inBackground(ref) {
-      publisher(name, ref, replace).catch(error =>
+      publish(ref).catch(error =>
         process.emitWarning(`the name ${JSON.stringify(name)} is only known on this node: ${error.message}`, {
           code: "PLASMID_NOT_PUBLISHED",
         }),
@@ -35,7 +38,7 @@ export function publisherOf(
     },
     async now(ref) {
       try {
-        await publisher(name, ref, replace);
+        await publish(ref);
       } catch (error) {
         // Free the local name, so that the put can be retried.
         if (!replace) home.refs.free(ref);

@@ -21,6 +21,8 @@ import { flagsOf, nameOf } from "./put-options.ts";
 
 /** Maximum object size that `plasmid_fulfil` accepts. */
 const SMALL_BYTES = 4096;
+/** A smaller `putAsync` never waits for other processes to release old versions. */
+const MIN_AWAITED_BYTES = 2 ** 20;
 
 /** An object and its approximate size. */
 export interface MeasuredObject {
@@ -137,6 +139,7 @@ export class Writer {
       if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
     }
     const object = this.#objectOf(encoded, ItemFlag.REMOTE);
+    this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
     const items = itemsOf(ref, object);
     return { object, attempt: () => this.#core.plasmid_create(this.#at, items.words) };
   }
@@ -199,14 +202,29 @@ export class Writer {
   }
 
   async putAsync(value: unknown, options: PutOptions & WaitOptions): Promise<ObjectRef> {
-    return (await this.putMeasured(value, options, true)).ref;
+    const { ref, bytes } = await this.#putMeasured(value, options, { keepsBuffers: true, flags: 0 });
+    if (bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(bytes);
+    return ref;
   }
 
-  /** Like `putAsync`, but also returns the size. Copies large buffers before waiting, unless `keepsBuffers` is true. */
-  async putMeasured(value: unknown, options: PutOptions & WaitOptions, keepsBuffers = false): Promise<MeasuredObject> {
+  /**
+   * Stores a task's output, which is freed with its last ref instead of becoming evictable, and returns its size too.
+   * Waits for space like `putAsync`, but copies large buffers first.
+   */
+  putMeasured(value: unknown, options: WaitOptions): Promise<MeasuredObject> {
+    return this.#putMeasured(value, options, { keepsBuffers: false, flags: ItemFlag.TRANSIENT });
+  }
+
+  async #putMeasured(
+    value: unknown,
+    options: PutOptions & WaitOptions,
+    { keepsBuffers, flags }: { keepsBuffers: boolean; flags: number },
+  ): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
     checkSignal(options, this.segment.name);
     const put = async (object: EncodedObject) => {
+      object.flags |= flags;
+      this.#reclaimer.reuse.collect(payloadBytes(object));
       return { ref: await this.#putByDeadline(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
@@ -232,6 +250,7 @@ export class Writer {
   /** Like `putWhenFits`, for a freshly encoded value. A numeric `encoded` is its length in the exchange buffer. */
   putEncoded(encoded: number | EncodedValue, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
     const object = this.#objectOf(encoded, 0);
+    this.#reclaimer.reuse.collect(payloadBytes(object));
     const items = new Items([object]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#adoptFirst(items, code);
@@ -300,6 +319,7 @@ export class Writer {
 
   #createObjects(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
     this.#gc.serveRequest();
+    for (const object of objects) this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
     const items = new Items(objects);
     const attempt = () => {
       setCondition(this.segment, condition);
@@ -322,6 +342,7 @@ export class Writer {
 
   #createSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
     const item = this.#smallItem;
+    if (bytes >= SMALL_BYTES) this.#reclaimer.reuse.collectAndWait(bytes);
     item.set(bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flagsOf(options));
     setCondition(this.segment, condition);
     let code = this.#core.plasmid_put_many(this.#at, item.at, 1);
