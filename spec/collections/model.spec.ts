@@ -154,6 +154,7 @@ describe("SharedList", () => {
         const model = copyOf(elements);
         const list = copyOf(SharedList.from(elements));
         expect([list.length, [...list]]).toEqual([model.length, model]);
+        expect(JSON.stringify(list)).toBe(JSON.stringify(model));
         expect(list.at(a!)).toEqual(model.at(a!));
         expect(list.slice(a, b)).toEqual(model.slice(a, b));
       }),

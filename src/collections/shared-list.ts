@@ -115,6 +115,15 @@ export class SharedList<T = unknown> implements Iterable<T> {
     return this.values();
   }
 
+  /**
+   * Decodes all elements, so that `JSON.stringify` writes the list as an array.
+   *
+   * @example `JSON.stringify(SharedList.from([1, 2])) // "[1,2]"`
+   */
+  toJSON(): T[] {
+    return this.slice();
+  }
+
   /** Converts an index as the methods of Array do. The result may be out of range. */
   #resolve(index: number): number {
     const integer = Math.trunc(index) || 0;
