@@ -7,7 +7,7 @@ import { RemoteDispatcher } from "../../src/cluster/tasks/remote-dispatcher.ts";
 import { RemoteExecutor } from "../../src/cluster/tasks/remote-executor.ts";
 import { Sequencer } from "../../src/cluster/tasks/sequencer.ts";
 import { type CallsOf, type SentCall, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
-import type { Job } from "../../src/tasks/scheduler/job.ts";
+import type { Job } from "../../src/tasks/core/job.ts";
 import { until } from "../support/until.ts";
 
 const OTHER = "other";

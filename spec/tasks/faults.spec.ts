@@ -6,6 +6,7 @@ import { ActorDiedError, Pool, type PoolOptions, TaskCancelledError, WorkerDiedE
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { ownTimeouts } from "../support/timeouts.ts";
 import * as tasks from "./defined.ts";
 import { one, settingOf } from "./half-imported.ts";
 import { unreached } from "./never-imported.ts";
@@ -169,6 +170,8 @@ test("a closing pool waits for the last calls of an actor that is already stoppi
 });
 
 test("a task whose module never finishes loading can be cancelled", async () => {
+  using _ = ownTimeouts({ importMs: 200 });
+  await using pool = await open("never-imported");
   const late = unreached.with({ timeoutMs: 100 }).submit();
   const error = await pool.get(late).catch(error => error);
   expect(error).toBeInstanceOf(TaskCancelledError);

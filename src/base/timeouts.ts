@@ -29,6 +29,8 @@ export const DEFAULT_TIMEOUTS = {
   keptArgumentsMs: 5000,
   /** The minimum time that the worker of a bundle gets to start. */
   bundleStartMs: 30_000,
+  /** How long a task with a shorter `timeoutMs` may wait for its module to load. */
+  importMs: 30_000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,
 };

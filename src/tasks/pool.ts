@@ -1,4 +1,3 @@
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
@@ -15,7 +14,7 @@ import { beforeBlocking, PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
 import { checkResources } from "./client/submit-options.ts";
-import { InlineRunner } from "./host/inline-runner.ts";
+import { type WorkerRange, workerRangeOf } from "./client/worker-range.ts";
 import { registerPool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
@@ -35,10 +34,11 @@ import { stopReplay } from "./worker/replay.ts";
  */
 export interface PoolOptions extends OpenOptions {
   /**
-   * The number of worker processes. With 0, tasks run one at a time in this process, for debugging and tests. Default:
-   * one per CPU. Always 0 where other processes cannot open the store: see `Store.shared`.
+   * The number of worker processes, or a range within which it follows the load. With 0, tasks run one at a time in this
+   * process, for debugging and tests. Default: one per CPU. Always 0 where other processes cannot open the store: see
+   * `Store.shared`.
    */
-  workers?: number;
+  workers?: number | WorkerRange;
   /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
   /** The available amounts of named resources that tasks can reserve. Default: none. */
@@ -79,36 +79,32 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly workers: number;
   readonly #limit: number;
   readonly #host: TaskHost;
-  readonly #inline: InlineRunner | undefined;
   readonly #bar: ProgressBar | undefined;
   readonly #leave: () => void;
   readonly #unregister: () => void;
   #isClosed = false;
 
-  private constructor(store: Store, workers: number, directory: string, options: PoolOptions) {
+  private constructor(store: Store, range: ReturnType<typeof workerRangeOf>, directory: string, options: PoolOptions) {
     super();
+    const { min: minWorkers, max: workers, ...idle } = range;
     const { queue = 100_000, resources = {}, maxTasksPerWorker, maxMemory, code = false } = options;
     this.#limit = queue;
     this.store = store;
     this.workers = workers;
     this.#host = new TaskHost(store, {
       workers,
+      minWorkers,
+      ...idle,
       directory,
       resources,
       code,
       ...(maxTasksPerWorker !== undefined && { maxTasksPerWorker }),
       ...(maxMemory !== undefined && { maxMemory }),
     });
-    const onEnd = () => this.wake(1);
-    this.#host.onEnd = onEnd;
-    if (workers === 0) {
-      const inline = new InlineRunner(store, onEnd);
-      this.#inline = inline;
-      this.#host.runInline = call => inline.add(call, true);
-    }
+    this.#host.onEnd = () => this.wake(1);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     beforeBlocking(store, missing => {
-      if (missing.some(ref => this.#inline?.isWaiting(ref) ?? this.#host.scheduler.isWaiting(ref))) {
+      if (missing.some(ref => this.#host.scheduler.isWaiting(ref))) {
         const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");
       }
@@ -135,28 +131,20 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
     checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
-    const {
-      workers: requested = availableParallelism(),
-      queue,
-      resources,
-      maxTasksPerWorker,
-      maxMemory,
-      progress,
-      ...storeOptions
-    } = options;
+    const { workers, queue, resources, maxTasksPerWorker, maxMemory, progress, ...storeOptions } = options;
     if (isWorker) await stopReplay();
     checkNotWorker(name);
-    checkInteger(requested, "workers", 0, 1000, { store: name });
+    const requested = workerRangeOf(workers, name);
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
     if (resources !== undefined) checkResources(resources);
     for (const [resource, amount] of Object.entries(resources ?? {}))
       if (!(Number.isFinite(amount) && amount >= 0))
         throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
     // If other processes cannot open the store, fall back to running tasks in this process, one at a time.
-    const workers = isInProcess() ? 0 : requested;
+    const range = isInProcess() ? { min: 0, max: 0 } : requested;
     return new Pool(
       Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions }),
-      workers,
+      range,
       directoryOf(storeOptions),
       options,
     );
@@ -193,7 +181,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
     if (this.#isClosed || this.cancelDelayed(result)) return;
-    this.#inline?.cancel(result);
     this.#host.cancel(result);
   }
 
@@ -206,7 +193,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    return this.#inline?.progress ?? progressOf(this.#host.report);
+    return progressOf(this.#host.report);
   }
 
   /**
@@ -260,7 +247,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#leave();
     this.#unregister();
     this.#bar?.end();
-    this.#inline?.close();
     try {
       await this.#host.close();
     } finally {
@@ -273,15 +259,14 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     await this.close();
   }
 
-  /** @internal True if there are workers, because their scheduler can turn a `BareRef` into a full ref on demand. */
+  /** @internal The scheduler can turn a `BareRef` into a full ref on demand. */
   protected override get acceptsBareRefs(): boolean {
-    return this.#inline === undefined;
+    return true;
   }
 
   /** @internal */
   protected add(call: TaskCall): void {
-    if (this.#inline !== undefined) this.#inline.add(call);
-    else this.#host.scheduler.add(call, SELF);
+    this.#host.scheduler.add(call, SELF);
   }
 
   /** @internal */
@@ -291,7 +276,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   get #jobCount(): number {
-    return this.#inline?.jobCount ?? this.#host.scheduler.ownCount;
+    return this.#host.scheduler.ownCount;
   }
 
   /** @internal */

@@ -8,6 +8,9 @@ export const TIMEOUT_GRACE_MS = 1000;
 /** Grace period before the worker of a task whose signal was aborted is killed. */
 export const ABORT_GRACE_MS = 1000;
 
+/** How long a cancelled task may block a thread that it shares with other tasks, before they die with it. */
+export const STUCK_WORKER_MS = 10_000;
+
 /** How long the pending calls of a stopping actor may take to finish. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 
@@ -67,7 +70,35 @@ export const OUTPUT_WINDOW_MS = 1000;
 /** How often clients are sent their count of running tasks. A message per start would slow short tasks. */
 export const RUNNING_REPORT_INTERVAL_MS = 100;
 
+// Scaling
+
+/** The default for how long a worker beyond the pool's minimum may be idle. */
+export const IDLE_WORKER_MS = 10_000;
+
+/** How long a worker beyond the pool's maximum, which stood in for a blocked one, may be idle. */
+export const STAND_IN_IDLE_MS = 1000;
+
+// Stalls
+
+/** The pool warns if subtasks are queued for this long, while no task computes or finishes. */
+export const SUBTASK_STALL_MS = 10_000;
+
+/** The same if only top-level tasks are queued. */
+export const STALL_MS = 30_000;
+
 // Polling and retries
+
+/** How often the host checks on a worker with queued or timed tasks. Tasks that take longer are sent one at a time. */
+export const WORKER_POLL_MS = 10;
+
+/** How often the host checks for idle workers and stalls. */
+export const POOL_POLL_MS = 1000;
+
+/** The default delay before a task's first retry. */
+export const RETRY_DELAY_MS = 100;
+
+/** The delay between retries stops doubling here. */
+export const MAX_RETRY_DELAY_MS = 10_000;
 
 /** How often a worker checks whether its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;

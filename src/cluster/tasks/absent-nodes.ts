@@ -1,5 +1,5 @@
 import { NodeUnavailableError } from "../../base/errors.ts";
-import type { Job } from "../../tasks/scheduler/job.ts";
+import type { Job } from "../../tasks/core/job.ts";
 import type { NodeService } from "../node-service.ts";
 import { ASK_LOAD, checkLoad, TaskPath } from "./task-messages.ts";
 

@@ -4,17 +4,18 @@ import type { Handlers } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
+import type { Job } from "../../tasks/core/job.ts";
+import { isPlain } from "../../tasks/core/job.ts";
 import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
+import { bytesHere } from "../../tasks/protocol/arguments.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
-import type { Job } from "../../tasks/scheduler/job.ts";
-import { isPlain } from "../../tasks/scheduler/job-queue.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
 import { NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
-import { bestNodeFor, bytesHere, decidingRefs } from "./locality.ts";
+import { bestNodeFor, decidingRefs } from "./locality.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import { NO_LOAD, Offers } from "./offers.ts";
 import { RemoteDispatcher } from "./remote-dispatcher.ts";
@@ -198,12 +199,12 @@ export class ClusterTasks implements Placement {
     const others = canRun ? [best] : [best, ...this.#rotatedPeers().filter(node => node !== best)];
     const isPossible = (node: string) => this.#node.peerIds.includes(node) && this.#dispatcher.isPossible(node, job);
     for (const node of others) {
-      if (job.state !== "away" || job.isCancelled) break;
+      if (job.state !== "away") break;
       if (!isPossible(node) || absent.has(node)) continue;
-      if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
+      if (isPlain(job.call) && job.call.near === undefined) return this.#offers.add(job, node);
       if ((await this.#dispatcher.send(node, [job])).length === 0) return;
     }
-    if (!canRun && !job.isCancelled && others.some(node => isPossible(node) && absent.has(node)))
+    if (!canRun && job.state === "away" && others.some(node => isPossible(node) && absent.has(node)))
       return absent.postpone(job);
     scheduler.runLocally(job, { refusal: canRun ? "" : noNodeFor(job, this.#dispatcher.refusalOf(job)) });
     this.onWaiting();

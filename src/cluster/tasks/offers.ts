@@ -1,6 +1,6 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { race } from "../../base/race.ts";
-import type { Job } from "../../tasks/scheduler/job.ts";
+import type { Job } from "../../tasks/core/job.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
 import type { NodeService } from "../node-service.ts";
 import { FREE_WORKER_TIMEOUT_MS, OFFER_DELAY_MS, PEER_RETRY_MS } from "../timeouts.ts";
@@ -72,7 +72,7 @@ export class Offers {
   get ownLoad(): Load {
     const { arriving } = this.#executor;
     const [free, idle] = [0, OFFER_DELAY_MS].map(ms => Math.max(0, this.#scheduler.idleFor(ms) - arriving));
-    return { workers: this.#scheduler.workers.size, free: free!, idle: idle! };
+    return { workers: this.#scheduler.slots, free: free!, idle: idle! };
   }
 
   stop(): void {

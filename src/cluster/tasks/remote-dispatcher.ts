@@ -3,12 +3,12 @@ import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import type { Job } from "../../tasks/core/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { Failure } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
-import type { Job } from "../../tasks/scheduler/job.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
 import { refKey } from "../objects/ref-key.ts";
@@ -415,6 +415,7 @@ export class RemoteDispatcher {
       args: text(args),
       results: results.map(text),
       needs: needs.map(text),
+      ...(call.sizes !== undefined && { sizes: [...call.sizes] }),
       options,
     };
   }

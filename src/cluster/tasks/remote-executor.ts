@@ -5,6 +5,7 @@ import { Code } from "../../native/code.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
+import type { Job } from "../../tasks/core/job.ts";
 import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { workerProgramFile } from "../../tasks/process/child.ts";
@@ -12,7 +13,6 @@ import { cancelledCall, type Failure, failureOf } from "../../tasks/protocol/fai
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
-import type { Job } from "../../tasks/scheduler/job.ts";
 import { LIFE_MS } from "../directory/members.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
@@ -226,7 +226,11 @@ export class RemoteExecutor {
       task,
       ...flags,
       isGuest: true,
-      ...(needs.length > 0 && { consumes: true }),
+      ...(needs.length > 0 && {
+        consumes: true,
+        needs: needs.map(ref => this.#store.internals.refs.borrow(wordsOf(ref))),
+        sizes: sent.sizes ?? [],
+      }),
       args,
       results: stream ? withoutValues(this.#store, results) : results,
       options,
@@ -261,14 +265,11 @@ export class RemoteExecutor {
         fail(error);
       }
     };
-    // Fetch the arguments before the task takes a worker. Tasks keep their order while their argument lists are
-    // fetched, but not while they wait for the objects that those lists refer to.
-    const missing = needs.filter(ref => !this.#store.contains(ref));
-    const objects = missing.length === 0 ? undefined : this.#store.wait(missing, { signal: arrival.signal });
-    objects?.catch(() => undefined);
+    // Tasks keep their order while their argument lists are fetched. The scheduler fetches the objects that those lists
+    // refer to, within its byte budget.
     const inOrder = sequencer.join();
     Promise.all([this.#awaitList(args, arrival.signal), bundle?.arrived]).then(
-      () => inOrder(objects === undefined ? begin : () => void objects.then(begin, fail)),
+      () => inOrder(begin),
       error => inOrder(() => fail(error)),
     );
     return "taken";
@@ -347,6 +348,12 @@ export class RemoteExecutor {
     const owner = this.#host.connect({
       send: message => "printed" in message && this.#outboxFor(peer, state).lines.push({ ...message, program: number }),
       onEnd: job => this.#ended(peer, state, job),
+      onFetchError: ({ call }, error) => {
+        const number = this.#numbers.get(call);
+        if (number === undefined || !isCutOff(error)) return;
+        this.#giveUp(state, number);
+        this.#host.cancel(call.results[0]!);
+      },
     });
     const program = { owner, sequencer: new Sequencer() };
     state.programs.set(number, program);
@@ -363,10 +370,11 @@ export class RemoteExecutor {
     for (const { owner } of state.programs.values()) this.#host.disconnect(owner);
   }
 
-  #ended(peer: string, state: PeerState, { call, hasFailed }: Job): void {
+  #ended(peer: string, state: PeerState, job: Job): void {
+    const { call } = job;
     const number = this.#numbers.get(call);
     this.#host.release(call.args);
-    if (number !== undefined) this.#done(peer, state, number, hasFailed);
+    if (number !== undefined) this.#done(peer, state, number, job.state !== "done");
   }
 
   #done(peer: string, state: PeerState, number: number, hasFailed = false): void {

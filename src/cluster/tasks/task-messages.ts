@@ -71,6 +71,8 @@ const isSentCall = is.object({
   args: is.string,
   results: is.array(is.string, 1),
   needs: isStrings,
+  /** See `TaskCall.sizes`. Older servers send none. */
+  sizes: is.optional(isNumbers),
   options: isJobOptions,
   /** The sender's id for the client that submitted the call. Default: 0, the id for calls that actors submit. */
   program: is.optional(is.count),

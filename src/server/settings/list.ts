@@ -70,7 +70,7 @@ const DEFINITIONS = {
   workers: {
     kind: "text",
     value: "COUNT",
-    about: "number of worker processes per store for running clients' tasks",
+    about: "number of worker processes per store for running clients' tasks; MIN-MAX, such as 0-8, follows the load",
     defaultValue: "0",
   },
   modules: {

@@ -11,7 +11,7 @@ import { SettingsError } from "./settings-error.ts";
 type Validated = { log: "text" | "json"; workers: number; workerTasks: number; maxConnections: number };
 
 /** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. */
-export type ServeSettings = Omit<SettingValues, keyof Validated> & Validated;
+export type ServeSettings = Omit<SettingValues, keyof Validated> & Validated & { minWorkers: number };
 
 /** A raw value and its source: "default", "--capacity", "PLASMID_CAPACITY", or a file and line. */
 export interface Given {
@@ -121,8 +121,11 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey)) fail("tls-cert and tls-key must be set together");
   settings.maxConnections = Number(settings.maxConnections);
   if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} must be a positive integer`);
-  settings.workers = Number(settings.workers);
-  if (!isIntegerIn(settings.workers, 0, 1000)) fail(`${from("workers")} must be an integer from 0 to 1000`);
+  const [, min, max] = /^(\d+)-(\d+)$/.exec(String(settings.workers)) ?? [];
+  settings.workers = Number(max ?? settings.workers);
+  settings.minWorkers = Number(min ?? settings.workers);
+  if (!isIntegerIn(settings.workers, settings.minWorkers, 1000) || settings.workers < 0)
+    fail(`${from("workers")} must be an integer from 0 to 1000, or a range of those such as 0-8`);
   settings.workerTasks = Number(settings.workerTasks);
   if (!isIntegerIn(settings.workerTasks, 0)) fail(`${from("worker-tasks")} must be a non-negative integer`);
   for (const resource of settings.resources)

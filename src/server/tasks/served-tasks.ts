@@ -51,6 +51,7 @@ export class ServedTasks {
     const program = programOf(modules);
     const options = {
       workers,
+      minWorkers: settings.minWorkers,
       directory: directoryOf({ directory }),
       rules: this.#rules,
       countEdits: program.kind ? countReplacements(program) : (module: string) => this.#texts.countEdits(module),

@@ -5,7 +5,7 @@ import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
-import type { ActorAddress } from "../protocol/messages.ts";
+import type { ActorAddress, JobOptions } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -47,6 +47,8 @@ interface Submission {
   readonly options: SubmitOptions;
   /** Runs the task once per argument and returns one array of results. Used by `map`. */
   readonly each: boolean;
+  /** Set if something other than `options.signal` may stop the call by force. */
+  readonly hasSignal?: true;
 }
 
 /** An actor call that is not sent yet, because it or an earlier call is waiting for store space. */
@@ -76,6 +78,7 @@ export abstract class PoolClient implements TaskPool {
   readonly #delayed = new Map<string, Promise<void>>();
   /** All delayed calls that have not been cancelled, each with a function that ends its wait for space. */
   readonly #unsent = new Map<DelayedCall, () => void>();
+  #spills: boolean | undefined;
   readonly #signals = new Signals(this);
   /** `submitAsync` calls waiting for space in the queue. */
   readonly #waiting: (() => void)[] = [];
@@ -159,12 +162,21 @@ export abstract class PoolClient implements TaskPool {
     return args => withContext([code, ...args], context);
   }
 
+  // Whether the host must wait for a call's arguments before it assigns a worker. Waiting in the worker is faster, but
+  // would hold resources or a process of its own, and would escape the byte budget.
+  #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
+    if (this.isNode || this.workers === 0) return true;
+    if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
+    this.#spills ??= this.store.stats().spillFolders > 0;
+    return this.#spills;
+  }
+
   // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
-  #prepare({ task, args, options, each }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
+  #prepare({ task, args, options, each, hasSignal }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
     const { code = false } = task.options;
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
-    const chosen = jobOptionsOf(task.options, options);
+    const chosen = jobOptionsOf(task.options, options, hasSignal);
     // Never retry a generator: its reader may have consumed values, and a rerun could yield different ones.
     const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
     const count = returns ?? (isStream ? 2 : 1);
@@ -173,7 +185,7 @@ export abstract class PoolClient implements TaskPool {
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
-    const needs = this.isNode || rules.resources !== undefined ? args.filter(isRef) : [];
+    const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : [];
     const { near, signal } = options;
     return storedArgs => {
       this.add({
@@ -365,12 +377,13 @@ export abstract class PoolClient implements TaskPool {
   ): Promise<Awaited<R>[]> {
     const { task: called, options: chunkOptions } = unbind(task, "map");
     const settings = checkMap(items, options);
+    const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
     const pool: MapPool = {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
       listOf: this.#listOf(called),
       submit: (args, list) =>
-        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true }) as
+        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, ...abortable }) as
           | ObjectRef
           | Promise<ObjectRef>,
       cancel: result => this.cancel(result),

@@ -8,7 +8,7 @@ type Run = (...args: never[]) => unknown;
 /** A task's function, with the options that are applied in the worker. */
 export interface TaskFunction {
   readonly run: Run;
-  readonly options: Pick<TaskOptions, "retryOn" | "retries" | "returns">;
+  readonly options: Pick<TaskOptions, "retryOn" | "retries" | "retryDelayMs" | "returns">;
 }
 
 /** Size of the cache of decoded functions. Compiling a function takes longer than running a short task. */
@@ -38,11 +38,11 @@ export class SentFunctions {
     if (last !== undefined && last.bytes === undefined) return last.ref;
     if (last?.bytes !== undefined && last.bytes.length > MAX_REENCODED_BYTES)
       return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);
-    const { retryOn, retries, returns } = task.options;
+    const { retryOn, retries, retryDelayMs, returns } = task.options;
     let bytes: Uint8Array;
     try {
       this.#encoder ??= new Encoder({ code: true, bufferThreshold: Number.POSITIVE_INFINITY });
-      bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, returns } });
+      bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, retryDelayMs, returns } });
     } catch (error) {
       if (last === undefined) throw error;
       return freeze(task, last, `they can no longer be encoded (${(error as Error).message})`);

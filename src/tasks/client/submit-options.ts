@@ -28,7 +28,11 @@ export function checkSignal(signal: unknown): void {
 const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 
 /** Validates and merges the options of a task and of one call. @throws InvalidArgumentError */
-export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions {
+export function jobOptionsOf(
+  task: TaskOptions,
+  call: SubmitOptions,
+  hasSignal = call.signal !== undefined,
+): JobOptions {
   const { idempotent = false } = task;
   if (call.near !== undefined) checkRef(call.near, "near");
   checkSignal(call.signal);
@@ -36,8 +40,12 @@ export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions
   const timeoutMs = normalizeTimeout(call.timeoutMs);
   const cpus = call.cpus ?? task.cpus;
   const resources = call.resources ?? task.resources;
-  if (timeoutMs === undefined && cpus === undefined && resources === undefined)
+  const priority = call.priority ?? task.priority;
+  const { retryDelayMs } = task;
+  if (!hasSignal && (timeoutMs ?? cpus ?? resources ?? priority ?? retryDelayMs) === undefined)
     return !idempotent && retries === 0 ? DEFAULT_OPTIONS : { idempotent, retries };
+  if (priority !== undefined && !Number.isFinite(priority))
+    throw new InvalidArgumentError(`priority is ${showValue(priority)}`, {}, "pass a finite number; higher runs first");
   if (cpus !== undefined) checkInteger(cpus, "cpus", 0);
   if (resources !== undefined) checkResources(resources);
   for (const [name, amount] of Object.entries(resources ?? {}))
@@ -47,6 +55,9 @@ export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions
     idempotent,
     retries,
     ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(retryDelayMs !== undefined && { retryDelayMs }),
+    ...(hasSignal && { hasSignal }),
+    ...(priority !== undefined && { priority }),
     ...(cpus !== undefined && cpus !== 1 && { cpus }),
     ...(resources !== undefined && { resources: { ...resources } }),
   };

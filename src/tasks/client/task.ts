@@ -82,6 +82,11 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
 export interface TaskOptions {
   /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
+  /**
+   * Milliseconds before the first retry. The delay doubles with each retry, up to 10 seconds, and is lengthened by up to
+   * half at random. Default: 100.
+   */
+  retryDelayMs?: number;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -93,6 +98,8 @@ export interface TaskOptions {
    * anywhere. See `capture`. Default: false.
    */
   code?: boolean;
+  /** Queued calls with a higher priority start first. Default: that of the submitting task, or 0. */
+  priority?: number;
   /** Workers reserved per call, for multithreaded functions. Use 0 for a task that only waits. Default: 1. */
   cpus?: number;
   /** How much of the pool's `resources` each call reserves. Default: none. */
@@ -113,6 +120,8 @@ export interface SubmitOptions {
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
   near?: ObjectRef;
+  /** Overrides `TaskOptions.priority`. Default: the task's value. */
+  priority?: number;
   /** Overrides `TaskOptions.cpus`. Default: the task's value. */
   cpus?: number;
   /** Overrides `TaskOptions.resources`. Default: the task's value. */
@@ -121,6 +130,8 @@ export interface SubmitOptions {
 
 const TASK_OPTION_NAMES = new OptionNames<TaskOptions>("task", {
   retries: 1,
+  retryDelayMs: 1,
+  priority: 1,
   idempotent: 1,
   retryOn: 1,
   returns: 1,
@@ -134,6 +145,7 @@ const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
   timeoutMs: 1,
   signal: 1,
   near: 1,
+  priority: 1,
   cpus: 1,
   resources: 1,
 });
@@ -303,6 +315,7 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
     throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
   for (const [option, min] of [
     ["retries", 0],
+    ["retryDelayMs", 0],
     ["returns", 1],
     ["cpus", 0],
   ] as const) {

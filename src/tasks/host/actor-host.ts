@@ -223,6 +223,8 @@ export class ActorHost {
       isFull: ignore,
       done: ignore,
       retry: ignore,
+      answered: ignore,
+      retire: ignore,
     },
     (request, child) => this.#onMessage(request, child),
   );

@@ -1,6 +1,6 @@
 import { coalesced } from "../../base/clock.ts";
+import { isOnWorker, type Job } from "../core/job.ts";
 import { isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
-import type { Job } from "../scheduler/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** An application, worker or other node that sends requests to the host. */
@@ -10,6 +10,8 @@ export interface Client {
   readonly resubmits?: boolean;
   /** Called when one of the client's top-level jobs finishes. */
   onEnd?(job: Job): void;
+  /** Called when the arguments of one of the client's jobs cannot be fetched. */
+  onFetchError?(job: Job, error: unknown): void;
 }
 
 interface Entry {
@@ -69,7 +71,11 @@ export class Clients {
   ended(job: Job): void {
     if (job.parent !== undefined) return;
     this.#entries.get(job.owner)?.client.onEnd?.(job);
-    this.countEnd(job.owner, job.hasFailed);
+    this.countEnd(job.owner, job.state !== "done");
+  }
+
+  onFetchError(job: Job, error: unknown): void {
+    this.#entries.get(job.owner)?.client.onFetchError?.(job, error);
   }
 
   countEnd(owner: number, hasFailed: boolean): void {
@@ -87,8 +93,8 @@ export class Clients {
 
   #reportRunning(): void {
     const counts = new Map<number, number>();
-    for (const { owner, parent, worker, cancelRemote } of this.#jobs().values())
-      if (parent === undefined && (worker ?? cancelRemote) !== undefined)
+    for (const { owner, parent, state, cancelRemote } of this.#jobs().values())
+      if (parent === undefined && (isOnWorker(state) || cancelRemote !== undefined))
         counts.set(owner, (counts.get(owner) ?? 0) + 1);
     for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;

@@ -6,6 +6,8 @@ import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
+import { isCancelled } from "../core/cancel.ts";
+import { isAway, isOnWorker, type Job } from "../core/job.ts";
 import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
 import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
 import type {
@@ -24,10 +26,7 @@ import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
-import type { Job } from "../scheduler/job.ts";
-import { Scheduler } from "../scheduler/scheduler.ts";
-import { TaskHistory } from "../scheduler/task-history.ts";
-import type { WorkerLimits } from "../scheduler/worker-set.ts";
+import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
@@ -35,12 +34,11 @@ import type { ModuleRules } from "./module-rules.ts";
 
 const MAX_REPORTED_TASKS = 1000;
 
-export interface HostOptions extends WorkerLimits {
+export interface HostOptions extends SchedulerOptions {
+  /** The maximum number of tasks that compute at once. With 0, tasks run in this process. */
   readonly workers: number;
   /** The store's directory. */
   readonly directory: string;
-  /** The amounts of named resources. */
-  readonly resources?: Readonly<Record<string, number>>;
   /** Restricts the code that clients may run. Default: no restriction. */
   readonly rules?: ModuleRules;
   /** The script that workers run. Default: this package's worker script. */
@@ -60,7 +58,7 @@ export interface HostOptions extends WorkerLimits {
 /** The status of an unfinished task. */
 export interface TaskReport {
   readonly task: string;
-  readonly state: Job["state"];
+  readonly state: "queued" | "running" | "away" | "cancelled";
   /** The worker's process ID, or 0 while the task is queued. */
   readonly pid: number;
 }
@@ -110,10 +108,7 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
-  /** If the pool has no workers, this function runs the tasks that actors submit, in the host's own process. */
-  runInline: ((call: TaskCall) => void) | undefined;
   readonly #actors: Actors;
-  readonly #history = new TaskHistory();
   readonly #clients = new Clients(() => this.scheduler.jobs);
   readonly #origin = Date.now();
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
@@ -160,11 +155,12 @@ export class TaskHost {
     });
     this.#released = ownsResults ? [] : undefined;
     this.#actors.onResult = result => this.release(result);
-    this.scheduler = new Scheduler(store, settings, limits, this.#history, {
+    this.scheduler = new Scheduler(store, settings, limits, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
       isLeftToOwner: ({ owner, parent, call }) =>
         this.#draining !== undefined && parent === undefined && this.#clients.resubmits(owner, call.options),
+      onFetchError: (job, error) => this.#clients.onFetchError(job, error),
     });
   }
 
@@ -185,30 +181,31 @@ export class TaskHost {
   }
 
   get report(): HostReport {
-    const { jobs, workers } = this.scheduler;
+    const { scheduler } = this;
+    const { jobs, workers } = scheduler;
     let running = 0;
     // Jobs sent to another node are counted in that node's report.
     let sent = 0;
-    for (const { worker, cancelRemote } of jobs.values()) {
-      if (worker !== undefined) running++;
+    for (const { state, cancelRemote } of jobs.values()) {
+      if (isOnWorker(state)) running++;
       else if (cancelRemote !== undefined) sent++;
     }
-    const { doneCount: done, failedCount: failed } = this.#history;
+    const { doneCount: done, failedCount: failed } = scheduler.history;
     return {
       waiting: this.scheduler.count - running - sent,
       running,
       done,
       failed,
-      workers: [...workers].map(({ pid, jobs, finishedCount: finished, rss }) => ({
-        pid,
+      workers: [...workers].map(({ id, jobs, finishedCount: finished, rss }) => ({
+        pid: scheduler.pidOf(id),
         tasks: jobs.size,
         finished,
         rss,
       })),
-      tasks: [...jobs.values().take(MAX_REPORTED_TASKS)].map(({ call: { task }, state, worker }) => ({
-        task,
-        state,
-        pid: worker?.pid ?? 0,
+      tasks: [...jobs.values().take(MAX_REPORTED_TASKS)].map(job => ({
+        task: job.call.task,
+        state: reportedStateOf(job),
+        pid: scheduler.pidOf(job.worker),
       })),
       actors: this.#actors.reports,
     };
@@ -216,7 +213,7 @@ export class TaskHost {
 
   /** The most recent tasks, and the host's start time in milliseconds since the Unix epoch. */
   get history(): { origin: number; tasks: FinishedTask[] } {
-    return { origin: this.#origin, tasks: this.#history.tasks };
+    return { origin: this.#origin, tasks: this.scheduler.history.tasks };
   }
 
   /** Registers a client and returns its number. */
@@ -369,16 +366,12 @@ export class TaskHost {
   }
 
   #add(call: TaskCall, owner: number, parent: number | undefined): void {
-    const { placement, runInline } = this;
-    if (runInline !== undefined) {
-      runInline(call);
-      return;
-    }
+    const { placement } = this;
     const isPlaced = call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
     if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) {
       placement.place(call, owner, parent);
     } else {
-      this.scheduler.add(call, owner, parent);
+      this.scheduler.addReceived(call, owner, parent);
       placement?.onWaiting();
     }
   }
@@ -455,4 +448,9 @@ export class TaskHost {
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }
+}
+
+function reportedStateOf(job: Job): TaskReport["state"] {
+  if (isAway(job.state)) return "away";
+  return isCancelled(job) ? "cancelled" : isOnWorker(job.state) ? "running" : "queued";
 }

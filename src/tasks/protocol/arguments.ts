@@ -15,9 +15,38 @@ export async function resolveArguments(
   return values as never[];
 }
 
+/** Whether an object has not been created yet, or is only on another node. */
+export function isPending(store: Store, ref: ObjectRef): boolean {
+  return !store.closed && store.internals.node.isPromised(wordsOf(ref));
+}
+
+/** Whether an argument list is gone, which its worker may cause (see `UsedArguments`). Its call cannot run again. */
+export function isSpent(store: Store, args: ObjectRef): boolean {
+  return !isPending(store, args) && !isStored(store, args);
+}
+
+/** Like `Store.contains`, but false if the store is closed or destroyed. */
+export function isStored(store: Store, ref: ObjectRef): boolean {
+  try {
+    return store.contains(ref);
+  } catch {
+    return false;
+  }
+}
+
+/** An object's size, or 0 if this node does not hold its data. */
+export function bytesHere(store: Store, ref: ObjectRef): number {
+  try {
+    const info = store.internals.server.objectInfo(ref);
+    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes : 0;
+  } catch {
+    return 0;
+  }
+}
+
 /** Returns the arguments that are refs to pending results. */
 export function pendingRefs(store: Store, args: readonly unknown[]): ObjectRef[] {
-  return args.filter(arg => arg instanceof ObjectRef && store.internals.node.isPromised(wordsOf(arg))) as ObjectRef[];
+  return args.filter(arg => arg instanceof ObjectRef && isPending(store, arg)) as ObjectRef[];
 }
 
 /** Waits until all pending arguments are ready, without reading them. The signal aborts the wait. */

@@ -52,6 +52,8 @@ export const RunFlag = {
   CONSUMES: 4,
   /** The task is rerun if its worker dies. */
   OUTLIVES: 8,
+  /** The task may have to be killed, so no other task runs while it does, even if one of them is blocked. */
+  ALONE: 16,
 } as const;
 
 /** A task definition, sent to a worker before the task's first call. Later calls refer to it by index. */
@@ -73,22 +75,6 @@ export interface NamedTask {
 export type PackedReports = readonly number[];
 
 export const REPORT_WORDS = 4;
-
-/** Maximum number of short tasks in flight per worker. */
-const MAX_AHEAD = 64;
-
-/** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
-const SHORT_MS = 1;
-
-/** A worker whose tasks take longer than this is sent only one task at a time. */
-export const LONG_MS = 10;
-
-/** Returns how many tasks a worker may have in flight, given that it took `ms` for the tasks in `done`. */
-export function aheadAfter(ahead: number, done: PackedReports, ms: number): number {
-  const each = ms / (done.length / REPORT_WORDS);
-  if (each < SHORT_MS) return Math.min(MAX_AHEAD, ahead * 2);
-  return each < LONG_MS ? 2 : 1;
-}
 
 /** The settings of a worker. */
 export interface OpenMessage extends Welcome {
@@ -220,6 +206,8 @@ export interface ActorCommands {
 export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken"> {
   /** Always the first message. */
   open: { open: OpenMessage; inherited?: Inherited };
+  /** Asks for an `answered` message, which shows that no task blocks the thread. Earlier releases ignore it. */
+  probe: { probe: true };
   /** Starts jobs. `run` includes the ref to each job's first result; `more` has the rest for jobs with several. */
   run: {
     run: PackedRuns;
@@ -241,16 +229,20 @@ export const isJobOptions = is.object<JobOptions>({
   idempotent: is.boolean,
   retries: is.count,
   timeoutMs: is.optional(is.count),
+  retryDelayMs: is.optional(is.count),
+  hasSignal: is.optional(is.boolean),
+  priority: is.optional(is.where(is.number, Number.isFinite)),
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
 });
 
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
-export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest"> & NamedTask;
+export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest" | "sizes"> & NamedTask;
 const isSubmit = is.object({
-  // Reject these two fields from clients: only the server may set them.
+  // Reject these fields from clients: only the server may set them.
   file: is.absent,
   isGuest: is.absent,
+  sizes: is.absent,
   module: is.string,
   task: is.string,
   code: is.optional(is.boolean),
@@ -335,6 +327,9 @@ export interface WorkerReports {
   isBlocked: { isBlocked: boolean };
   /** The number of the worker's tasks that are idle, awaiting objects. */
   blocked: { blocked: number };
+  answered: { answered: true };
+  /** The process should be replaced, because a task has left an uncaught error. Earlier releases ignore it. */
+  retire: { retire: true };
 }
 
 export type FromClient = Message<ClientRequests>;
@@ -353,7 +348,12 @@ export interface JobOptions {
   readonly idempotent: boolean;
   /** Maximum number of retries. */
   readonly retries: number;
+  readonly retryDelayMs?: number;
   readonly timeoutMs?: number;
+  /** The caller may cancel the call through a signal, which stops it by force if necessary. */
+  readonly hasSignal?: boolean;
+  /** Default: that of the submitting task, or 0. */
+  readonly priority?: number;
   /** The number of workers to reserve. Default: 1. */
   readonly cpus?: number;
   /** The amounts of named resources to reserve. */

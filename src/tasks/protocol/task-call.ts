@@ -21,10 +21,12 @@ export interface TaskCall extends NamedTask {
   /** The task is a generator. */
   readonly stream?: boolean;
   /**
-   * The refs among the arguments. Set only in a cluster, to choose a node, or with `resources`, which are reserved only
-   * once these refs are ready. The refs are non-owning, so that their space can be reused for the result.
+   * The refs among the arguments. If set, the call gets a worker only once they are ready: see `PoolClient`. The refs
+   * are non-owning, so that their space can be reused for the result.
    */
   readonly needs?: readonly ObjectRef[];
+  /** In a cluster, the size of each of the `needs` in bytes, or 0 if unknown. Set when a node is chosen. */
+  sizes?: readonly number[];
   /** In a cluster, runs the task on the node that holds this object, overriding `needs`. */
   readonly near?: ObjectRef;
 }

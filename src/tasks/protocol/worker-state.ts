@@ -77,9 +77,9 @@ export class WorkerState {
     return claim > 0 && this.#revoke(claim, Stage.QUEUED);
   }
 
-  /** Prevents a dequeued job's function from starting, unless it already has. */
-  forbid(claim: number): void {
-    if (claim > 0) this.#revoke(claim, Stage.TAKEN);
+  /** Prevents a dequeued job's function from starting, and returns false if it already has. */
+  forbid(claim: number): boolean {
+    return claim > 0 && this.#revoke(claim, Stage.TAKEN);
   }
 
   hasStarted(claim: number): boolean {
@@ -107,6 +107,11 @@ export class WorkerStateView {
 
   set importing(task: number | undefined) {
     Atomics.store(this.#words, IMPORTING, task === undefined ? 0 : task + 1);
+  }
+
+  /** False if the host has taken the job back. */
+  isQueued(claim: number): boolean {
+    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, Stage.QUEUED);
   }
 
   /** Marks a job as dequeued. Returns false if the host has taken it back. */

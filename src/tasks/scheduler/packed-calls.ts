@@ -17,6 +17,9 @@ const ROW_WORDS = 14;
 
 const INITIAL_ROWS = 1024;
 
+/** Targets are searched one by one, and a client may give each call another `timeoutMs`. */
+const MAX_TARGETS = 256;
+
 /** Stored in place of the target index to mark a row whose call has been removed. */
 const EMPTY = -1;
 
@@ -52,12 +55,12 @@ export class PackedCalls {
     return this.#count;
   }
 
-  /** Packs a call and returns its row, or undefined if the call has fields that a row cannot hold. */
+  /** Packs a plain call and returns its row, or undefined if the call has fields that a row cannot hold. */
   add(call: TaskCall, owner: number): number | undefined {
-    const { args, results, options, file, needs, near } = call;
-    const isPlain = options.cpus === undefined && options.resources === undefined && options.timeoutMs === undefined;
-    if (!isPlain || results.length > 1 || file !== undefined || needs !== undefined || near !== undefined)
-      return undefined;
+    const { args, results, needs, near } = call;
+    if (results.length > 1 || needs !== undefined || near !== undefined) return undefined;
+    const target = this.#targetOf(call);
+    if (target < 0) return undefined;
     const [result] = results as [ObjectRef];
     const argsToken = args instanceof BareRef ? args.token : this.#store.internals.node.retain(args);
     const resultToken = argsToken < 0 ? argsToken : this.#store.internals.node.retain(result);
@@ -69,7 +72,7 @@ export class PackedCalls {
     if (this.#end * ROW_WORDS > this.#rows.length) this.#grow();
     const rows = this.#rows;
     const at = row * ROW_WORDS;
-    rows[at] = this.#targetOf(call);
+    rows[at] = target;
     rows[at + OWNER] = owner;
     writeRef(rows, at + ARGS, args, argsToken);
     writeRef(rows, at + RESULT, result, resultToken);
@@ -78,9 +81,9 @@ export class PackedCalls {
     return row;
   }
 
-  /** Frees a row and returns its call, or undefined if `takeBy` already removed it. */
+  /** Frees a row and returns its call, or undefined if it was already removed. */
   take(row: number): OwnedCall | undefined {
-    const call = this.#callAt(row);
+    const call = this.remove(row);
     if (--this.#used > 0) this.#free.push(row);
     else this.#clear();
     return call;
@@ -88,7 +91,7 @@ export class PackedCalls {
 
   /** Removes and returns the call with this result. Its row stays allocated until `take`. */
   takeBy(result: ObjectRef): OwnedCall | undefined {
-    return this.has(result) ? this.#callAt(this.#found) : undefined;
+    return this.has(result) ? this.remove(this.#found) : undefined;
   }
 
   /** See `TaskCall.consumes`. */
@@ -112,7 +115,8 @@ export class PackedCalls {
     return rows[id] === a && rows[id + 1] === b && rows[id + 2] === c && rows[id + 3] === d && rows[at] !== EMPTY;
   }
 
-  #callAt(row: number): OwnedCall | undefined {
+  /** Removes and returns the call in a row. The row stays allocated until `take`. */
+  remove(row: number): OwnedCall | undefined {
     const rows = this.#rows;
     const at = row * ROW_WORDS;
     const target = this.#targets[rows[at]!];
@@ -127,6 +131,7 @@ export class PackedCalls {
     return this.#store.internals.node.adopt(this.#rows[at + 5]!, this.#rows, at);
   }
 
+  // Returns the index of a call's target, or -1 if there are too many.
   #targetOf({ module, task, code, each, consumes, options }: TaskCall): number {
     const isSame = (target: Target | undefined) =>
       target !== undefined &&
@@ -135,12 +140,11 @@ export class PackedCalls {
       target.code === code &&
       target.each === each &&
       target.consumes === consumes &&
-      target.options.idempotent === options.idempotent &&
-      target.options.retries === options.retries;
+      (target.options === options || Bun.deepEquals(target.options, options));
     // Try the newest entry first: consecutive calls usually have the same task and options.
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
-    if (found >= 0) return found;
+    if (found >= 0 || this.#targets.length === MAX_TARGETS) return found;
     const flags = { ...(code && { code }), ...(each && { each }), ...(consumes && { consumes }) };
     return this.#targets.push({ module, task, ...flags, options }) - 1;
   }

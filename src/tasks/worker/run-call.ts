@@ -1,3 +1,4 @@
+import { pause } from "../../base/race.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
@@ -6,8 +7,10 @@ import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
+import type { Outcome } from "../core/events.ts";
 import { awaitArguments, resolveArguments } from "../protocol/arguments.ts";
 import { failureOf } from "../protocol/failure.ts";
+import { retryDelay } from "../protocol/pacing.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { isAborted } from "./cancellation.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
@@ -33,12 +36,9 @@ export interface RunnableCall {
   readonly mayStart?: () => boolean;
 }
 
-/** How a call ended. After "retry" or "cancelled", the results are still pending and the host takes over. */
-export type CallOutcome = "done" | "failed" | "retry" | "cancelled";
-
 /** Wraps the promise for storing the results, so that an async function can return it without awaiting it. */
 interface Delivery {
-  readonly outcome: Promise<CallOutcome>;
+  readonly outcome: Promise<Outcome>;
 }
 
 /** Runs a function on its arguments and stores the results. `cancellation` provides the task's signal. */
@@ -46,7 +46,7 @@ export async function runCall(
   store: Store,
   call: RunnableCall,
   cancellation: { readonly signal: AbortSignal },
-): Promise<CallOutcome> {
+): Promise<Outcome> {
   const { task, results, mayRetry, each } = call;
   let { options } = call.defined;
   try {
@@ -115,7 +115,7 @@ async function runEach(
     results.push(store.internals.codec.preserve(result));
     return undefined;
   };
-  for (let retries = retriesOf(options); ; ) {
+  for (let retries = 0; ; ) {
     signal.throwIfAborted();
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
@@ -124,9 +124,10 @@ async function runEach(
     try {
       const delivery = await whenReturned(() => run(value as never), collect);
       if (delivery !== undefined) return delivery;
-      retries = retriesOf(options);
+      retries = 0;
     } catch (error) {
-      if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
+      if (retries >= retriesOf(options) || options.retryOn?.(error) !== true) throw error;
+      await pause(retryDelay(options, retries++, Math.random()), signal);
       // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }

@@ -14,6 +14,7 @@ import { inherit } from "./inherit.ts";
 import { outsideReplay } from "./replay.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
+import { catchStrayErrors } from "./stray-errors.ts";
 
 /** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
 const STATE_FILE = 3;
@@ -88,7 +89,10 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
 const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
-    runner ??= new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin: settings.origin });
+    if (runner === undefined) {
+      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin: settings.origin });
+      catchStrayErrors(runner);
+    }
     runner.add(message);
   },
   actor: message => {
@@ -97,6 +101,7 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
   dispose: () => void actor.dispose(),
+  probe: () => send({ answered: true }),
   taken: message => pool.onTaken(message),
 });
 

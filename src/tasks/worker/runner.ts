@@ -3,9 +3,9 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
+import type { Outcome } from "../core/events.ts";
 import { Failure } from "../protocol/failure.ts";
 import {
-  aheadAfter,
   type FromWorker,
   type NamedTask,
   PACKED_WORDS,
@@ -14,6 +14,7 @@ import {
   RunFlag,
   type WorkerCommands,
 } from "../protocol/messages.ts";
+import { aheadAfter } from "../protocol/pacing.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { WorkerStateView } from "../protocol/worker-state.ts";
@@ -22,7 +23,7 @@ import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
-import { type CallOutcome, runCall } from "./run-call.ts";
+import { runCall } from "./run-call.ts";
 
 /** Once this many results wait for store space, a worker starts only tasks that may free some. */
 const MAX_UNSTORED = 8;
@@ -36,6 +37,7 @@ interface QueuedCall extends NamedTask {
   readonly mayRetry: boolean;
   readonly retriesOnCrash: boolean;
   readonly isLight: boolean;
+  readonly isAlone: boolean;
   readonly consumes: boolean;
   /** The index of the task's definition in `Runner.#tasks`. */
   readonly number: number;
@@ -57,7 +59,15 @@ export class Runner {
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #queue: QueuedCall[] = [];
-  readonly #running = new Map<number, Cancellation>();
+  readonly #running = new Map<
+    number,
+    { readonly call: QueuedCall; readonly start: number; readonly cancellation: Cancellation }
+  >();
+  /** Whether the running task must stay the only one. */
+  #isAlone = false;
+  #startedCount = 0;
+  /** The numbers of the tasks whose modules are being imported. */
+  readonly #importing: number[] = [];
   /** The number of running tasks with `cpus: 0`. */
   #light = 0;
   /** The task definitions received from the host, indexed by task number. */
@@ -109,6 +119,7 @@ export class Runner {
         mayRetry: (flags & RunFlag.RETRY) !== 0,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
+        isAlone: (flags & RunFlag.ALONE) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         claim: run[at + 13]!,
       };
@@ -119,7 +130,25 @@ export class Runner {
   }
 
   cancel(job: number): void {
-    this.#running.get(job)?.abort();
+    this.#running.get(job)?.cancellation.abort();
+  }
+
+  /**
+   * Handles an uncaught error. `job` is the task that caused it, if known. Returns false if the process should exit,
+   * because that harms only the task that is at fault. Otherwise the process is replaced once it has finished its tasks.
+   */
+  survives(error: unknown, job: number | undefined): boolean {
+    const culprit = this.#startedCount === 1 ? this.#running.values().next().value : this.#running.get(job ?? 0);
+    if (culprit !== undefined && this.#running.size === 1) return false;
+    this.#send({ retire: true });
+    if (culprit === undefined) return true;
+    const { task, results, retriesOnCrash } = culprit.call;
+    const message = `task "${task}" left an uncaught error in process ${process.pid}: ${error}`;
+    if (!retriesOnCrash)
+      rejectResults(this.#store, results, new Failure({ kind: "died", message, task, pid: process.pid }));
+    culprit.cancellation.abort();
+    this.#finish(culprit.call.job, retriesOnCrash ? "retry" : "failed");
+    return true;
   }
 
   /** The number of running tasks that need the CPU and are not waiting for the store. */
@@ -129,26 +158,35 @@ export class Runner {
 
   #next(): void {
     for (;;) {
-      const call = this.#active <= 0 ? this.#queue.shift() : this.#takeConsumer();
+      const call = this.#takeNext();
       if (call === undefined) break;
       if (this.#state.take(call.claim)) void this.#run(call);
     }
     this.#watch();
   }
 
-  // If a result is waiting for store space, dequeues a task that may free some.
-  #takeConsumer(): QueuedCall | undefined {
-    const at = this.#isFull ? this.#queue.findIndex(({ consumes }) => consumes) : -1;
+  #takeNext(): QueuedCall | undefined {
+    if (this.#isAlone) return undefined;
+    if (this.#active <= 0) {
+      // The host takes back a task that needs a process of its own, once it learns of the others.
+      const [first] = this.#queue;
+      return first?.isAlone && this.#running.size > 0 && this.#state.isQueued(first.claim)
+        ? undefined
+        : this.#queue.shift();
+    }
+    // If a result is waiting for store space, start a task that may free some.
+    const at = this.#isFull ? this.#queue.findIndex(({ consumes, isAlone }) => consumes && !isAlone) : -1;
     return at < 0 ? undefined : this.#queue.splice(at, 1)[0];
   }
 
   async #run(call: QueuedCall): Promise<void> {
     const { job, claim, results, code = false } = call;
     const cancellation = new Cancellation();
-    this.#running.set(job, cancellation);
+    this.#running.set(job, { call, start: now(), cancellation });
+    this.#startedCount++;
     if (call.isLight) this.#light++;
-    const start = now();
-    let outcome: CallOutcome = "failed";
+    if (call.isAlone) this.#isAlone = true;
+    let outcome: Outcome = "failed";
     const found = code ? undefined : (findTask(call.module, call.task) ?? (await this.#import(call)));
     if (found instanceof Failure) {
       rejectResults(this.#store, results, found);
@@ -160,19 +198,27 @@ export class Runner {
       const mayStart = () => this.#state.begin(claim);
       outcome = await runCall(this.#store, { ...call, code, defined, mayStart }, cancellation);
     }
-    if (call.isLight) this.#light--;
-    if (outcome === "retry") {
-      this.#running.delete(job);
-      this.flush();
-      this.#send({ retry: job });
-      this.#next();
-    } else {
-      this.#finish(job, start, outcome !== "done");
-    }
+    this.#finish(job, outcome);
   }
 
-  #finish(job: number, start: number, hasFailed: boolean): void {
+  #finish(job: number, outcome: Outcome): void {
+    const running = this.#running.get(job);
+    if (running === undefined) return; // It has failed with an uncaught error.
     this.#running.delete(job);
+    if (running.call.isLight) this.#light--;
+    if (running.call.isAlone) this.#isAlone = false;
+    if (outcome === "retry") {
+      this.flush();
+      this.#send({ retry: job });
+    } else {
+      this.#report(job, running.start, outcome !== "done");
+    }
+    // The next task may keep the timer from firing, and must not count as blocked meanwhile.
+    if (this.#blocked > 0) this.#countBlocked();
+    this.#next();
+  }
+
+  #report(job: number, start: number, hasFailed: boolean): void {
     const us = (ms: number) => Math.round(ms * 1000);
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
@@ -181,7 +227,6 @@ export class Runner {
     const count = this.#done.length / REPORT_WORDS;
     if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
-    this.#next();
   }
 
   /** Reports the finished tasks to the host. */
@@ -192,7 +237,7 @@ export class Runner {
     const done = this.#done;
     this.#done = [];
     const time = now();
-    this.#ahead = aheadAfter(this.#ahead, done, time - this.#since);
+    this.#ahead = aheadAfter(this.#ahead, done.length / REPORT_WORDS, time - this.#since);
     if (time - this.#rssSampledAt > MEMORY_SAMPLE_INTERVAL_MS) {
       this.#rss = privateMemory();
       this.#rssSampledAt = time;
@@ -206,27 +251,34 @@ export class Runner {
     if (this.#timer !== undefined || this.#running.size === 0) return;
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
-      const unstored = unstoredResults();
-      const waits = threadWaits.count - unstored + Math.min(unstored, MAX_UNSTORED);
-      const blocked = Math.min(this.#running.size - this.#light, waits);
-      if (blocked !== this.#blocked) {
-        this.#blocked = blocked;
-        this.#send({ blocked });
-      }
+      this.#countBlocked();
       this.#next();
     }, IDLE_TASK_POLL_MS);
+  }
+
+  #countBlocked(): void {
+    const unstored = unstoredResults();
+    const waits = threadWaits.count - unstored + Math.min(unstored, MAX_UNSTORED);
+    const blocked = Math.min(this.#running.size - this.#light, waits);
+    if (blocked === this.#blocked) return;
+    this.#blocked = blocked;
+    // The host must not subtract the count from tasks that have already finished.
+    this.flush();
+    this.#send({ blocked });
   }
 
   // Imports a call's module and looks up its task.
   async #import({ module, task, number, file = module }: QueuedCall): Promise<Task | Failure> {
     let why = NOT_DEFINED;
+    this.#importing.push(number);
     this.#state.importing = number;
     try {
       await importModule(file);
     } catch (error) {
       why = `cannot be imported: ${error}`;
     }
-    this.#state.importing = undefined;
+    this.#importing.splice(this.#importing.indexOf(number), 1);
+    this.#state.importing = this.#importing.at(-1);
     const { pid } = process;
     const reason = (why === NOT_DEFINED && taskConflictOf(module, task)) || why;
     const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${reason}`;

@@ -1,0 +1,82 @@
+/** Tasks that share a worker with others, or try to. */
+import { appendFileSync, existsSync } from "node:fs";
+import type { ObjectRef } from "../../src/index.ts";
+import { Pool, task } from "../../src/tasks/index.ts";
+import { add, spin, stubborn } from "./defined.ts";
+
+async function untilExists(file: string): Promise<void> {
+  while (!existsSync(file)) await Bun.sleep(5);
+}
+
+export const parent = task(import.meta, "parent", (n: number) => Pool.current.get(add.submit(n, 1)));
+export const catchTimeout = task(import.meta, "catchTimeout", (spins: boolean) =>
+  Pool.current.get((spins ? spin : stubborn).with({ timeoutMs: 20 }).submit()).catch(error => (error as Error).name),
+);
+/** Notes each start in a file, and returns its process once `gate` exists. It ignores its signal. */
+export const noted = task(
+  import.meta,
+  "noted",
+  async (file: string, gate: string) => {
+    appendFileSync(file, "x");
+    await untilExists(gate);
+    return process.pid;
+  },
+  { idempotent: true },
+);
+/** Leaves an error behind that occurs once `trigger` exists, and then creates `after`. */
+export const leaveError = task(import.meta, "leaveError", (isRejection: boolean, trigger: string, after: string) => {
+  const timer = setInterval(() => {
+    if (!existsSync(trigger)) return;
+    clearInterval(timer);
+    setTimeout(() => appendFileSync(after, ""), 20);
+    if (!isRejection) throw new Error("left behind");
+    void Promise.reject(new Error("left behind"));
+  }, 1);
+  return process.pid;
+});
+export const throwInTimer = task(
+  import.meta,
+  "throwInTimer",
+  () =>
+    new Promise(() =>
+      setTimeout(() => {
+        throw new Error("in a timer");
+      }),
+    ),
+);
+/** Notes the time of each attempt in a file, and always fails. */
+export const failing = task(
+  import.meta,
+  "failing",
+  (file: string) => {
+    appendFileSync(file, `${performance.timeOrigin + performance.now()}\n`);
+    throw new Error("again");
+  },
+  { retryOn: () => true, retryDelayMs: 30 },
+);
+export const failingSlowly = task(import.meta, "failingSlowly", (file: string) => failing.run(file), {
+  retryOn: () => true,
+  retryDelayMs: 600_000,
+});
+export const blockOnLight = task(import.meta, "blockOnLight", () =>
+  Pool.current.store.getSync(add.with({ cpus: 0 }).submit(1, 2), { timeoutMs: 30_000 }),
+);
+export const gpuParent = task(
+  import.meta,
+  "gpuParent",
+  () => Pool.current.get(add.with({ resources: { gpu: 1 } }).submit(1, 2)),
+  {
+    resources: { gpu: 1 },
+  },
+);
+/** Returns when it began and ended, and the sum of the first bytes of its arguments. */
+export const readAll = task(import.meta, "readAll", async (...parts: Uint8Array[]) => {
+  const from = performance.timeOrigin + performance.now();
+  await Bun.sleep(10);
+  return { from, to: performance.timeOrigin + performance.now(), sum: parts.reduce((sum, part) => sum + part[0]!, 0) };
+});
+/** Waits for a subtask by polling, which the pool cannot tell from work. */
+export const pollChild = task(import.meta, "pollChild", async () => {
+  const child: ObjectRef = add.submit(1, 2);
+  while (!Pool.current.store.contains(child)) await Bun.sleep(5);
+});

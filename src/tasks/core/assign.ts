@@ -1,0 +1,215 @@
+/** Admits jobs by bytes, and assigns ready jobs to workers. */
+
+import { isUnconfirmed, type Job } from "./job.ts";
+import type { Lane, Level } from "./job-queue.ts";
+import { isAtProcessLimit, scale } from "./scale.ts";
+import type { State } from "./state.ts";
+import type { Worker } from "./worker.ts";
+
+/** While a worker waits for store space, it is sent at most this many tasks that may free some. */
+const MAX_CONSUMERS = 4;
+
+/** Isolation may cost this many extra processes. Beyond that, jobs share workers. */
+export const MAX_ISOLATION_WORKERS = 16;
+
+export function dispatch(state: State): void {
+  if (state.isClosed) return;
+  admit(state);
+  let wanted = new Round(state).run();
+  if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
+    admitFirst(state);
+    wanted = new Round(state).run();
+  }
+  scale(state, wanted);
+}
+
+function admit(state: State): void {
+  while (state.throttled.size > 0 && state.bytes.fits(firstThrottled(state))) admitFirst(state);
+}
+
+function firstThrottled({ throttled }: State): Job {
+  return throttled.plainJobs().next().value;
+}
+
+function admitFirst(state: State): void {
+  const job = firstThrottled(state);
+  const mustFetch = job.inputs.some(({ isRemote }) => isRemote);
+  state.transition(job, mustFetch ? "fetching" : "ready");
+  state.throttled.levels.find(({ priority }) => priority === job.priority)?.rotate(job.owner);
+  if (mustFetch) state.effects.push({ type: "fetch", job });
+}
+
+// Whether any admitted job can finish by itself. If none can, they may all be waiting for a throttled one.
+function canReleaseBytes(state: State): boolean {
+  const isBusy = state.usedSlots > 0;
+  return state.bytes.holders.values().some(job => {
+    if (job.state === "ready") return isBusy;
+    if (job.state === "fetching") return true;
+    const worker = state.workers.get(job.worker)!;
+    // A job that has not started counts as blocked in its worker while its inputs are restored.
+    return isUnconfirmed(job.state) ? !worker.isThreadBlocked : job.cpus > 0 && worker.slots > 0;
+  });
+}
+
+/** One pass over the queues. */
+class Round {
+  readonly #state: State;
+  /** The workers that accept jobs, least loaded first. */
+  readonly #workers: Worker[] = [];
+  readonly #mayIsolate: boolean;
+  #freeSlots: number;
+  /** The number of additional workers that could be given a job right away. */
+  #wanted = 0;
+
+  constructor(state: State) {
+    this.#state = state;
+    const { slots, isInline } = state.config;
+    // If no more processes can start, workers serve beyond their retirement. Their tasks may be waiting for subtasks.
+    const usesRetiring = isAtProcessLimit(state);
+    let occupied = 0;
+    this.#freeSlots = slots;
+    for (const worker of state.workers.values()) {
+      this.#freeSlots -= worker.slots;
+      if (worker.hasIdleJobs) occupied++;
+      const isOpen = worker.phase === "ready" || (usesRetiring && worker.phase === "retiring");
+      if (isOpen && !worker.isThreadBlocked) this.#workers.push(worker);
+    }
+    if (this.#workers.length > 1) this.#workers.sort(byLoad);
+    this.#mayIsolate = !isInline && occupied < slots + MAX_ISOLATION_WORKERS;
+  }
+
+  /** Returns the number of additional workers that the remaining jobs need. */
+  run(): number {
+    const { light, ready, config, delayedCount } = this.#state;
+    if (light.size > 0)
+      for (const level of [...light.levels]) for (const lane of level.special.values()) this.#assignLight(lane);
+    if (ready.size === 0 || (config.isInline && delayedCount > 0)) return this.#wanted;
+    for (const worker of this.#workers) if (worker.isFull) this.#assignConsumers(worker);
+    for (let at = 0; at < ready.levels.length; ) {
+      const level = ready.levels[at]!;
+      if (!this.#assignLevel(level)) break;
+      // A level that has been emptied is gone.
+      if (ready.levels[at] === level) at++;
+    }
+    return this.#wanted;
+  }
+
+  #assignLight(lane: Lane): void {
+    const batches = new Map<Worker, Job[]>();
+    for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
+      const worker = this.#workers.sort(byLoad).find(worker => this.#accepts(worker, job));
+      if (worker === undefined) {
+        this.#wanted = 1;
+        break;
+      }
+      batches.getOrInsert(worker, []).push(this.#assign(job, worker));
+    }
+    for (const [worker, jobs] of batches) this.#state.effects.push({ type: "run", worker, jobs });
+  }
+
+  // Sends jobs that may free store space to a worker that waits for some. They need no slot of their own.
+  #assignConsumers(worker: Worker): void {
+    if (!worker.canLoad(undefined) || worker.isolated > 0) return;
+    const consumes = ({ call }: Job) => call.consumes === true;
+    const room = MAX_CONSUMERS - [...worker.jobs.values()].filter(consumes).length;
+    if (room <= 0) return;
+    const jobs = [...this.#state.ready.plainJobs().filter(consumes).take(room)];
+    if (jobs.length === 0) return;
+    this.#freeSlots += worker.slots;
+    for (const job of jobs) this.#assign(job, worker, false);
+    this.#freeSlots -= worker.slots;
+    this.#state.effects.push({ type: "run", worker, jobs });
+  }
+
+  // Returns false if jobs are left that lower priorities must not overtake.
+  #assignLevel(level: Level): boolean {
+    for (const lane of level.special.values()) if (!this.#assignSpecial(lane)) return false;
+    // Share the jobs evenly among the workers that can take some.
+    let left = Math.min(Math.max(0, this.#freeSlots), this.#count(isIdle)) + this.#count(hasRoomInQueue);
+    for (const worker of this.#workers) {
+      if (level.plainCount === 0) return true;
+      const canStart = isIdle(worker) && this.#freeSlots > 0;
+      // Let queues drain while more tasks compute than there are slots.
+      if (!canStart && !(hasRoomInQueue(worker) && this.#freeSlots >= 0)) continue;
+      const share = Math.ceil(level.plainCount / Math.max(1, left--));
+      const jobs = this.#takePlain(level, worker, Math.min(share, worker.ahead - worker.active));
+      if (jobs.length === 0) continue;
+      if (canStart) this.#freeSlots--;
+      this.#state.effects.push({ type: "run", worker, jobs });
+    }
+    if (level.plainCount === 0) return true;
+    this.#wanted += Math.max(0, Math.min(this.#freeSlots, level.plainCount));
+    return false;
+  }
+
+  // Assigns up to `count` jobs to a worker, round-robin across clients.
+  #takePlain(level: Level, worker: Worker, count: number): Job[] {
+    const jobs: Job[] = [];
+    for (let before = -1; jobs.length > before; ) {
+      before = jobs.length;
+      for (const lane of level.plain.values()) {
+        const job = lane.first!;
+        if (!this.#accepts(worker, job) || !this.#state.resources.fits(job)) continue;
+        if (jobs.push(this.#assign(job, worker)) < count) continue;
+        level.rotate(job.owner);
+        return jobs;
+      }
+    }
+    return jobs;
+  }
+
+  // Assigns jobs with `cpus`, `resources` or a bundle to idle workers. Returns false if one of them waits for slots,
+  // which no other job may then take.
+  #assignSpecial(lane: Lane): boolean {
+    for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
+      if (job.cpus > this.#freeSlots) return false;
+      this.#freeSlots -= job.cpus;
+      const worker = this.#workers.find(worker => isIdle(worker) && this.#accepts(worker, job));
+      if (worker === undefined) {
+        this.#wanted++;
+        break;
+      }
+      this.#state.effects.push({ type: "run", worker, jobs: [this.#assign(job, worker)] });
+    }
+    return true;
+  }
+
+  #count(matches: (worker: Worker) => boolean): number {
+    let count = 0;
+    for (const worker of this.#workers) if (matches(worker)) count++;
+    return count;
+  }
+
+  #accepts(worker: Worker, job: Job): boolean {
+    if (worker.tasksLeft <= 0 && !isAtProcessLimit(this.#state)) return false;
+    return worker.canLoad(job.call.file) && worker.canShare(job.cpus === 0, this.#isolates(job));
+  }
+
+  // Jobs that are likely to be killed are isolated. So are wide ones, because a worker reports only how many of its
+  // tasks are blocked, and their slots are free only while they are blocked themselves.
+  #isolates({ call: { options }, cpus }: Job): boolean {
+    return this.#mayIsolate && (options.timeoutMs !== undefined || options.hasSignal === true || cpus > 1);
+  }
+
+  #assign(job: Job, worker: Worker, isIsolated = this.#isolates(job)): Job {
+    job.worker = worker.id;
+    job.isIsolated = isIsolated;
+    this.#state.transition(job, "assigned");
+    worker.file = job.call.file;
+    if (--worker.tasksLeft <= 0) worker.phase = "retiring";
+    return job;
+  }
+}
+
+function byLoad(a: Worker, b: Worker): number {
+  return a.jobs.size - b.jobs.size;
+}
+
+function isIdle(worker: Worker): boolean {
+  return worker.active === 0;
+}
+
+// Whether a busy worker can be sent short tasks in advance.
+function hasRoomInQueue({ active, ahead, wide }: Worker): boolean {
+  return active > 0 && active < ahead && wide === undefined;
+}

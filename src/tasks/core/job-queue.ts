@@ -1,0 +1,149 @@
+import type { Job } from "./job.ts";
+
+/** A doubly linked list of jobs. A job is in at most one list. */
+class JobList {
+  first: Job | undefined;
+  #last: Job | undefined;
+
+  add(job: Job, isFirst: boolean): void {
+    job.previous = isFirst ? undefined : this.#last;
+    job.next = isFirst ? this.first : undefined;
+    if (job.previous === undefined) this.first = job;
+    else job.previous.next = job;
+    if (job.next === undefined) this.#last = job;
+    else job.next.previous = job;
+  }
+
+  remove(job: Job): void {
+    const { previous, next } = job;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    job.previous = undefined;
+    job.next = undefined;
+  }
+}
+
+/**
+ * One client's jobs with the same priority and requirements, in order. Subtasks go first: starting more top-level jobs
+ * would only add more tasks that wait for their subtasks.
+ */
+export class Lane {
+  readonly #nested = new JobList();
+  readonly #topLevel = new JobList();
+  size = 0;
+
+  get first(): Job | undefined {
+    return this.#nested.first ?? this.#topLevel.first;
+  }
+
+  listFor(job: Job): JobList {
+    return job.parent === undefined ? this.#topLevel : this.#nested;
+  }
+
+  *[Symbol.iterator](): Generator<Job> {
+    for (const list of [this.#nested, this.#topLevel]) for (let job = list.first; job; job = job.next) yield job;
+  }
+}
+
+/** The jobs with one priority. No lane is empty. */
+export class Level {
+  readonly priority: number;
+  /** Jobs that need one slot and nothing else, by client. */
+  readonly plain = new Map<number, Lane>();
+  /** The other jobs, by client and requirements. */
+  readonly special = new Map<string, Lane>();
+  plainCount = 0;
+
+  constructor(priority: number) {
+    this.priority = priority;
+  }
+
+  /** Moves a client behind the others. */
+  rotate(owner: number): void {
+    const lane = this.plain.get(owner);
+    if (lane === undefined || this.plain.size === 1) return;
+    this.plain.delete(owner);
+    this.plain.set(owner, lane);
+  }
+}
+
+/** Jobs by priority, then by client and requirements. Adding and removing take constant time within a priority. */
+export class JobQueue {
+  /** In descending order of priority. Only the level of the default priority can be empty. */
+  readonly levels = [new Level(0)];
+  readonly #isPlain: (job: Job) => boolean;
+  size = 0;
+  plainCount = 0;
+
+  constructor(isPlain: (job: Job) => boolean) {
+    this.#isPlain = isPlain;
+  }
+
+  add(job: Job, isFirst: boolean): void {
+    const at = this.#indexOf(job.priority);
+    if (this.levels[at]?.priority !== job.priority) this.levels.splice(at, 0, new Level(job.priority));
+    const level = this.levels[at]!;
+    const isPlain = this.#isPlain(job);
+    const lane = isPlain ? laneIn(level.plain, job.owner) : laneIn(level.special, keyOf(job));
+    lane.listFor(job).add(job, isFirst);
+    this.#count(level, lane, isPlain, 1);
+  }
+
+  remove(job: Job): void {
+    const at = this.#indexOf(job.priority);
+    const level = this.levels[at]!;
+    const isPlain = this.#isPlain(job);
+    const lane = (isPlain ? level.plain.get(job.owner) : level.special.get(keyOf(job)))!;
+    lane.listFor(job).remove(job);
+    this.#count(level, lane, isPlain, -1);
+    if (lane.size > 0) return;
+    if (isPlain) level.plain.delete(job.owner);
+    else level.special.delete(keyOf(job));
+    if (level.priority !== 0 && level.plain.size + level.special.size === 0) this.levels.splice(at, 1);
+  }
+
+  /** The number of a client's plain jobs with the default priority. */
+  countOf(owner: number): number {
+    return this.levels[this.#indexOf(0)]!.plain.get(owner)?.size ?? 0;
+  }
+
+  /** The plain jobs by priority. The queue must not change during the iteration. */
+  *plainJobs(): Generator<Job> {
+    for (const { plain } of this.levels) for (const lane of plain.values()) yield* lane;
+  }
+
+  /** All jobs by priority. The queue must not change during the iteration. */
+  *jobs(): Generator<Job> {
+    for (const { special, plain } of this.levels)
+      for (const lanes of [special, plain]) for (const lane of lanes.values()) yield* lane;
+  }
+
+  #count(level: Level, lane: Lane, isPlain: boolean, change: number): void {
+    this.size += change;
+    lane.size += change;
+    if (!isPlain) return;
+    this.plainCount += change;
+    level.plainCount += change;
+  }
+
+  // The index of the first level whose priority is not higher.
+  #indexOf(priority: number): number {
+    let low = 0;
+    for (let high = this.levels.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.levels[middle]!.priority > priority) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function laneIn<K>(lanes: Map<K, Lane>, key: K): Lane {
+  return lanes.get(key) ?? lanes.getOrInsert(key, new Lane());
+}
+
+function keyOf({ owner, call: { options, file } }: Job): string {
+  return JSON.stringify([owner, options.cpus, options.resources, file]);
+}

@@ -1,0 +1,130 @@
+import type { TaskCall } from "../protocol/task-call.ts";
+
+/**
+ * The states of a job, each with the states that may follow it.
+ *
+ * - `new`: not submitted yet.
+ * - `waiting`: some arguments are pending results.
+ * - `throttled`: its arguments don't fit the byte budget yet.
+ * - `fetching`: its arguments are arriving from other nodes.
+ * - `ready`: queued for a worker.
+ * - `delayed`: waits for its next attempt.
+ * - `assigned`: sent to a worker, and not known to have started.
+ * - `importing`: its worker is importing its module.
+ * - `running`: its function has started.
+ * - `cancelling`: its signal is aborted. What it returns still counts.
+ * - `killing`: it is being stopped by force.
+ * - `away`: handed to the cluster, which chooses a node or runs it on one.
+ * - `withdrawing`: cancelled while away.
+ */
+export const TRANSITIONS = {
+  new: ["waiting", "ready", "away"],
+  waiting: ["throttled", "ready", "failed", "cancelled"],
+  throttled: ["fetching", "ready", "failed", "cancelled"],
+  fetching: ["ready", "failed", "cancelled"],
+  ready: ["assigned", "away", "failed", "cancelled"],
+  delayed: ["waiting", "ready", "failed", "cancelled"],
+  assigned: ["importing", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
+  importing: ["assigned", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
+  running: ["cancelling", "delayed", "done", "failed", "cancelled"],
+  cancelling: ["killing", "done", "failed", "cancelled"],
+  killing: ["done", "failed", "cancelled"],
+  away: ["away", "withdrawing", "waiting", "ready", "done", "failed", "cancelled"],
+  withdrawing: ["done", "failed", "cancelled"],
+  done: [],
+  failed: [],
+  cancelled: [],
+} as const;
+
+export type JobState = keyof typeof TRANSITIONS;
+
+/** An object that a job reads, and that takes memory once it is restored or fetched. */
+export interface Input {
+  /** Identifies the object, so that jobs that share it are charged once. */
+  readonly key: string;
+  readonly bytes: number;
+  /** The object must be fetched from another node before the job takes a worker. */
+  readonly isRemote: boolean;
+}
+
+export const NO_INPUTS: readonly Input[] = [];
+
+/** Why a job was cancelled: on request, for exceeding its `timeoutMs`, or because its module did not load in time. */
+export type CancelReason = "request" | "timeout" | "import";
+
+/** One call of a task, from its submission to its result. */
+export class Job {
+  readonly number: number;
+  readonly call: TaskCall;
+  /** The client that submitted the job, or its top-level ancestor. Clients are served round-robin. */
+  readonly owner: number;
+  /** The number of the job that submitted this one; undefined for a top-level job. */
+  readonly parent: number | undefined;
+  readonly priority: number;
+  /** The number of slots that the job takes while it computes. */
+  readonly cpus: number;
+  /** Assigned only by `State.transition`. */
+  state: JobState = "new";
+  /** The unfinished jobs that this one submitted. */
+  children: Set<Job> | undefined;
+  /** The number of retries used. */
+  retries = 0;
+  /** How many workers have died after receiving this job but before starting it. */
+  deaths = 0;
+  inputs = NO_INPUTS;
+  cancelReason: CancelReason = "request";
+  /** The ID of the worker that has the job, or 0. */
+  worker = 0;
+  /** The current attempt does not share its process with jobs that must survive if it is killed. */
+  isIsolated = false;
+  /** When the job's timer fires, if it has one. */
+  timerAt: number | undefined;
+  /** Links of the `JobQueue` list that the job is in. */
+  previous: Job | undefined;
+  next: Job | undefined;
+  /** Cancels the job on the node that runs it. The cluster sets it, and the state machine never reads it. */
+  cancelRemote: (() => void) | undefined;
+
+  /** `parent` is the number of the submitting job, and `parentJob` that job if it is still unfinished. */
+  constructor(number: number, call: TaskCall, owner: number, parent?: number, parentJob?: Job) {
+    this.number = number;
+    this.call = call;
+    this.owner = parentJob?.owner ?? owner;
+    this.parent = parent;
+    this.priority = call.options.priority ?? parentJob?.priority ?? 0;
+    this.cpus = call.options.cpus ?? 1;
+  }
+}
+
+export function isFinal(state: JobState): boolean {
+  return state === "done" || state === "failed" || state === "cancelled";
+}
+
+/** Whether a job in this state is on a worker. It then holds its resources. */
+export function isOnWorker(state: JobState): boolean {
+  return isUnconfirmed(state) || state === "running" || state === "cancelling" || state === "killing";
+}
+
+/** Whether a job in this state is on a worker, and may not have started. */
+export function isUnconfirmed(state: JobState): boolean {
+  return state === "assigned" || state === "importing";
+}
+
+/** Whether a job in this state is charged for its inputs. */
+export function holdsBytes(state: JobState): boolean {
+  return state === "ready" || state === "fetching" || isOnWorker(state);
+}
+
+export function isAway(state: JobState): boolean {
+  return state === "away" || state === "withdrawing";
+}
+
+/** Whether a call needs just one slot, and any worker will do. */
+export function isPlain({ options, file }: TaskCall): boolean {
+  return options.cpus === undefined && options.resources === undefined && file === undefined;
+}
+
+/** Whether the scheduler must learn when a job starts: to start its timeout, or to see that its inputs are in use. */
+export function isWatched({ call, inputs }: Job): boolean {
+  return call.options.timeoutMs !== undefined || inputs.length > 0;
+}

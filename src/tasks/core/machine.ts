@@ -1,0 +1,258 @@
+import { aheadAfter, retryDelay } from "../protocol/pacing.ts";
+import { WORKER_START_RETRY_MS } from "../timeouts.ts";
+import { dispatch } from "./assign.ts";
+import { cancel, enforce, inspect, isCancelled, settleCancelled } from "./cancel.ts";
+import type { Cause, Effect, Event } from "./events.ts";
+import { isAway, isOnWorker, isUnconfirmed, type Job } from "./job.ts";
+import { retire, stop } from "./scale.ts";
+import type { State } from "./state.ts";
+import { recallQueued, scheduleTick, tick } from "./watch.ts";
+import type { Worker } from "./worker.ts";
+
+/** A job fails after this many workers die before starting it, since reading its arguments may be the cause. */
+const MAX_DEATHS = 10;
+
+/** The pool stops starting workers once consecutive failed starts reach this number times its slots. */
+const MAX_FAILED_STARTS = 3;
+
+type EventOf<Type extends Event["type"]> = Extract<Event, { type: Type }>;
+
+/**
+ * The scheduler's state machine: applies an event that happened at the time `now`, and returns the effects that the
+ * host must perform, in order. It does no I/O, reads no clock and sets no timer. Outdated events are ignored.
+ */
+export function handle(state: State, event: Event, now: number): Effect[] {
+  state.now = now;
+  state.effects = [];
+  if (!("worker" in event) || state.workers.has(event.worker.id)) HANDLERS[event.type](state, event as never);
+  return state.effects;
+}
+
+const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventOf<Type>) => void } = {
+  submit: onSubmit,
+  cancel: (state, { job, isEnforced }) => cancel(state, job, isEnforced),
+  replace: onReplace,
+  close: onClose,
+  dispatch: state => {
+    dispatch(state);
+    scheduleTick(state);
+  },
+  resolved: onResolved,
+  fetched: (state, { job }) => job.state === "fetching" && state.transition(job, "ready"),
+  timer: onTimer,
+  tick,
+  ready: onReady,
+  finished: onFinished,
+  reported: onReported,
+  blocked: (state, { worker, count }) => {
+    worker.reportedBlocked = count;
+    // Next to an isolated job, queued jobs cannot start.
+    if (count > 0 && worker.isolated > 0) recallQueued(state, worker);
+  },
+  threadBlocked: (state, { worker, isBlocked }) => {
+    worker.isThreadBlocked = isBlocked;
+    if (isBlocked) recallQueued(state, worker);
+  },
+  full: (_, { worker, isFull }) => {
+    worker.isFull = isFull;
+  },
+  retire: (state, { worker }) => retire(state, worker),
+  answered: (_, { worker }) => {
+    worker.openProbes--;
+    if (worker.phase !== "stopping") worker.killAt = Number.POSITIVE_INFINITY;
+  },
+  recalled: onRecalled,
+  inspected: onInspected,
+  exited: onExited,
+  refused: onRefused,
+  sendAway: (state, { job }) => job.state === "ready" && state.transition(job, "away"),
+  returned: onReturned,
+  finishedAway: (state, { job, hasFailed }) => isAway(job.state) && state.settle(job, hasFailed ? "failed" : "done"),
+  lost: onLost,
+};
+
+function onSubmit(state: State, { job, isAway }: EventOf<"submit">): void {
+  if (isAway) state.transition(job, "away");
+  else enqueue(state, job, false);
+  if (state.isClosed) state.settle(job, "cancelled", "closed");
+}
+
+// Queues a job for a worker, or first waits for the arguments that it lists as `needs`.
+function enqueue(state: State, job: Job, isFirst: boolean): void {
+  if (state.spawnAt === Number.POSITIVE_INFINITY) {
+    // Whatever kept workers from starting may have been fixed.
+    state.spawnAt = 0;
+    state.failedStarts = 0;
+  }
+  if (job.call.needs === undefined || (isFirst && job.state === "away")) {
+    state.transition(job, "ready", isFirst);
+  } else {
+    state.transition(job, "waiting");
+    state.effects.push({ type: "resolve", job });
+  }
+}
+
+function onResolved(state: State, { job, inputs, byteLimit }: EventOf<"resolved">): void {
+  if (job.state !== "waiting") return;
+  job.inputs = inputs;
+  if (inputs.length > 0) state.bytes.limit = byteLimit;
+  state.transition(job, inputs.length > 0 ? "throttled" : "ready", job.retries > 0);
+}
+
+function onReplace(state: State, { rests }: EventOf<"replace">): void {
+  if (rests && !state.config.isInline) state.minWorkers = 0;
+  for (const worker of state.workers.values()) retire(state, worker);
+}
+
+function onClose(state: State): void {
+  state.isClosed = true;
+  for (const job of state.jobs.values()) state.settle(job, "cancelled", "closed");
+  for (const worker of state.workers.values()) if (worker.phase !== "stopping") stop(state, worker);
+}
+
+// What a job's timer means depends on its state, because every transition clears the timer.
+function onTimer(state: State, { job }: EventOf<"timer">): void {
+  if (job.timerAt === undefined) return;
+  job.timerAt = undefined;
+  if (job.state === "delayed") {
+    enqueue(state, job, true);
+  } else if (isCancelled(job)) {
+    cancel(state, job, false);
+  } else {
+    job.cancelReason = job.state === "importing" ? "import" : "timeout";
+    cancel(state, job, true);
+  }
+}
+
+function onReady(state: State, { worker }: EventOf<"ready">): void {
+  state.failedStarts = 0;
+  worker.since = state.now;
+  if (worker.phase === "starting") worker.phase = "ready";
+}
+
+function onFinished(state: State, { worker, job, outcome }: EventOf<"finished">): void {
+  if (job.worker !== worker.id) return;
+  if (outcome === "done" || outcome === "failed") state.settle(job, outcome);
+  else if (outcome === "cancelled" || isCancelled(job)) settleCancelled(state, job);
+  else delay(state, job);
+}
+
+function delay(state: State, job: Job): void {
+  state.transition(job, "delayed");
+  state.setTimer(job, retryDelay(job.call.options, job.retries++, state.config.random()));
+}
+
+function onReported(state: State, { worker, count, ms, rss }: EventOf<"reported">): void {
+  worker.finishedCount += count;
+  worker.since = state.now;
+  worker.rss = rss;
+  if (!state.config.isInline) worker.ahead = aheadAfter(worker.ahead, count, ms);
+  if (rss > state.config.maxMemory) retire(state, worker);
+  if (worker.phase === "condemned") inspect(state, worker);
+}
+
+function onRecalled(state: State, { worker, jobs }: EventOf<"recalled">): void {
+  // Requeue in reverse, so that the jobs end up at the front in their original order.
+  for (const job of jobs.toReversed()) {
+    if (job.worker !== worker.id) continue;
+    worker.tasksLeft++;
+    if (isCancelled(job)) settleCancelled(state, job);
+    else state.transition(job, "ready", true);
+  }
+}
+
+function onInspected(state: State, event: EventOf<"inspected">): void {
+  const { worker, jobs, running, finished, importing } = event;
+  const started = new Set([...running, ...finished]);
+  for (const job of jobs) {
+    if (job.worker !== worker.id || !isUnconfirmed(job.state)) continue;
+    const to = started.has(job) ? "running" : job.call.module === importing ? "importing" : "assigned";
+    if (to === job.state) continue;
+    state.transition(job, to);
+    const { timeoutMs } = job.call.options;
+    // The clock starts with the function. An import has a limit of its own, so that it cannot hang the job.
+    if (timeoutMs !== undefined && to !== "assigned")
+      state.setTimer(job, to === "running" ? timeoutMs : Math.max(timeoutMs, state.config.importMs));
+  }
+  const inspected = new Set(jobs);
+  if (worker.jobs.values().every(job => inspected.has(job))) enforce(state, worker, event);
+}
+
+function onExited(state: State, { worker, running, finished, importing, spent }: EventOf<"exited">): void {
+  const { phase } = worker;
+  worker.phase = "stopping";
+  for (const job of finished) if (job.worker === worker.id) state.settle(job, "done");
+  // Fail all jobs of a module that crashes on import, or it would kill one worker after another.
+  if (importing !== undefined && phase !== "stopping") {
+    const isHit = (job: Job) => job.call.module === importing && (job.worker === worker.id || isQueuedHere(job));
+    failAll(state, isHit, "diedImporting", worker);
+  }
+  const started = new Set(running);
+  const cause = phase === "stopping" && worker.killAt <= state.now ? "stuck" : "died";
+  for (const job of [...worker.jobs.values()].reverse()) {
+    if (job.worker !== worker.id) continue;
+    if (isCancelled(job)) {
+      if (job.state === "cancelling") state.transition(job, "killing");
+      settleCancelled(state, job);
+    } else if (job.state !== "running" && !started.has(job) && job.deaths++ < MAX_DEATHS) {
+      state.transition(job, "ready", true);
+    } else if (mayRunAgain(job, spent.includes(job))) {
+      delay(state, job);
+    } else {
+      state.settle(job, "failed", cause);
+    }
+  }
+  state.workers.delete(worker.id);
+  if (phase === "starting") onFailedStart(state, worker);
+}
+
+function mayRunAgain({ call: { options }, retries }: Job, isSpent: boolean): boolean {
+  return options.idempotent && retries < options.retries && !isSpent;
+}
+
+function onFailedStart(state: State, worker: Worker): void {
+  if (state.workers.values().some(({ phase }) => phase === "ready")) {
+    // An immediate retry would probably fail too, and other workers can run the jobs.
+    state.spawnAt = Math.max(state.spawnAt, state.now + WORKER_START_RETRY_MS);
+  } else if (++state.failedStarts >= MAX_FAILED_STARTS * state.config.slots) {
+    giveUp(state, "noWorkers", worker);
+  }
+}
+
+function onRefused(state: State, { worker, failure }: EventOf<"refused">): void {
+  state.workers.delete(worker.id);
+  // The running workers would import the same incompatible copy of the package.
+  for (const other of state.workers.values()) retire(state, other);
+  giveUp(state, failure);
+}
+
+// Fails the queued jobs, and starts no worker until another job is queued.
+function giveUp(state: State, cause: Cause, worker?: Worker): void {
+  state.spawnAt = Number.POSITIVE_INFINITY;
+  failAll(state, isQueuedHere, cause, worker);
+}
+
+function isQueuedHere({ state }: Job): boolean {
+  return !isOnWorker(state) && !isAway(state);
+}
+
+function failAll(state: State, matches: (job: Job) => boolean, cause: Cause, worker?: Worker): void {
+  for (const job of state.jobs.values()) if (matches(job)) state.settle(job, "failed", cause, worker);
+}
+
+function onReturned(state: State, { job, isFirst, failure }: EventOf<"returned">): void {
+  if (job.state === "withdrawing") settleCancelled(state, job);
+  else if (job.state !== "away") return;
+  else if (failure !== undefined) state.settle(job, "failed", failure);
+  else enqueue(state, job, isFirst);
+}
+
+function onLost(state: State, { job, isSpent, failure }: EventOf<"lost">): void {
+  if (job.state !== "away" || !mayRunAgain(job, isSpent)) {
+    onReturned(state, { type: "returned", job, isFirst: false, failure });
+    return;
+  }
+  // No backoff, because noticing the loss of a node has already taken seconds.
+  job.retries++;
+  state.transition(job, "away");
+}

@@ -1,0 +1,54 @@
+/** Starts and stops workers. Slots limit how many compute, so a pool can have more workers than slots. */
+
+import { STAND_IN_IDLE_MS } from "../timeouts.ts";
+import type { State } from "./state.ts";
+import { Worker } from "./worker.ts";
+
+/** Maximum number of workers beyond the slots. They stand in for workers that have only blocked tasks. */
+export const MAX_EXTRA_WORKERS = 128;
+
+export function isAtProcessLimit({ workers, config }: State): boolean {
+  return workers.size >= config.slots + MAX_EXTRA_WORKERS;
+}
+
+/** Stops retired workers, and starts new ones up to the minimum, or until `wanted` of them are starting. */
+export function scale(state: State, wanted: number): void {
+  let inService = 0;
+  let starting = 0;
+  for (const worker of state.workers.values()) {
+    if (worker.phase === "retiring" && worker.jobs.size === 0) stop(state, worker);
+    if (worker.isInService) inService++;
+    if (worker.phase === "starting") starting++;
+  }
+  if (state.now < state.spawnAt) return;
+  const missing = Math.max(state.minWorkers - inService, state.config.isInline ? 0 : wanted - starting);
+  for (let i = 0; i < missing && !isAtProcessLimit(state); i++) {
+    const worker = new Worker(++state.lastWorker, state.config.maxTasksPerWorker, state.now);
+    state.workers.set(worker.id, worker);
+    state.effects.push({ type: "spawn", worker });
+  }
+}
+
+/** Stops the workers beyond the minimum that have been idle for long enough, the newest first. */
+export function stopIdle(state: State): void {
+  const { slots, idleMs } = state.config;
+  const workers = [...state.workers.values()].filter(({ isInService }) => isInService);
+  let count = workers.length;
+  for (const worker of workers.reverse()) {
+    if (count <= state.minWorkers) return;
+    const limit = count > slots ? Math.min(idleMs, STAND_IN_IDLE_MS) : idleMs;
+    if (worker.phase !== "ready" || worker.jobs.size > 0 || state.now - worker.since < limit) continue;
+    stop(state, worker);
+    count--;
+  }
+}
+
+/** Takes a worker out of service. It exits once it has finished its jobs. */
+export function retire(state: State, worker: Worker): void {
+  if (worker.isInService && !state.config.isInline) worker.phase = "retiring";
+}
+
+export function stop(state: State, worker: Worker, type: "stop" | "kill" = "stop"): void {
+  worker.phase = "stopping";
+  state.effects.push({ type, worker });
+}

@@ -1,0 +1,180 @@
+import { type Amounts, ByteBudget, Resources } from "./budgets.ts";
+import type { Cause, Effect } from "./events.ts";
+import {
+  holdsBytes,
+  isFinal,
+  isOnWorker,
+  isPlain,
+  isUnconfirmed,
+  isWatched,
+  type Job,
+  type JobState,
+  NO_INPUTS,
+  TRANSITIONS,
+} from "./job.ts";
+import { JobQueue } from "./job-queue.ts";
+import type { Worker } from "./worker.ts";
+
+export interface Config {
+  /** The number of tasks that may compute at once. */
+  readonly slots: number;
+  /** The number of workers that stay when the pool is idle. */
+  readonly minWorkers: number;
+  /** How long a worker beyond `minWorkers` may be idle, in milliseconds. */
+  readonly idleMs: number;
+  readonly resources: Amounts;
+  readonly maxTasksPerWorker: number;
+  /** In bytes. */
+  readonly maxMemory: number;
+  /** How long a task with a timeout may wait for its module, in milliseconds. */
+  readonly importMs: number;
+  /** The only worker is the host's own thread. It cannot be killed or replaced, and runs jobs strictly in order. */
+  readonly isInline: boolean;
+  /** Returns a number from 0 to 1, for jitter. */
+  readonly random: () => number;
+}
+
+/** Everything that the scheduler knows. The queues, budgets and counters all follow from the states of the jobs. */
+export class State {
+  readonly config: Config;
+  /** The unfinished jobs by number. */
+  readonly jobs = new Map<number, Job>();
+  /** The workers by ID, oldest first. */
+  readonly workers = new Map<number, Worker>();
+  /** Ready jobs that need a slot. */
+  readonly ready: JobQueue;
+  /** Ready jobs with `cpus: 0`. */
+  readonly light = new JobQueue(() => false);
+  readonly throttled = new JobQueue(() => true);
+  readonly resources: Resources;
+  readonly bytes = new ByteBudget();
+  /** The number of unfinished top-level jobs. */
+  topLevelCount = 0;
+  /** The number of delayed jobs that will need a slot. */
+  delayedCount = 0;
+  /** The number of jobs that have ended on a worker where they had a slot. */
+  endedCount = 0;
+  /** Whether any job so far has had a priority. */
+  hasPriorities = false;
+
+  /** The time of the current event. */
+  now = 0;
+  /** The effects of the current event. */
+  effects: Effect[] = [];
+  /** When the next "tick" is due. */
+  tickAt = Number.POSITIVE_INFINITY;
+
+  minWorkers: number;
+  lastWorker = 0;
+  /** Consecutive workers that died before they were ready. */
+  failedStarts = 0;
+  /** No worker is started before this time. Infinite while the pool has given up, which lasts until the next job. */
+  spawnAt = 0;
+  isClosed = false;
+  /** Since when no job has ended while others were queued, and `endedCount` at that time. */
+  stall: { readonly since: number; readonly endedCount: number; isProbed: boolean } | undefined;
+  hasReportedStall = false;
+
+  constructor(config: Config) {
+    this.config = config;
+    this.minWorkers = config.minWorkers;
+    this.resources = new Resources(config.resources);
+    // Inline, a job that overtook an earlier one and then waited for its result would never finish.
+    this.ready = new JobQueue(config.isInline ? () => true : job => isPlain(job.call));
+  }
+
+  /** The number of slots in use. It exceeds `Config.slots` for a while when blocked tasks resume. */
+  get usedSlots(): number {
+    let slots = 0;
+    for (const worker of this.workers.values()) slots += worker.slots;
+    return slots;
+  }
+
+  /**
+   * The only way to change a job's state. For "assigned", set `job.worker` first. `isFirst` queues the job at the front.
+   *
+   * @throws Error if the table of transitions forbids the change, which is a bug in the scheduler
+   */
+  transition(job: Job, to: JobState, isFirst = false): void {
+    const from = job.state;
+    if (!(TRANSITIONS[from] as readonly JobState[]).includes(to))
+      throw new Error(`The scheduler cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
+    job.state = to;
+    if (job.timerAt !== undefined) this.setTimer(job, undefined);
+    this.#queueOf(job, from)?.remove(job);
+    this.#queueOf(job, to)?.add(job, isFirst);
+    if (job.cpus > 0) this.delayedCount += Number(to === "delayed") - Number(from === "delayed");
+    if (job.worker !== 0) this.#updateWorker(job, from, to);
+    if (job.inputs.length > 0) this.#updateBytes(job, from, to);
+    if (from === "new") this.#register(job);
+    else if (isFinal(to)) this.#unregister(job);
+  }
+
+  /** Ends a job. Without a `cause`, its results are already stored. */
+  settle(job: Job, to: "done" | "failed" | "cancelled", cause?: Cause, worker = this.workers.get(job.worker)): void {
+    const from = job.state;
+    this.transition(job, to);
+    this.effects.push({ type: "settle", job, from, cause, worker });
+  }
+
+  /** Sets the job's only timer, which the next transition clears. */
+  setTimer(job: Job, ms: number | undefined): void {
+    job.timerAt = ms === undefined ? undefined : this.now + ms;
+    this.effects.push({ type: "setTimer", job, ms });
+  }
+
+  #queueOf(job: Job, state: JobState): JobQueue | undefined {
+    if (state === "ready") return job.cpus === 0 ? this.light : this.ready;
+    return state === "throttled" ? this.throttled : undefined;
+  }
+
+  #updateWorker(job: Job, from: JobState, to: JobState): void {
+    const worker = this.workers.get(job.worker)!;
+    if (isWatched(job)) worker.watched += Number(isUnconfirmed(to)) - Number(isUnconfirmed(from));
+    const sign = Number(isOnWorker(to)) - Number(isOnWorker(from));
+    if (sign === 0) return;
+    this.resources.charge(job, sign);
+    if (job.cpus === 0) worker.light += sign;
+    if (job.isIsolated) worker.isolated += sign;
+    if (sign > 0) {
+      if (worker.jobs.size === 0) worker.since = this.now;
+      if (job.cpus > 1) worker.wide = job;
+      worker.jobs.set(job.number, job);
+    } else {
+      worker.jobs.delete(job.number);
+      if (worker.jobs.size === 0) worker.since = this.now;
+      if (worker.wide === job) worker.wide = undefined;
+      if (job.cpus > 0 && to !== "ready") this.endedCount++;
+      job.worker = 0;
+      job.isIsolated = false;
+    }
+  }
+
+  #updateBytes(job: Job, from: JobState, to: JobState): void {
+    if (holdsBytes(to)) {
+      if (!holdsBytes(from)) this.bytes.acquire(job);
+    } else if (to !== "throttled") {
+      if (holdsBytes(from)) this.bytes.release(job);
+      job.inputs = NO_INPUTS;
+    }
+  }
+
+  #register(job: Job): void {
+    this.jobs.set(job.number, job);
+    this.hasPriorities ||= job.priority !== 0;
+    if (job.parent === undefined) {
+      this.topLevelCount++;
+      return;
+    }
+    const parent = this.jobs.get(job.parent);
+    if (parent === undefined) return;
+    parent.children ??= new Set();
+    parent.children.add(job);
+  }
+
+  #unregister(job: Job): void {
+    this.jobs.delete(job.number);
+    if (job.parent === undefined) this.topLevelCount--;
+    else this.jobs.get(job.parent)?.children?.delete(job);
+  }
+}

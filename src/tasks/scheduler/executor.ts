@@ -1,0 +1,33 @@
+import type { Event, Inspection } from "../core/events.ts";
+import type { Job } from "../core/job.ts";
+import type { FinishedTask } from "../protocol/trace.ts";
+
+/**
+ * Runs jobs for the scheduler: in a process, in the host's own thread, or anywhere else. It reports through its
+ * `ExecutorHost`, beginning with "ready". Methods ignore jobs that the executor no longer has.
+ */
+export interface Executor {
+  /** The process in which the jobs run. */
+  readonly pid: number;
+  /** Why the executor has exited. */
+  readonly exitSummary: string;
+  /** Queues jobs. Each is answered by "finished", unless it is recalled or the executor exits. */
+  run(jobs: readonly Job[]): void;
+  /** Returns those jobs that it will never start. Without `isForced`, it keeps jobs that it is already preparing. */
+  recall(jobs: readonly Job[], isForced: boolean): Job[];
+  inspect(jobs: readonly Job[]): Inspection;
+  /** Aborts a job's signal, and prevents its function from starting if it has not yet. */
+  abort(job: Job): void;
+  /** Reports "answered" once no task blocks the thread. */
+  probe(): void;
+  /** Exits at once, with everything that runs there. */
+  kill(): void;
+  /** Resolves when the executor has exited. */
+  stop(): Promise<void>;
+}
+
+export interface ExecutorHost {
+  readonly emit: (event: Event) => void;
+  /** Adds an attempt to the trace. */
+  readonly record: (task: FinishedTask) => void;
+}

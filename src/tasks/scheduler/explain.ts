@@ -1,0 +1,57 @@
+/** Words the scheduler's decisions for users. */
+
+import type { Cause, JobFailure } from "../core/events.ts";
+import type { Job } from "../core/job.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
+import { cancelledMessage } from "../protocol/failure.ts";
+import { STUCK_WORKER_MS } from "../timeouts.ts";
+import type { Executor } from "./executor.ts";
+
+/** A warning lists at most this many task names in each group. */
+const MAX_NAMES = 5;
+
+/** The process that was involved in a failure. */
+export type Involved = Pick<Executor, "pid" | "exitSummary">;
+
+export function failureFor({ call: { task, module, options } }: Job, cause: Cause, involved?: Involved): JobFailure {
+  const pid = involved?.pid ?? 0;
+  const cancelled = (message: string): JobFailure => ({ kind: "cancelled", message, pid });
+  const died = (what: string): JobFailure => ({ kind: "died", message: `${what}: ${involved?.exitSummary}`, pid });
+  switch (cause) {
+    case "request":
+      return cancelled(cancelledMessage(task, undefined));
+    case "timeout":
+      return cancelled(cancelledMessage(task, options.timeoutMs));
+    case "import":
+      return cancelled(`${cancelledMessage(task, undefined)}: its module ${module} did not finish loading in time`);
+    case "closed":
+      return cancelled(`the pool of task "${task}" was closed`);
+    case "died":
+      return died(`process ${pid} died while it ran task "${task}"`);
+    case "diedImporting":
+      return died(`process ${pid} died while importing ${module}`);
+    case "noWorkers":
+      return died("the pool's workers fail to start");
+    case "stuck": {
+      const why = `a cancelled task blocked its thread for ${STUCK_WORKER_MS / 1000} s`;
+      const advice = "Submit tasks that may have to be killed with `timeoutMs` or `signal`, and without `cpus: 0`.";
+      return { kind: "died", message: `process ${pid} was killed while it ran task "${task}": ${why}. ${advice}`, pid };
+    }
+    default:
+      return cause;
+  }
+}
+
+export function stallWarning(store: string, holders: readonly Job[], queued: readonly Job[], ms: number): string {
+  return (
+    `The pool "${store}" may be deadlocked: no task has finished for ${Math.round(ms / 1000)} s. ` +
+    `Waiting, but holding a worker or a resource: ${namesOf(holders)}. Unable to start: ${namesOf(queued)}. ` +
+    "If the former wait for the latter, use pool.get for that wait. Give tasks that mostly wait `cpus: 0`."
+  );
+}
+
+function namesOf(jobs: readonly Job[]): string {
+  const groups = [...Map.groupBy(jobs, ({ call }) => withoutFingerprints(call.task))];
+  const names = groups.map(([name, { length }]) => (length === 1 ? `"${name}"` : `${length} of "${name}"`));
+  return names.slice(0, MAX_NAMES).join(", ") + (names.length > MAX_NAMES ? " and others" : "");
+}
