@@ -30,6 +30,12 @@ export const cachedSpan = task(
   (place: Place, key: string) => cacheAt(place).getOrSet(key, () => span.run(20)) as Promise<readonly [number, number]>,
 );
 
+export const spanOfSubtasks = task(import.meta, "spanOfSubtasks", async () => {
+  const [from] = await Pool.current.run(span, 3);
+  const [, to] = await Pool.current.run(span, 3);
+  return [from, to] as const;
+});
+
 export const locked = task(import.meta, "locked", async (place: Place) => {
   using _lock = await Lock.acquire(storeAt(place), "lock");
   return await twoSubtasks();

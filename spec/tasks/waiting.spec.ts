@@ -15,7 +15,7 @@ const otherStore = (): tasks.Place => [freshStore().name, directory];
 const freshCache = () => Cache.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory });
 const times = <T>(count: number, make: (i: number) => T) => Array.from({ length: count }, (_, i) => make(i));
 
-test.each([1, 2])("tasks that wait for a cached value let its subtasks run on %d workers", async workers => {
+test.each([0, 1, 2])("tasks that wait for a cached value let its subtasks run on %d workers", async workers => {
   using cache = freshCache();
   await using pool = await open(workers);
   const refs = times(10, () => tasks.cached.submit([cache.name, directory]));
@@ -40,9 +40,15 @@ test.each([
   expect(await pool.store.get(refs, PATIENCE)).toEqual(times(10, () => 7));
 });
 
-test("tasks that wait on either end of a channel let the other end run", async () => {
+test("without workers, a task that waits for its subtasks does not let the next one start", async () => {
+  await using pool = await open(0);
+  const spans = await pool.store.get(times(5, () => tasks.spanOfSubtasks.submit()));
+  for (let i = 1; i < spans.length; i++) expect(spans[i]![0]).toBeGreaterThanOrEqual(spans[i - 1]![1]);
+});
+
+test.each([0, 1])("tasks that wait on either end of a channel let the other end run on %d workers", async workers => {
   const place = otherStore();
-  await using pool = await open(1);
+  await using pool = await open(workers);
   const first = times(4, () => tasks.receive.submit(place));
   const sent = times(8, i => tasks.send.submit(place, i));
   const second = times(4, () => tasks.receive.submit(place));

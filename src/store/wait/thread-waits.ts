@@ -1,17 +1,39 @@
 // What this thread is waiting for, across all of its stores. A task worker gives the slots of waiting tasks to others.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { now } from "../../base/clock.ts";
 
 /** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */
 export const threadWaits = { count: 0 };
 
-/** Counts a caller in `threadWaits` that does not wait in a `WaitQueue` itself, but behind another caller. */
-export async function countAsWait<T>(work: Promise<T>): Promise<T> {
+/** Receives 1 when a wait begins, and -1 when it ends. */
+type WaitListener = (change: 1 | -1) => void;
+
+const waitListeners = new AsyncLocalStorage<WaitListener>();
+
+/** Reports the waits of `work`, and of everything that it starts, apart from the other waits of this thread. */
+export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
+  return waitListeners.run(onChange, work);
+}
+
+/** Counts a wait until the returned function is called. */
+export function beginWait(): () => void {
+  const onChange = waitListeners.getStore();
   threadWaits.count++;
+  onChange?.(1);
+  return () => {
+    threadWaits.count--;
+    onChange?.(-1);
+  };
+}
+
+/** Counts a caller that does not wait in a `WaitQueue` itself, but behind another caller. */
+export async function countAsWait<T>(work: Promise<T>): Promise<T> {
+  const endWait = beginWait();
   try {
     return await work;
   } finally {
-    threadWaits.count--;
+    endWait();
   }
 }
 

@@ -1,7 +1,7 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
 import { whenAborted } from "../../base/race.ts";
-import { threadWaits } from "./thread-waits.ts";
+import { beginWait } from "./thread-waits.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
@@ -84,6 +84,7 @@ export class WaitQueue implements WakeHandler {
         return;
       }
       this.#wakeLoop.hold();
+      const endWait = beginWait();
       let timer: Timeout | undefined;
       let forgetSignal: (() => void) | undefined;
       const pending: PendingWait = {
@@ -92,7 +93,7 @@ export class WaitQueue implements WakeHandler {
         interest,
         finish: error => {
           if (!this.#pending.delete(pending)) return;
-          threadWaits.count--;
+          endWait();
           timer?.cancel();
           forgetSignal?.();
           this.#wakeLoop.release();
@@ -101,7 +102,6 @@ export class WaitQueue implements WakeHandler {
         },
       };
       this.#pending.add(pending);
-      threadWaits.count++;
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(onTimeout)), timeoutMs);
     });

@@ -1,5 +1,6 @@
-import { now } from "../../base/clock.ts";
+import { coalesced, now } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
+import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { taskContext } from "../client/context.ts";
 import type { TaskFunction } from "../client/sent-functions.ts";
 import { findTask, taskConflictOf } from "../client/task.ts";
@@ -9,6 +10,7 @@ import type { Worker } from "../core/worker.ts";
 import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { IDLE_TASK_POLL_MS } from "../timeouts.ts";
 import { runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
@@ -24,6 +26,8 @@ export class InlineWorker implements Executor {
   /** Weak, because a cancelled function may never return. */
   readonly #attempts = new WeakMap<Job, AbortController>();
   readonly #jobs = new WeakMap<AbortSignal, Job>();
+  /** The number of pending waits of each job's current attempt. */
+  readonly #waits = new WeakMap<Job, { count: number }>();
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
   constructor(store: Store, origin: number, worker: Worker, host: ExecutorHost) {
@@ -43,6 +47,7 @@ export class InlineWorker implements Executor {
   run(jobs: readonly Job[]): void {
     for (const job of jobs) void this.#run(job);
     this.#reportBlocked();
+    if (this.#worker.jobs.size > 1) this.#checkWaitsLater();
   }
 
   // Jobs begin as soon as they arrive.
@@ -73,7 +78,13 @@ export class InlineWorker implements Executor {
     this.#attempts.set(job, controller);
     this.#jobs.set(controller.signal, job);
     const start = now();
-    const outcome = await this.#call(job, controller);
+    const waits = { count: 0 };
+    this.#waits.set(job, waits);
+    const onWait = (change: number) => {
+      waits.count += change;
+      this.#checkWaitsLater();
+    };
+    const outcome = await watchWaitsOf(() => this.#call(job, controller), onWait);
     this.#jobs.delete(controller.signal);
     const ms = now() - start;
     if (outcome !== "retry") {
@@ -109,11 +120,26 @@ export class InlineWorker implements Executor {
     }
   }
 
-  // A generator counts as blocked: its reader may be a later task, which must be able to start.
-  #reportBlocked(): void {
+  // Tasks stay one at a time while any of them can go on. If all are waiting, it may be for a later task.
+  readonly #checkWaitsLater = coalesced(() => {
+    if (this.#store.closed) return;
+    const { jobs } = this.#worker;
+    const countWaiting = () => jobs.values().reduce((sum, job) => sum + Number(!!this.#waits.get(job)?.count), 0);
+    // Complete the waits for subtasks that have just finished.
+    if (jobs.size > 0 && countWaiting() === jobs.size) this.#store.internals.waits.poll();
+    const waiting = countWaiting();
+    this.#reportBlocked(waiting === jobs.size);
+    // Keep checking, because a job that is cancelled by force leaves without notice.
+    if (waiting > 0 && waiting < jobs.size) this.#checkWaitsLater();
+  }, IDLE_TASK_POLL_MS);
+
+  // A generator always counts as blocked: its reader may be a later task, which must be able to start.
+  #reportBlocked(areAllWaiting = false): void {
     const worker = this.#worker;
     if (worker.jobs.size === worker.light && worker.reportedBlocked === 0) return;
-    const count = worker.jobs.values().reduce((sum, { call, cpus }) => sum + Number(cpus > 0 && !!call.stream), 0);
+    const count = worker.jobs
+      .values()
+      .reduce((sum, { call, cpus }) => sum + Number(cpus > 0 && (areAllWaiting || !!call.stream)), 0);
     if (count !== worker.reportedBlocked) this.#host.emit({ type: "blocked", worker, count });
   }
 }

@@ -23,8 +23,8 @@ export function shortageOf(
 }
 
 /**
- * Adapts a call to a pool without workers, which cannot see when a task is blocked. A call from a task or an actor
- * (`isNested`) therefore takes no slot, and no call waits for a resource whose holder may be waiting for it.
+ * Adapts a call to a pool without workers, which starts no further task while one can go on. A call from a task or an
+ * actor (`isNested`) therefore takes no slot, and no call waits for a resource whose holder may be waiting for it.
  */
 export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, parent: Job | undefined): TaskCall {
   const { needs, options: given, ...rest } = call;
