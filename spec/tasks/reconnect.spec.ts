@@ -188,7 +188,13 @@ test.skipIf(withoutDirectory)(
     const running = tasks.gatedAgain.with(there).submit(gate, "again");
     await until(async () => (await reportOf(other)).running === 1);
     await home.kill();
-    await home.start();
+    // Let the client reach the new server before that can join the cluster.
+    cluster.directory.freeze();
+    using opens = spyOn(Store, "open");
+    const started = home.start();
+    await until(() => opens.mock.calls.length > 0);
+    cluster.directory.resume();
+    await started;
     writeFileSync(gate, "");
     expect([await pool.get(running), await pool.get(finished), runsIn(log)]).toEqual(["again", 1, 1]);
     expect(await counter.add(1)).toBe(6);

@@ -20,6 +20,7 @@ import {
   RESUBMITS_HEADER,
   TASK_PROTOCOL,
   UNDECLARED_PROTOCOL,
+  type Welcome,
 } from "../../tasks/protocol/messages.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { ServedStores } from "../served-stores.ts";
@@ -110,7 +111,8 @@ export class ServedTasks {
         connection.write(jsonLineOf(message));
     };
     const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers });
-    send(host.welcome);
+    const isJoining = host.welcome.isNode && this.#cluster === undefined;
+    send({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome);
     const receive = (message: unknown) => {
       if (!isClientRequest(message)) throw new TypeError("invalid task request");
       host.receive(message, { send }, owner);

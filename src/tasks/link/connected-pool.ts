@@ -21,7 +21,7 @@ import { HeldRequests } from "./held-requests.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { type Request, rejectRequest, storeOf, type TaskRequest } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
-import { openServerLink, reopenServerLink, type ServerAddress, type ServerLink } from "./server-link.ts";
+import { openServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
 
 /**
  * Options for `Pool.connect`. They extend those of `Store.open`.
@@ -283,18 +283,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const lost = this.#jobCount - held.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
     this.#countFinished(lost, lost);
-    void this.#reconnect();
+    void reconnect(this.#settings.server, this.#closing.signal, {
+      onLink: link => this.#onReconnect(link),
+      onError: error => (this.#connectError = error),
+    });
   }
 
-  async #reconnect(): Promise<void> {
-    const { signal } = this.#closing;
-    const link = await reopenServerLink(this.#settings.server, signal, error => (this.#connectError = error));
-    if (link === undefined) return;
-    if (signal.aborted) {
-      link.connection.close();
-      link.store.close();
-      return;
-    }
+  #onReconnect(link: ServerLink): void {
     if (link.store.internals.id === this.store.internals.id) {
       link.store.close();
       this.setHost(this.store, link.welcome);

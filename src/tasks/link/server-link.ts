@@ -51,22 +51,22 @@ export async function openServerLink(server: ServerAddress, signal?: AbortSignal
   }
 }
 
-/** Retries `openServerLink` with backoff, without keeping the process alive. Returns undefined once `signal` aborts. */
-export async function reopenServerLink(
+/** Retries `openServerLink` with backoff until it succeeds or `signal` aborts. Does not keep the process alive. */
+export async function reconnect(
   server: ServerAddress,
   signal: AbortSignal,
-  onError: (error: Error) => void,
-): Promise<ServerLink | undefined> {
+  { onLink, onError }: { onLink(link: ServerLink): void; onError(error: Error): void },
+): Promise<void> {
   for (let retries = 0; ; retries++) {
     // Jitter spreads out the clients of a server, which all lose it at the same moment.
     const delayMs = backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - Math.random() / 2);
     await new Promise<void>(resolve => startTimeout(resolve, delayMs).unref());
-    if (signal.aborted) return undefined;
-    try {
-      return await openServerLink(server, signal);
-    } catch (error) {
-      onError(error as Error);
-    }
+    if (signal.aborted) return;
+    const link = await openServerLink(server, signal).catch(error => void onError(error));
+    // Until it has joined its cluster, a node would fail the waiting calls that need other nodes.
+    if (link !== undefined && !signal.aborted && !link.welcome.isJoining) return onLink(link);
+    link?.connection.close();
+    link?.store.close();
   }
 }
 

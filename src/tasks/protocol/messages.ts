@@ -172,6 +172,8 @@ export interface Welcome {
   readonly workers: number;
   /** Whether the host is a cluster node, so that its tasks may run on other nodes. */
   readonly isNode: boolean;
+  /** Set if the host is starting, and has not joined its cluster yet. */
+  readonly isJoining?: boolean;
 }
 
 /** Lines that a task or an actor has written to the console. */
