@@ -67,6 +67,24 @@ static __attribute__((noinline)) void update_promised(pm_client *client, uint32_
 	pm_space_released(client);
 }
 
+/* Removes a transient object that nothing retains. Most have only an extent and a slot to release, and skipping the
+ * other steps of pm_retire matters to a loop that replaces small objects. */
+static void remove_transient(pm_client *client, uint32_t slot) {
+	pm_entry *entry = pm_entry_at(client, slot);
+	if (entry->linked != 0 || entry->promised || entry->named || entry->charged || pm_evictable(entry) ||
+	    client->locations != NULL) {
+		pm_retire(client, slot, PLASMID_GONE);
+		return;
+	}
+	uint32_t node = pm_own_node(client, slot, entry->node);
+	pm_event_add(client, PLASMID_KIND_EVICT, slot);
+	entry->node = 0;
+	pm_slot_release(client, slot);
+	pm_fence_release(); /* readers must see the new state before another object reuses these bytes */
+	pm_heap_free(&client->super->heap, client->nodes, node);
+	pm_space_released(client);
+}
+
 void pm_update_retention(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -74,7 +92,7 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 		bool kept = pm_entry_pinned(entry) || entry->contained != 0 || pm_leased_or_handled(client, slot);
 		if (pm_entry_transient(entry)) {
 			if (!kept) {
-				pm_retire(client, slot, PLASMID_GONE);
+				remove_transient(client, slot);
 				return;
 			}
 			pm_collectable_note(client, entry);
