@@ -60,7 +60,7 @@ test("idle readers release each version, so the writer reuses its pages", async 
   expect(residentBytes()).toBeLessThan(3 * BYTES);
 }, 120_000);
 
-// A writer waits 100 ms at most, so the bound only holds if the readers get processor time.
+// A writer waits only briefly, so the bound only holds if the readers get processor time.
 test.if(isLong)("a writer at full speed waits for its readers instead of taking new pages", async () => {
   const { store } = await storeWithReaders();
   for (let version = 1; version <= 45; version++) publish(store, version);

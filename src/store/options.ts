@@ -66,7 +66,10 @@ export interface OpenOptions {
    * by the first Store that a process opens on the store.
    */
   lockTimeoutMs?: number;
-  /** How long a synchronous put may block for space, in milliseconds. Default: 100. */
+  /**
+   * How long a synchronous put may block for space, in milliseconds. Default: 100. With 0, a put also never waits for
+   * other processes to release old versions.
+   */
   fullTimeoutMs?: number;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first

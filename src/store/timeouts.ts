@@ -12,7 +12,7 @@ export const OBJECT_RESTORE_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
-/** Maximum time for which a put waits for other processes to release old versions, before it takes new pages. */
+/** Maximum time for which a put waits for other processes to release old versions, while they make no progress. */
 export const MAX_REUSE_WAIT_MS = 100;
 
 /** Maximum duration of one blocking core call, because a Worker cannot be terminated while in native code. */
@@ -37,3 +37,6 @@ export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
 
 /** Delay before a garbage collection for replaced versions and task results that take little memory. */
 export const LAZY_COLLECTION_DELAY_MS = 100;
+
+/** Once the timer for such a collection is this late, calls assume that the event loop is blocked, and run it. */
+export const BLOCKED_LOOP_MS = 5;

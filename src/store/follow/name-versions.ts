@@ -44,7 +44,7 @@ export class NameVersions {
       if (code !== REBOUND) return undefined;
       const ref = this.#refs.tryHold(words);
       if (ref === undefined) continue; // Replaced and freed in the meantime.
-      this.#collectable.checkSoon();
+      this.#collectable.expectVersion(ref);
       this.#last = [ref.a, ref.b, ref.c, ref.d];
       return ref;
     }

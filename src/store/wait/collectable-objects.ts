@@ -1,6 +1,8 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
-import { LAZY_COLLECTION_DELAY_MS } from "../timeouts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { objectInfoOf } from "../admin/object-info.ts";
+import { BLOCKED_LOOP_MS, LAZY_COLLECTION_DELAY_MS } from "../timeouts.ts";
 
 /** From this many collectable bytes on, collecting them is cheaper than touching as many new pages. */
 export const URGENT_BYTES = 2 ** 24;
@@ -64,6 +66,8 @@ export class CollectableObjects {
   /** The part of `#kept` that survived for the first time. It gets one prompt retry, marked by `#isRetry`. */
   #newlyKept = 0;
   #isRetry = false;
+  /** The last argument of `expectVersion`, until the timer fires. */
+  #version: ObjectRef | undefined;
   #lazyPause = MIN_LAZY_PAUSE;
   /** Earliest time for a collection that is not urgent; Infinity while this process holds nothing collectable. */
   #lazyAt = Infinity;
@@ -88,7 +92,7 @@ export class CollectableObjects {
     return Math.max(0, this.#segment.core.plasmid_collectable(this.#segment.at, where === "here" ? 1 : 0)) * 1024;
   }
 
-  /** Collects now if that is due. For calls that take microseconds anyway, in case the event loop gets no turn. */
+  /** Collects now if that is due. */
   poll(): void {
     this.#readChanges();
     if (this.#dueAt === Infinity) return;
@@ -102,10 +106,21 @@ export class CollectableObjects {
     this.#startTimer();
   }
 
-  /** Like `pollSoon`, even if the core has reported no change. Writers of release c123aaf0 report none. */
-  checkSoon(): void {
-    this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);
-    this.#startTimer();
+  /** Like `pollSoon`, but collects now if the event loop gets no turn. For calls that take microseconds anyway. */
+  pollIfBlocked(): void {
+    this.#readChanges();
+    if (this.#dueAt === Infinity) return;
+    if (now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
+    else this.#startTimer();
+  }
+
+  /**
+   * Call when the application is about to receive a name's new version, which probably makes garbage of about its size.
+   * Checks even if the core has reported no change, because writers of release c123aaf0 report none.
+   */
+  expectVersion(version: ObjectRef): void {
+    this.#version = version;
+    this.#checkSoon();
   }
 
   /** Call when the application receives a large value. It may replace one that survived the last collection. */
@@ -114,12 +129,17 @@ export class CollectableObjects {
     this.#kept = Math.max(0, this.#kept - this.#newlyKept);
     this.#newlyKept = 0;
     this.#isRetry = true;
-    this.checkSoon();
+    this.#checkSoon();
   }
 
   /** Runs an urgent collection without its pause, if that is cheap. */
   collectIfCheap(): void {
     if (young.isCheap && this.#isUrgent(this.bytesHeld("here"))) this.#collect(true);
+  }
+
+  #checkSoon(): void {
+    this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);
+    this.#startTimer();
   }
 
   #readChanges(): void {
@@ -142,12 +162,30 @@ export class CollectableObjects {
   static #startWeakTimer(target: WeakRef<CollectableObjects>, ms: number): Timeout {
     const timer = startTimeout(() => {
       const objects = target.deref();
-      if (objects === undefined) return;
-      objects.#timerAt = Infinity;
-      objects.poll();
+      if (objects !== undefined) objects.#onTimer();
     }, ms);
     timer.unref();
     return timer;
+  }
+
+  #onTimer(): void {
+    const version = this.#version;
+    this.#version = undefined;
+    this.#timerAt = Infinity;
+    if (version !== undefined && this.#kept > 0) {
+      this.#kept = Math.max(0, this.#kept - this.#sizeOf(version));
+      this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);
+    }
+    this.poll();
+  }
+
+  // Returns the object's size in the heap, or 0 if it is gone or the store is closed, destroyed or locked.
+  #sizeOf(ref: ObjectRef): number {
+    try {
+      return objectInfoOf(this.#segment, ref)?.extent ?? 0;
+    } catch {
+      return 0;
+    }
   }
 
   #check(): void {

@@ -140,7 +140,7 @@ export class GcTrigger {
       this.onRequest();
       if (this.#collectBriefly()) core.plasmid_collection_helped(at);
     }
-    this.collectable.poll();
+    this.collectable.pollIfBlocked();
   }
 
   /**

@@ -6,6 +6,8 @@ import { type CollectableObjects, GROWTH, URGENT_BYTES } from "./collectable-obj
 const MIB = 2 ** 20;
 /** How long a write may wait for others, per MiB. That is about what writing to new pages would cost. */
 const WAIT_MS_PER_MIB = 4;
+/** The wait is repeated while others make progress, as they do slowly on a busy machine, up to this many times in all. */
+const MAX_ROUNDS = 3;
 
 /** Lets a writer reuse the space of collectable objects instead of taking new pages from the system. */
 export class SpaceReuse {
@@ -38,16 +40,21 @@ export class SpaceReuse {
 
   /** Like `collect`, but also blocks briefly until other processes have released enough. */
   collectAndWait(bytes: number): void {
-    const deadline = this.collect(bytes) ? this.#deadlineFor(bytes) : undefined;
-    while (deadline !== undefined && this.#mustWait(bytes, deadline, MAX_BLOCKING_CALL_MS));
+    if (!this.collect(bytes)) return;
+    const { core, at } = this.#segment;
+    for (const leftMs of this.#waits(bytes))
+      if (core.plasmid_await_resident(at, bytes, Math.min(leftMs, MAX_BLOCKING_CALL_MS)) !== 0) return;
   }
 
   /** Waits without blocking. An asynchronous put must not delay its write, so it calls this afterwards, for the next. */
   async wait(bytes: number): Promise<void> {
     this.#collectable.pollSoon();
-    const deadline = this.#mayBenefit(bytes) ? this.#deadlineFor(bytes) : undefined;
-    while (deadline !== undefined && this.#mustWait(bytes, deadline, 0))
+    if (!this.#mayBenefit(bytes)) return;
+    const { core, at } = this.#segment;
+    for (const _ of this.#waits(bytes)) {
       await new Promise<void>(resolve => startTimeout(resolve, 1));
+      if (core.plasmid_await_resident(at, bytes, 0) !== 0) return;
+    }
   }
 
   // Returns true if there may be new collectable objects, and `bytes` don't fit into resident memory.
@@ -56,22 +63,21 @@ export class SpaceReuse {
     return this.#changes !== this.#collectable.changes && core.plasmid_await_resident(at, bytes, 0) === 0;
   }
 
-  // Returns until when a write should wait for other processes, or undefined if it shouldn't.
-  #deadlineFor(bytes: number): number | undefined {
+  // Yields the milliseconds left for as long as a write should wait for other processes. The caller stops if it fits.
+  *#waits(bytes: number): Generator<number, void> {
     this.#changes = this.#collectable.changes;
     const held = this.#collectable.bytesHeld("elsewhere");
     this.#kept = Math.min(this.#kept, held);
     // Readers need time to move on from the previous version, so one object of this size is no reason to wait.
-    if (held < Math.max(URGENT_BYTES, GROWTH * bytes, GROWTH * this.#kept)) return undefined;
-    return now() + Math.min(this.#maxWaitMs, (WAIT_MS_PER_MIB * bytes) / MIB);
-  }
-
-  // Returns false once `bytes` fit or the deadline has passed. Otherwise blocks for up to `blockMs`.
-  #mustWait(bytes: number, deadline: number, blockMs: number): boolean {
-    const { core, at } = this.#segment;
-    const left = Math.max(0, Math.ceil(deadline - now()));
-    if (core.plasmid_await_resident(at, bytes, Math.min(left, blockMs)) !== 0) return false;
-    if (left === 0) this.#kept = this.#collectable.bytesHeld("elsewhere");
-    return left > 0;
+    if (held < Math.max(URGENT_BYTES, GROWTH * bytes, GROWTH * this.#kept)) return;
+    const roundMs = Math.min(this.#maxWaitMs, (WAIT_MS_PER_MIB * bytes) / MIB);
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      const before = this.#collectable.changes;
+      for (const deadline = now() + roundMs; now() < deadline; ) yield Math.max(1, Math.ceil(deadline - now()));
+      // The counter also changes when one of an object's holders releases it.
+      this.#collectable.pollSoon();
+      if (this.#collectable.changes === before) break;
+    }
+    this.#kept = this.#collectable.bytesHeld("elsewhere");
   }
 }
