@@ -75,6 +75,12 @@ export const readAll = task(import.meta, "readAll", async (...parts: Uint8Array[
   await Bun.sleep(10);
   return { from, to: performance.timeOrigin + performance.now(), sum: parts.reduce((sum, part) => sum + part[0]!, 0) };
 });
+export const scatter = task(
+  import.meta,
+  "scatter",
+  (value: number) => Array.from({ length: 12 }, () => new Uint8Array(500_000).fill(value)),
+  { returns: 12 },
+);
 /** Waits for a subtask by polling, which the pool cannot tell from work. */
 export const pollChild = task(import.meta, "pollChild", async () => {
   const child: ObjectRef = add.submit(1, 2);

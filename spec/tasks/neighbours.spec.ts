@@ -129,3 +129,8 @@ test("the pool warns once, naming the tasks, about a stall that it cannot see in
   for (const end = now() + 35_000; now() < end; ) await Bun.sleep(5);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/"pollChild".*Unable to start: "add"/)]);
 });
+
+test("a subtask with a timeout shares its parent's worker if no other can start", async () => {
+  await using pool = await open({ maxClients: 2 });
+  expect(await pool.get(tasks.catchTimeout.submit(false), { timeoutMs: 30_000 })).toBe("TaskCancelledError");
+});

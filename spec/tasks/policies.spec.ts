@@ -87,6 +87,13 @@ describe("a pool without workers", () => {
     expect(await pool.get(tasks.gpuParent.submit(), { timeoutMs: 30_000 })).toBe(3);
   });
 
+  test("does not hold a resource for a task that waits for its argument", async () => {
+    await using pool = await open({ workers: 0, resources: { gpu: 1 } });
+    const argument = tasks.gpuParent.with({ cpus: 0, resources: {} }).submit();
+    const sum = add.with({ resources: { gpu: 1 } }).submit(argument, 1);
+    expect(await pool.get(sum, { timeoutMs: 30_000 })).toBe(4);
+  });
+
   test("warns once about a resource that it lacks, and runs the task", async () => {
     using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
     await using pool = await open({ workers: 0 });

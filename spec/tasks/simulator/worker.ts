@@ -176,7 +176,7 @@ export class SimulatedWorker {
     this.#finishedMs += ms;
     // Reports are batched, so the next task can hold one back.
     this.#after(1, () => this.#flush());
-    this.#countBlocked();
+    this.countBlocked();
     this.#next();
   }
 
@@ -193,9 +193,12 @@ export class SimulatedWorker {
     });
   }
 
-  #countBlocked(): void {
-    const count = Math.min(this.#heavy, this.#waits);
-    if (count === this.#blocked || this.#world.scenario.config.isInline) return;
+  countBlocked(): void {
+    // Inline, tasks count as blocked only if all of them are.
+    const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
+    const canGoOn = this.#world.scenario.config.isInline && this.#waits < unfinished.length;
+    const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits);
+    if (count === this.#blocked) return;
     this.#blocked = count;
     this.#world.hasBlocked = true;
     this.#flush();
@@ -207,7 +210,7 @@ export class SimulatedWorker {
     const count = (change: number) => {
       this.#waits += isVisible ? change : 0;
       this.#after(1, () => {
-        this.#countBlocked();
+        this.countBlocked();
         this.#next();
       });
     };
@@ -248,7 +251,7 @@ export class SimulatedWorker {
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
     if (call.needs.some(({ result }) => result === "failure")) return world.store(call, "failure");
     attempt.stage = "started";
-    world.onStart(call, this, this.#worker);
+    world.onStart(call, this.#worker);
     let value = call.needs.map(({ result }) => result as number).reduce(combine, id);
     for (const step of steps) {
       if (step.type === "cache") {

@@ -151,7 +151,7 @@ export class World {
   }
 
   /** Called as a function starts, in a worker or on the other node. */
-  onStart(call: Call, simulated?: SimulatedWorker, worker?: Worker): void {
+  onStart(call: Call, worker?: Worker): void {
     const { job, program } = call;
     call.startedAt = this.now;
     const allowed = 1 + call.thrown + (program.options.idempotent ? call.crashes : 0);
@@ -164,8 +164,7 @@ export class World {
     check(gpus <= 1.000001, () => `over budget: ${gpus} GPUs`);
     const cpus = started.reduce((sum, { cpus }) => sum + cpus, 0);
     check(this.hasBlocked || cpus <= this.scenario.config.slots, () => `over budget: ${cpus} slots`);
-    if (simulated === undefined || !this.scenario.config.isInline) return;
-    this.emit({ type: "inspected", worker: worker!, jobs: [job], ...simulated.inspect([job]) });
+    if (worker !== undefined && this.scenario.config.isInline) this.emit({ type: "started", worker, job });
   }
 
   #drain(): void {
@@ -281,6 +280,7 @@ export class World {
     check(cause !== undefined || call.result !== undefined, () => `hang: ${job.call.task} ended without a result`);
     call.isCancelled ||= job.state === "cancelled";
     if (cause !== undefined) this.store(call, "failure");
+    if (worker !== undefined && this.scenario.config.isInline) this.workers.get(worker)!.countBlocked();
   }
 
   #cause({ type, target }: Scenario["incidents"][number]): void {

@@ -2,7 +2,7 @@
 
 import { isUnconfirmed, type Job } from "./job.ts";
 import type { Lane, Level } from "./job-queue.ts";
-import { isAtProcessLimit, scale } from "./scale.ts";
+import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
 import type { State } from "./state.ts";
 import type { Worker } from "./worker.ts";
 
@@ -75,7 +75,7 @@ class Round {
       if (isOpen && !worker.isThreadBlocked) this.#workers.push(worker);
     }
     if (this.#workers.length > 1) this.#workers.sort(byLoad);
-    this.#mayIsolate = !isInline && occupied < slots + MAX_ISOLATION_WORKERS;
+    this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS;
   }
 
   /** Returns the number of additional workers that the remaining jobs need. */

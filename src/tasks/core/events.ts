@@ -48,6 +48,8 @@ export type Event =
   | { type: "tick" }
   // From executors.
   | { type: "ready"; worker: Worker }
+  /** Optional: the scheduler also learns of starts by inspection. */
+  | { type: "started"; worker: Worker; job: Job }
   | { type: "finished"; worker: Worker; job: Job; outcome: Outcome }
   /** Follows a batch of `count` finished jobs, which took `ms` together. */
   | { type: "reported"; worker: Worker; count: number; ms: number; rss: number }

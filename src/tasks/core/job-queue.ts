@@ -144,6 +144,7 @@ function laneIn<K>(lanes: Map<K, Lane>, key: K): Lane {
   return lanes.get(key) ?? lanes.getOrInsert(key, new Lane());
 }
 
-function keyOf({ owner, call: { options, file } }: Job): string {
-  return JSON.stringify([owner, options.cpus, options.resources, file]);
+function keyOf({ owner, cpus, call: { options, file } }: Job): string {
+  if (options.resources === undefined && file === undefined) return `${owner} ${cpus}`;
+  return JSON.stringify([owner, cpus, options.resources, file]);
 }

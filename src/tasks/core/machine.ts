@@ -4,16 +4,13 @@ import { dispatch } from "./assign.ts";
 import { cancel, enforce, inspect, isCancelled, settleCancelled } from "./cancel.ts";
 import type { Cause, Effect, Event } from "./events.ts";
 import { isAway, isOnWorker, isUnconfirmed, type Job } from "./job.ts";
-import { retire, stop } from "./scale.ts";
+import { MAX_FAILED_STARTS, retire, stop } from "./scale.ts";
 import type { State } from "./state.ts";
 import { recallQueued, scheduleTick, tick } from "./watch.ts";
 import type { Worker } from "./worker.ts";
 
 /** A job fails after this many workers die before starting it, since reading its arguments may be the cause. */
 const MAX_DEATHS = 10;
-
-/** The pool stops starting workers once consecutive failed starts reach this number times its slots. */
-const MAX_FAILED_STARTS = 3;
 
 type EventOf<Type extends Event["type"]> = Extract<Event, { type: Type }>;
 
@@ -42,6 +39,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   timer: onTimer,
   tick,
   ready: onReady,
+  started: (state, { worker, job }) => advance(state, worker, job, "running"),
   finished: onFinished,
   reported: onReported,
   blocked: (state, { worker, count }) => {
@@ -164,18 +162,24 @@ function onRecalled(state: State, { worker, jobs }: EventOf<"recalled">): void {
 function onInspected(state: State, event: EventOf<"inspected">): void {
   const { worker, jobs, running, finished, importing } = event;
   const started = new Set([...running, ...finished]);
-  for (const job of jobs) {
-    if (job.worker !== worker.id || !isUnconfirmed(job.state)) continue;
-    const to = started.has(job) ? "running" : job.call.module === importing ? "importing" : "assigned";
-    if (to === job.state) continue;
-    state.transition(job, to);
-    const { timeoutMs } = job.call.options;
-    // The clock starts with the function. An import has a limit of its own, so that it cannot hang the job.
-    if (timeoutMs !== undefined && to !== "assigned")
-      state.setTimer(job, to === "running" ? timeoutMs : Math.max(timeoutMs, state.config.importMs));
-  }
+  for (const job of jobs)
+    advance(
+      state,
+      worker,
+      job,
+      started.has(job) ? "running" : job.call.module === importing ? "importing" : "assigned",
+    );
   const inspected = new Set(jobs);
   if (worker.jobs.values().every(job => inspected.has(job))) enforce(state, worker, event);
+}
+
+function advance(state: State, worker: Worker, job: Job, to: "assigned" | "importing" | "running"): void {
+  if (job.worker !== worker.id || !isUnconfirmed(job.state) || to === job.state) return;
+  state.transition(job, to);
+  const { timeoutMs } = job.call.options;
+  // The clock starts with the function. An import has a limit of its own, so that it cannot hang the job.
+  if (timeoutMs !== undefined && to !== "assigned")
+    state.setTimer(job, to === "running" ? timeoutMs : Math.max(timeoutMs, state.config.importMs));
 }
 
 function onExited(state: State, { worker, running, finished, importing, spent }: EventOf<"exited">): void {
@@ -211,10 +215,11 @@ function mayRunAgain({ call: { options }, retries }: Job, isSpent: boolean): boo
 }
 
 function onFailedStart(state: State, worker: Worker): void {
+  state.failedStarts++;
   if (state.workers.values().some(({ phase }) => phase === "ready")) {
     // An immediate retry would probably fail too, and other workers can run the jobs.
     state.spawnAt = Math.max(state.spawnAt, state.now + WORKER_START_RETRY_MS);
-  } else if (++state.failedStarts >= MAX_FAILED_STARTS * state.config.slots) {
+  } else if (state.failedStarts >= MAX_FAILED_STARTS * state.config.slots) {
     giveUp(state, "noWorkers", worker);
   }
 }

@@ -7,6 +7,14 @@ import { Worker } from "./worker.ts";
 /** Maximum number of workers beyond the slots. They stand in for workers that have only blocked tasks. */
 export const MAX_EXTRA_WORKERS = 128;
 
+/** Workers are given up on after this many consecutive failed starts, times the slots if none is running. */
+export const MAX_FAILED_STARTS = 3;
+
+/** Whether no further worker can be expected for now, for example because the store has no room for more clients. */
+export function failsToStart({ failedStarts, now, spawnAt }: State): boolean {
+  return failedStarts >= MAX_FAILED_STARTS && now < spawnAt;
+}
+
 export function isAtProcessLimit({ workers, config }: State): boolean {
   return workers.size >= config.slots + MAX_EXTRA_WORKERS;
 }

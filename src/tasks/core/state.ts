@@ -54,8 +54,6 @@ export class State {
   delayedCount = 0;
   /** The number of jobs that have ended on a worker where they had a slot. */
   endedCount = 0;
-  /** Whether any job so far has had a priority. */
-  hasPriorities = false;
 
   /** The time of the current event. */
   now = 0;
@@ -161,7 +159,6 @@ export class State {
 
   #register(job: Job): void {
     this.jobs.set(job.number, job);
-    this.hasPriorities ||= job.priority !== 0;
     if (job.parent === undefined) {
       this.topLevelCount++;
       return;

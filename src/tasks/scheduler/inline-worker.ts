@@ -11,8 +11,35 @@ import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { IDLE_TASK_POLL_MS } from "../timeouts.ts";
+import { Cancellation } from "../worker/cancellation.ts";
 import { runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
+
+/** A placeholder: a task with the `code` option carries its function in its arguments. */
+const SENT_FUNCTION: TaskFunction = { run: () => undefined, options: {} };
+
+/** The numbers of jobs by their signals. */
+type JobNumbers = WeakMap<AbortSignal, number>;
+
+/** Makes a task's signal identify its job. The task's context has no job number, which other pools would misread. */
+class Attempt extends Cancellation {
+  readonly #numbers: JobNumbers;
+  readonly #number: number;
+  /** The number of pending waits. */
+  waits = 0;
+
+  constructor(numbers: JobNumbers, number: number) {
+    super();
+    this.#numbers = numbers;
+    this.#number = number;
+  }
+
+  override get signal(): AbortSignal {
+    const signal = super.signal;
+    this.#numbers.set(signal, this.#number);
+    return signal;
+  }
+}
 
 /** Runs jobs in the host's own thread. */
 export class InlineWorker implements Executor {
@@ -24,10 +51,8 @@ export class InlineWorker implements Executor {
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   /** Weak, because a cancelled function may never return. */
-  readonly #attempts = new WeakMap<Job, AbortController>();
-  readonly #jobs = new WeakMap<AbortSignal, Job>();
-  /** The number of pending waits of each job's current attempt. */
-  readonly #waits = new WeakMap<Job, { count: number }>();
+  readonly #attempts = new WeakMap<Job, Attempt>();
+  readonly #numbers: JobNumbers = new WeakMap();
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
   constructor(store: Store, origin: number, worker: Worker, host: ExecutorHost) {
@@ -41,7 +66,7 @@ export class InlineWorker implements Executor {
   /** The unfinished job whose function is calling, if it belongs to this pool. */
   get caller(): Job | undefined {
     const signal = taskContext()?.signal;
-    return signal && this.#jobs.get(signal);
+    return signal && this.#worker.jobs.get(this.#numbers.get(signal) ?? 0);
   }
 
   run(jobs: readonly Job[]): void {
@@ -74,30 +99,27 @@ export class InlineWorker implements Executor {
 
   async #run(job: Job): Promise<void> {
     const worker = this.#worker;
-    const controller = new AbortController();
-    this.#attempts.set(job, controller);
-    this.#jobs.set(controller.signal, job);
+    const attempt = new Attempt(this.#numbers, job.number);
+    this.#attempts.set(job, attempt);
     const start = now();
-    const waits = { count: 0 };
-    this.#waits.set(job, waits);
     const onWait = (change: number) => {
-      waits.count += change;
+      attempt.waits += change;
       this.#checkWaitsLater();
     };
-    const outcome = await watchWaitsOf(() => this.#call(job, controller), onWait);
-    this.#jobs.delete(controller.signal);
+    const outcome = await watchWaitsOf(() => this.#call(job, attempt), onWait);
+    this.#attempts.delete(job);
     const ms = now() - start;
     if (outcome !== "retry") {
-      const times = { start: Math.round((start - this.#origin) * 1000), duration: Math.round(ms * 1000) };
-      this.#host.record({ task: job.call.task, pid: this.pid, ...times, hasFailed: outcome !== "done" });
+      const [us, duration] = [Math.round((start - this.#origin) * 1000), Math.round(ms * 1000)];
+      this.#host.record({ task: job.call.task, pid: this.pid, start: us, duration, hasFailed: outcome !== "done" });
     }
     this.#host.emit({ type: "finished", worker, job, outcome });
     if (job.call.stream) this.#reportBlocked();
   }
 
-  async #call(job: Job, controller: AbortController): Promise<Outcome> {
-    const { module, task, code = false, results, options } = job.call;
-    const defined = await loadFunction(job.call);
+  async #call(job: Job, attempt: Attempt): Promise<Outcome> {
+    const { module, task, code = false, each = false, args, results, options } = job.call;
+    const defined = code ? SENT_FUNCTION : (findTask(module, task) ?? (await importTask(job.call)));
     if (defined === undefined) {
       const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
       rejectResults(this.#store, results, new Failure({ kind: "unknown", message, task, pid: this.pid }));
@@ -105,14 +127,12 @@ export class InlineWorker implements Executor {
     }
     const mayStart = () => {
       if (job.worker === 0) return false;
-      const jobs = [job];
-      const started = { jobs, running: jobs, finished: [], importing: undefined };
-      this.#host.emit({ type: "inspected", worker: this.#worker, ...started });
+      this.#host.emit({ type: "started", worker: this.#worker, job });
       return true;
     };
     const mayRetry = job.retries < options.retries;
     try {
-      return await runCall(this.#store, { ...job.call, code, defined, mayStart, mayRetry }, controller);
+      return await runCall(this.#store, { task, code, each, args, results, defined, mayStart, mayRetry }, attempt);
     } catch (error) {
       // Ignore errors caused by the pool closing in the meantime.
       if (this.#store.closed) return "failed";
@@ -124,7 +144,7 @@ export class InlineWorker implements Executor {
   readonly #checkWaitsLater = coalesced(() => {
     if (this.#store.closed) return;
     const { jobs } = this.#worker;
-    const countWaiting = () => jobs.values().reduce((sum, job) => sum + Number(!!this.#waits.get(job)?.count), 0);
+    const countWaiting = () => jobs.values().reduce((sum, job) => sum + Number(!!this.#attempts.get(job)?.waits), 0);
     // Complete the waits for subtasks that have just finished.
     if (jobs.size > 0 && countWaiting() === jobs.size) this.#store.internals.waits.poll();
     const waiting = countWaiting();
@@ -144,12 +164,8 @@ export class InlineWorker implements Executor {
   }
 }
 
-// Finds a call's function, importing its module if needed: an actor can submit tasks unknown to this process.
-async function loadFunction(call: TaskCall): Promise<TaskFunction | undefined> {
-  // A task with the `code` option carries its function in its arguments, so return a placeholder.
-  if (call.code) return { run: () => undefined, options: {} };
-  const found = findTask(call.module, call.task);
-  if (found !== undefined) return found;
+// An actor can submit tasks that are unknown to this process.
+async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
   // bun-ignore TS100064: a compiled program has already imported its tasks.
   await import(call.module).catch(() => undefined);
   return findTask(call.module, call.task);

@@ -27,16 +27,18 @@ export function shortageOf(
  * actor (`isNested`) therefore takes no slot, and no call waits for a resource whose holder may be waiting for it.
  */
 export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, parent: Job | undefined): TaskCall {
+  const isLight = isNested || call.options.cpus === 0;
+  const needsNothing = call.needs === undefined && call.options.resources === undefined;
+  if (needsNothing && call.options.cpus === (isLight ? 0 : undefined)) return call;
   const { needs, options: given, ...rest } = call;
-  const { cpus, resources = {}, ...options } = given;
+  const { cpus: _, resources = {}, ...options } = given;
   // A generator's reader may be a later task, and any task may be waiting for an actor.
   const reserves = !call.stream && (!isNested || parent !== undefined);
   const amounts = Object.entries(reserves ? resources : {})
     .map(([name, amount]): [string, number] => [name, Math.min(amount, state.resources.totalOf(name))])
     .filter(([name, amount]) => amount > 0 && !holds(state, parent, name));
-  const isLight = isNested || cpus === 0;
-  // Unless priorities reorder the queue, a call keeps its place and waits for its arguments when it is its turn.
-  const mayBeOvertaken = isLight || state.hasPriorities || options.priority !== undefined;
+  // Other calls keep their place in the order, and wait for their arguments when it is their turn.
+  const mayBeOvertaken = isLight || amounts.length > 0 || options.priority !== undefined;
   return {
     ...rest,
     ...(needs !== undefined && mayBeOvertaken && { needs }),
