@@ -15,7 +15,7 @@ _VERSION = 1
 _SLOT = struct.Struct("<II")
 _CHUNK_MASK = 0xFF
 _PROBE_BUDGET = 1024
-_MISMATCH_COST = 128
+_MISMATCH_COST = 8
 
 MISSING: Any = object()
 

@@ -128,12 +128,46 @@ test("a table without an empty slot and endless nesting don't hang a reader", ()
   layout.index!.fill(0x7f00);
   expect(fromLayout(SharedMap, layout).has("b")).toBe(false);
   let value = [0xc0];
-  const sized = (bytes: number[]) => [(bytes.length & 0x7f) | 0x80, bytes.length >> 7, ...bytes];
-  for (let i = 0; i < 100; i++) value = [0xe4, ...sized([1, ...value])];
-  const entries = [Uint32Array.of(0), Uint8Array.of(0), [Uint8Array.from(sized(value))]];
+  for (let i = 0; i < 100; i++) value = [0xe4, ...sized([1], value)];
+  const entries = areaOf(sized(value));
   expect(() => fromLayout(SharedList, { version: 1, entries }).at(0)).toThrow(
     /damaged: a value is nested deeper than 64/,
   );
+});
+
+function varint(n: number): number[] {
+  return n < 0x80 ? [n] : [(n & 0x7f) | 0x80, ...varint(n >>> 7)];
+}
+
+function sized(...parts: ArrayLike<number>[]): Uint8Array {
+  const bytes = Buffer.concat(parts.map(part => new Uint8Array(part)));
+  return Buffer.concat([new Uint8Array(varint(bytes.length)), bytes]);
+}
+
+function areaOf(item: Uint8Array): Layout["entries"] {
+  return [Uint32Array.of(0), Uint8Array.of(0), [item]];
+}
+
+test("a value can't have the same buffer copied again and again", () => {
+  const buffers = areaOf(new Uint8Array(100));
+  const message = (count: number) => [0xe7, ...sized([2 * count + 1], Array(count).fill([0, 100]).flat(), [7])];
+  const listOf = (value: number[]) => fromLayout(SharedList, { version: 1, entries: areaOf(sized(value)), buffers });
+  const valid = listOf(message(1));
+  expect([valid.at(0), valid.at(0)]).toEqual([7, 7]);
+  for (const value of [message(2), [0xe4, ...sized([2], message(1), message(1))]]) {
+    expect(() => listOf(value).at(0)).toThrow(/damaged: the buffers of a value overlap/);
+  }
+});
+
+test("nested arrays that claim many elements reserve little memory", () => {
+  const length = 1_000_000;
+  const table = new Uint8Array(4 * ((length - 1) >> 4));
+  let value: Uint8Array = new Uint8Array(length).fill(0xff);
+  for (let i = 0; i < 60; i++) value = Buffer.concat([Uint8Array.of(0xe4), sized(varint(length), table, value)]);
+  const list = fromLayout(SharedList, { version: 1, entries: areaOf(sized(value)) });
+  const before = process.memoryUsage.rss();
+  expect(() => list.at(0)).toThrow(DecodeError);
+  expect(process.memoryUsage.rss() - before).toBeLessThan(200e6);
 });
 
 test("a later format version and missing tables are refused when the collection is decoded", () => {
@@ -169,6 +203,15 @@ test("keys that collide under one seed make the builder choose another", () => {
   );
   expect([seeds, keys.every(key => map.get(key) === key)]).toEqual([[], true]);
   expect(longestProbe(map)).toBeLessThan(300);
+  expect(layoutOf(map).index!.length).toBeGreaterThan(index!.length);
+});
+
+test("a key may share its tag with dozens of others, as it does among 100 million", () => {
+  // Under the seed 1, these keys all have the same hash.
+  const entries = Array.from({ length: 64 }, (_, i) => ["\0".repeat(i), i] as const);
+  const seeds = [1];
+  const map = mapOf(entries, false, () => seeds.shift() ?? expect.unreachable("the seed was rejected"));
+  expect(entries.filter(([key, value]) => map.get(key) !== value)).toEqual([]);
 });
 
 test("keys that defeat common hash functions are spread evenly", () => {

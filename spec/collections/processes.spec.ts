@@ -72,6 +72,29 @@ test("building from a stream and reading need little private memory", async () =
   expect(reading).toBeLessThan(0.3);
 }, 120_000);
 
+test.each([
+  ["a sorted set", "i", true],
+  ["a set with a repeated member", "i || 1", false],
+])(
+  "building %s needs little more memory than the result",
+  async (_, member, sorted) => {
+    const { stdout, ...ended } = await runText(`
+    import { SharedSet } from "plasmid-store/collections";
+    function* members(count) {
+      for (let i = 0; i < count; i++) yield ${member};
+    }
+    const build = count => SharedSet.from(members(count), { sorted: ${sorted} });
+    build(100_000);
+    const before = process.memoryUsage.rss();
+    const { byteLength } = build(2_000_000);
+    const peak = 1024 * /VmHWM:\\s+(\\d+)/.exec(await Bun.file("/proc/self/status").text())[1];
+    console.log((peak - before) / byteLength);`);
+    expect(ended).toEqual(well);
+    expect(Number(stdout)).toBeLessThan(1.5);
+  },
+  120_000,
+);
+
 test("entries and buffers continue in further chunks", () => {
   const rows = Array.from({ length: 40 }, (_, i) => ({
     text: String(i).repeat(300_000),

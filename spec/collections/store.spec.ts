@@ -7,7 +7,7 @@ import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts
 import { EncodeError, InvalidArgumentError, type ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, leasedCount } from "../store/fresh.ts";
-import { type Product, product, products } from "./support.ts";
+import { layoutOf, type Product, product, products } from "./support.ts";
 import { pricesOf } from "./tasks.ts";
 
 cleanUpAfterEach();
@@ -60,6 +60,10 @@ test("reads fail clearly once a lease is released, whichever parts were copied",
     expect(() => map.get("sku-1")).toThrow(/released with its lease/);
     expect(() => store.put(map)).toThrow(EncodeError);
   }
+  const lease = store.lease(store.put(SharedList.from([new Float64Array(9000)])));
+  const list = lease.value;
+  lease.release();
+  expect(() => list.at(0)).toThrow(/released with its lease/);
 });
 
 test("refs in values keep their objects alive, and those of replaced entries don't", async () => {
@@ -86,6 +90,21 @@ test("refs in values keep their objects alive, and those of replaced entries don
   const refs = [map.getIn("a", "ref"), map.getIn("a", "again"), map.getIn("b", 0)] as ObjectRef<Uint8Array>[];
   expect((await store.get(refs)).map(bytes => bytes.length)).toEqual([40_000, 40_000, 40_000]);
   expect(() => encode(map)).toThrow(EncodeError);
+});
+
+test("disposing of a ref that was put in or read out leaves the collection's hold", async () => {
+  const store = freshStore({ capacity: "4MiB" });
+  const original = store.put(new Uint8Array(40_000));
+  const list = SharedList.from([original, original]);
+  expect(layoutOf(list).refs).toHaveLength(1);
+  const evict = () => {
+    for (let i = 0; i < 20; i++) store.put(new Uint8Array(500_000))[Symbol.dispose]();
+  };
+  for (const ref of [original, list.at(0)!]) {
+    ref[Symbol.dispose]();
+    evict();
+    expect(store.contains(list.at(1)!)).toBe(true);
+  }
 });
 
 test("tasks take and return collections", async () => {

@@ -5,7 +5,8 @@ import type { Key } from "./keys.ts";
 
 /** The work that one lookup may do: 1 for each slot, and `MISMATCH_COST` more for each key that it compares in vain. */
 export const PROBE_BUDGET = 1024;
-export const MISMATCH_COST = 128;
+/** Small, because keys with the same tag also have nearby slots, and there are dozens of them in the largest tables. */
+export const MISMATCH_COST = 8;
 export const CHUNK_MASK = 0xff;
 
 const double = new Float64Array(1);

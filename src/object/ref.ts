@@ -1,6 +1,7 @@
 import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
 import type { CachedViews } from "./cached-views.ts";
 import { CLONE_GUARD, type CloneGuard } from "./clone-guard.ts";
@@ -19,6 +20,8 @@ export interface RefHome {
   pinForJson(target: ObjectRef): void;
   /** Where the object was created, if the store is a node of a cluster. */
   originOf(target: ObjectRef): Origin | undefined;
+  /** Gives a ref that has no store yet a hold on its object, unless that was freed or lost. */
+  retain(target: ObjectRef): void;
   /** Releases the ref's hold on its object. */
   release(target: ObjectRef): void;
 }
@@ -35,6 +38,9 @@ export interface Origin {
 
 /** The `Origin` of each parsed ref that has no store yet. Not a field, because that would make every ref larger. */
 const parsedOrigins = new WeakMap<ObjectRef, Origin>();
+
+/** Keeps the original of each borrowed ref, and so its object, alive. */
+const lenders = new WeakMap<ObjectRef, ObjectRef>();
 
 /** Returns the node and slot named in the string that the ref was parsed from, if it named a node. */
 export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
@@ -211,6 +217,22 @@ export class ObjectRef<T = unknown> implements Disposable {
     if (this.handle !== null) this.home?.release(this);
   }
 
+  /** @internal Returns a copy with a hold of its own. */
+  [RETAIN_REFERENCE](): ObjectRef {
+    const copy = unboundCopyOf(this);
+    if (this.home?.closed === false) this.home.retain(copy);
+    copy.home = this.home;
+    return copy;
+  }
+
+  /** @internal Returns a copy that relies on this ref's hold. Disposing of the copy releases nothing. */
+  [BORROW_REFERENCE](): ObjectRef {
+    const copy = unboundCopyOf(this);
+    copy.home = this.home;
+    lenders.set(copy, this);
+    return copy;
+  }
+
   /** Returns the text for console.log, without pinning the object. */
   [INSPECT](): string {
     return `ObjectRef(${this.toString()})`;
@@ -224,6 +246,13 @@ export class ObjectRef<T = unknown> implements Disposable {
 /** Returns a ref without a store or handle for the five words at `at`: the slot, then the id. */
 export function refAt(words: ArrayLike<number>, at = 0): ObjectRef {
   return new ObjectRef(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!, null, null);
+}
+
+function unboundCopyOf(ref: ObjectRef): ObjectRef {
+  const copy = new ObjectRef(ref.slot, ref.a, ref.b, ref.c, ref.d, null, null);
+  const origin = parsedOrigins.get(ref);
+  if (origin !== undefined) parsedOrigins.set(copy, origin);
+  return copy;
 }
 
 /** The id as 32 hexadecimal digits. */

@@ -140,6 +140,10 @@ export class StoreInternals implements RefHome {
     this.exports.pinShared(target);
   }
 
+  retain(target: ObjectRef): void {
+    this.refs.tryBind(target);
+  }
+
   release(target: ObjectRef): void {
     releaseRef(this.segment, target);
   }

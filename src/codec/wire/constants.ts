@@ -121,6 +121,9 @@ export const DEFAULT_BUFFER_THRESHOLD = 512;
 
 /** The property that identifies a store ref. */
 export const REFERENCE_MARK = Symbol.for("plasmid.ref");
+/** Methods of a ref that copy it, for containers whose refs must not be released by the application. */
+export const RETAIN_REFERENCE: unique symbol = Symbol.for("plasmid.retainRef");
+export const BORROW_REFERENCE: unique symbol = Symbol.for("plasmid.borrowRef");
 
 /** Whether `lead` is the first byte of an extension. */
 export function isExt(lead: number): boolean {

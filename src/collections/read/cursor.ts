@@ -188,9 +188,13 @@ export class Cursor {
   }
 
   fail(what: string): never {
-    if (this.bytes !== NO_BYTES && (this.bytes.buffer as ArrayBuffer).detached) failReleased();
+    if (isReleased(this.bytes)) failReleased();
     throw new DecodeError(`the collection is damaged: ${what}; build it again`, this.p, "$");
   }
+}
+
+export function isReleased(view: ArrayBufferView): boolean {
+  return (view.buffer as ArrayBuffer).detached;
 }
 
 export function failReleased(): never {

@@ -4,10 +4,13 @@ import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/type
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, type Step } from "../path.ts";
-import { Cursor, Items } from "./cursor.ts";
+import { borrow } from "../refs.ts";
+import { Cursor, failReleased, Items, isReleased } from "./cursor.ts";
 import { Shape } from "./shape.ts";
 
 const NO_ITEMS = new Items([new Uint32Array(0), new Uint8Array(0), []]);
+/** Longer arrays grow as they are read. Otherwise, each level of a damaged value could reserve 8 times its size. */
+const MAX_RESERVED_LENGTH = 1 << 16;
 
 /** Decodes the values of one collection, whole or along a path. Frequent strings and shapes are cached on first use. */
 export class ValueReader extends Cursor {
@@ -18,6 +21,10 @@ export class ValueReader extends Cursor {
   readonly #options: DecoderOptions | undefined;
   readonly #strings: (string | undefined)[];
   readonly #shapes: (Shape | undefined)[];
+  readonly #totalBufferBytes: number;
+  /** The bytes of buffers that the current read has used. */
+  #bufferBytes = 0;
+  #borrowedRefs: readonly unknown[] | undefined;
   #decoder: Decoder | undefined;
 
   /** `options` apply to embedded messages. */
@@ -26,6 +33,7 @@ export class ValueReader extends Cursor {
     this.#stringItems = strings === undefined ? NO_ITEMS : new Items(strings);
     this.#shapeItems = shapes === undefined ? NO_ITEMS : new Items(shapes);
     this.#bufferItems = buffers === undefined ? NO_ITEMS : new Items(buffers);
+    this.#totalBufferBytes = this.#bufferItems.chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     this.#refs = refs ?? [];
     this.#options = options;
     this.#strings = new Array(this.#stringItems.count);
@@ -89,7 +97,10 @@ export class ValueReader extends Cursor {
     if (depth >= f.MAX_DEPTH && tag !== f.MESSAGE) this.fail(`a value is nested deeper than ${f.MAX_DEPTH}`);
     const outerEnd = this.end;
     this.#enter();
-    if (depth === 0) allowSlots(this.end - this.p);
+    if (depth === 0) {
+      allowSlots(this.end - this.p);
+      this.#bufferBytes = 0;
+    }
     let value: unknown;
     if (tag === f.RECORD) value = this.#readRecord(depth + 1);
     else if (tag === f.ARRAY) value = this.#readArray(depth + 1);
@@ -114,7 +125,7 @@ export class ValueReader extends Cursor {
   #readArray(depth: number): unknown[] {
     const length = this.#readLength();
     this.#seek(0, length);
-    const array = new Array<unknown>(length);
+    const array = new Array<unknown>(Math.min(length, MAX_RESERVED_LENGTH));
     for (let i = 0; i < length; i++) array[i] = this.read(depth);
     return array;
   }
@@ -168,15 +179,21 @@ export class ValueReader extends Cursor {
     const message = this.bytes.subarray(this.p, this.end);
     this.p = this.end;
     this.#decoder ??= new Decoder(this.#options);
-    return this.#keepingPosition(() => this.#decoder!.decode(message, buffers, this.#refs));
+    this.#borrowedRefs ??= this.#refs.map(borrow);
+    return this.#keepingPosition(() => this.#decoder!.decode(message, buffers, this.#borrowedRefs));
   }
 
   #buffer(number: number, size: number): Uint8Array {
     const { offsets, chunkNumbers, chunks, count } = this.#bufferItems;
     const chunk = number < count ? chunks[chunkNumbers[number]!] : undefined;
     const start = offsets[number]!;
-    if (chunk === undefined || !(start + size <= chunk.length))
+    if (chunk === undefined || !(start + size <= chunk.length)) {
+      if (isReleased(chunk ?? chunkNumbers) || isReleased(offsets)) failReleased();
       this.fail(`it has no buffer ${number} of ${size} bytes`);
+    }
+    // Buffers may be copied, so a value that lists the same bytes many times could exhaust memory.
+    this.#bufferBytes += size;
+    if (this.#bufferBytes > this.#totalBufferBytes) this.fail("the buffers of a value overlap");
     return chunk.subarray(start, start + size);
   }
 
@@ -216,7 +233,9 @@ export class ValueReader extends Cursor {
   /** Runs `work`, which may move the cursor. A deserializer can do that too, by reading this collection. */
   #keepingPosition<T>(work: () => T): T {
     const { bytes, view, p, end } = this;
+    const bufferBytes = this.#bufferBytes;
     const result = work();
+    this.#bufferBytes = bufferBytes;
     this.bytes = bytes;
     this.view = view;
     this.p = p;

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
+import { free } from "./free.ts";
 
 /** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
 const MAX_MOVED_BYTES = 1 << 20;
@@ -61,9 +62,8 @@ export class AreaBuilder {
   #resize(capacity: number): void {
     if (this.count === f.MAX_ENTRIES) throw tooLarge();
     const length = Math.min(capacity, f.MAX_ENTRIES);
-    // `transfer` frees the old memory at once, rather than at the next garbage collection.
-    this.offsets = new Uint32Array(this.offsets.buffer.transfer(length * 4));
-    this.chunkNumbers = new Uint8Array(this.chunkNumbers.buffer.transfer(length));
+    this.offsets = moveInto(new Uint32Array(length), this.offsets);
+    this.chunkNumbers = moveInto(new Uint8Array(length), this.chunkNumbers);
   }
 
   /** Removes the bytes of some items and closes the gaps. All items keep their numbers. Call it before `select`. */
@@ -82,16 +82,18 @@ export class AreaBuilder {
     }
   }
 
-  /** Keeps only these items, numbered in this order. No item can be added afterwards. */
-  select(items: Uint32Array): void {
+  /** Keeps only these items, numbered in this order. Takes over the memory of `items`. No item can be added afterwards. */
+  select(items: Uint32Array<ArrayBuffer>): void {
     const { offsets, chunkNumbers } = this;
     this.count = items.length;
-    this.offsets = new Uint32Array(items.length);
+    this.offsets = items;
     this.chunkNumbers = new Uint8Array(items.length);
     for (let i = 0; i < items.length; i++) {
-      this.offsets[i] = offsets[items[i]!]!;
       this.chunkNumbers[i] = chunkNumbers[items[i]!]!;
+      items[i] = offsets[items[i]!]!;
     }
+    free(offsets);
+    free(chunkNumbers);
   }
 
   /** The items so far. The result shares memory with this builder. */
@@ -99,6 +101,13 @@ export class AreaBuilder {
     const chunks = this.chunks.map((chunk, i) => chunk.subarray(0, this.#used[i]));
     return [this.offsets.subarray(0, this.count), this.chunkNumbers.subarray(0, this.count), chunks];
   }
+}
+
+/** Unlike growing a buffer with `transfer`, this doesn't touch the unused pages of the target. */
+function moveInto<T extends Uint8Array<ArrayBuffer> | Uint32Array<ArrayBuffer>>(target: T, source: T): T {
+  target.set(source);
+  free(source);
+  return target;
 }
 
 function tooLarge(): InvalidArgumentError {

@@ -71,23 +71,30 @@ export class Builder {
   /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */
   finishKeyed(sorted: boolean, newSeed?: () => number): f.Layout {
     let indexer = new IndexBuilder(this.#keys(), newSeed);
-    if (indexer.winners !== null) {
-      this.#removeReplaced(indexer.winners);
+    // Rearranging the entries needs about as much memory as the index, so the index is built again afterwards.
+    if (indexer.winners !== null || sorted) {
+      indexer.discard();
+      if (indexer.winners !== null) this.#removeReplaced(indexer.winners);
+      if (sorted) this.#entries.select(sortedOrder(this.#keys()));
       indexer = new IndexBuilder(this.#keys(), newSeed);
     }
     const index = indexer.finish(this.#entries.area());
-    if (sorted) this.#entries.select(sortedOrder(this.#keys()));
     return { ...this.finishList(), index, seed: indexer.seed, ...(sorted && { sorted }) };
   }
 
-  #removeReplaced(winners: Int32Array): void {
-    const kept = new Uint32Array(winners.filter(entry => entry >= 0).buffer);
+  #removeReplaced(winners: Int32Array<ArrayBuffer>): void {
     const isKept = new Uint8Array(winners.length);
-    for (const entry of kept) isKept[entry] = 1;
+    let count = 0;
+    for (let position = 0; position < winners.length; position++) {
+      const entry = winners[position]!;
+      if (entry < 0) continue;
+      isKept[entry] = 1;
+      winners[count++] = entry;
+    }
     const isErased = (entry: number) => isKept[entry] === 0;
     this.#writer.erase(isErased);
     this.#entries.erase(isErased);
-    this.#entries.select(kept);
+    this.#entries.select(new Uint32Array(winners.buffer, 0, count));
   }
 
   #keys(): Keys {

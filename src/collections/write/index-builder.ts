@@ -1,6 +1,7 @@
 import type { Area } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import { isSameKey, type Key } from "../keys.ts";
+import { free } from "./free.ts";
 
 /** The keys of a collection that is being built. */
 export interface Keys {
@@ -10,6 +11,8 @@ export interface Keys {
 
 /** Slots per entry. At this load, a lookup that succeeds reads 2.5 slots on average. */
 const SLOTS_PER_ENTRY = 4 / 3;
+/** A 32-bit hash fills the largest tables unevenly under every seed, so each retry also lowers the load. */
+const GROWTH_PER_RETRY = 1.125;
 
 /** A hash table under construction. Its slots hold entry numbers until `finish` replaces them with addresses. */
 export class IndexBuilder {
@@ -18,25 +21,24 @@ export class IndexBuilder {
    * Null if all keys are distinct. Otherwise, the entry that provides the value at each entry's position: the last one
    * with its key if it is the first, and -1 if it is a repeat.
    */
-  winners: Int32Array | null = null;
+  winners: Int32Array<ArrayBuffer> | null = null;
   readonly #keys: Keys;
-  readonly #slots: Int32Array;
+  #slots = new Int32Array(0);
 
   constructor(keys: Keys, newSeed: () => number = randomSeed) {
     this.#keys = keys;
-    this.#slots = new Int32Array(2 * (Math.floor(keys.count * SLOTS_PER_ENTRY) + 1));
     // Readers give up when they exceed their budget, so a seed under which keys collide that badly is rejected.
-    do this.seed = newSeed() | 1;
-    while (!this.#insertAll());
+    for (let slots = keys.count * SLOTS_PER_ENTRY; ; slots *= GROWTH_PER_RETRY) {
+      this.seed = newSeed() | 1;
+      this.#slots = new Int32Array(2 * (Math.floor(slots) + 1));
+      if (this.#insertAll()) return;
+      this.discard();
+    }
   }
 
   #insertAll(): boolean {
     this.winners = null;
-    for (let entry = 0; entry < this.#keys.count; entry++) {
-      if (this.#insert(entry)) continue;
-      this.#slots.fill(0);
-      return false;
-    }
+    for (let entry = 0; entry < this.#keys.count; entry++) if (!this.#insert(entry)) return false;
     return true;
   }
 
@@ -62,10 +64,15 @@ export class IndexBuilder {
   }
 
   #replace(first: number, repeat: number): true {
-    this.winners ??= new Int32Array(this.#keys.count).map((_, entry) => entry);
+    this.winners ??= countTo(this.#keys.count);
     this.winners[first] = repeat;
     this.winners[repeat] = -1;
     return true;
+  }
+
+  /** Frees the table. */
+  discard(): void {
+    free(this.#slots);
   }
 
   /** Returns the finished table. `entries` must be numbered as the keys were. */
@@ -79,6 +86,12 @@ export class IndexBuilder {
     }
     return slots;
   }
+}
+
+function countTo(count: number): Int32Array<ArrayBuffer> {
+  const numbers = new Int32Array(count);
+  for (let i = 0; i < count; i++) numbers[i] = i;
+  return numbers;
 }
 
 function randomSeed(): number {

@@ -1,5 +1,6 @@
 import { Encoder } from "../../codec/encoder.ts";
 import type * as f from "../format.ts";
+import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 
@@ -11,16 +12,21 @@ const BUFFER_ALIGNMENT = 64;
 export class Messages {
   readonly #encoder: Encoder;
   readonly #buffers = new AreaBuilder(BUFFER_ALIGNMENT);
-  readonly #refs: (object | null)[] = [];
-  /** The entry that each buffer and ref belongs to. */
+  readonly #refs: unknown[] = [];
+  readonly #refNumbers = new WeakMap<object, number>();
+  /** The entry that each buffer belongs to. */
   readonly #bufferOwners: number[] = [];
-  readonly #refOwners: number[] = [];
+  readonly #refUses: [entry: number, ref: number][] = [];
   // The buffers and refs of the current entry, which may still be written again.
   #newBuffers: Uint8Array[] = [];
-  readonly #newRefs = new Map<object, number>();
+  readonly #newRefs = new Set<number>();
 
   constructor() {
-    const index = (ref: object) => this.#newRefs.getOrInsert(ref, this.#refs.length + this.#newRefs.size);
+    const index = (ref: object) => {
+      const number = this.#refNumbers.getOrInsertComputed(ref, () => this.#refs.push(retain(ref)) - 1);
+      this.#newRefs.add(number);
+      return number;
+    };
     this.#encoder = new Encoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
     this.#encoder.copiesShared = true;
   }
@@ -54,14 +60,16 @@ export class Messages {
   /** Stores the buffers and refs of the messages since the last `commit`, which belong to `entry`. */
   commit(entry: number): void {
     for (const buffer of this.#newBuffers) this.#bufferOwners[this.#buffers.add(buffer)] = entry;
-    for (const ref of this.#newRefs.keys()) this.#refOwners[this.#refs.push(ref) - 1] = entry;
+    for (const ref of this.#newRefs) this.#refUses.push([entry, ref]);
     this.discard();
   }
 
   /** Drops the buffers and refs of replaced entries. */
   erase(isErased: (entry: number) => boolean): void {
     this.#buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
-    for (const [ref, entry] of this.#refOwners.entries()) if (isErased(entry)) this.#refs[ref] = null;
+    const refs = this.#refs.slice();
+    this.#refs.fill(null);
+    for (const [entry, ref] of this.#refUses) if (!isErased(entry)) this.#refs[ref] = refs[ref];
   }
 
   tables(): Pick<f.Layout, "buffers" | "refs"> {

@@ -1,11 +1,12 @@
 import { compareKeys, type Key } from "../keys.ts";
+import { free } from "./free.ts";
 import type { Keys } from "./index-builder.ts";
 
-/** At most this many keys are in the heap at once. */
-const RUN_LENGTH = 1 << 15;
+/** At most this many keys are in the heap at once. More would survive young collections, and pile up as garbage. */
+const RUN_LENGTH = 1 << 12;
 
 /** Returns the entry numbers in key order. It is a stable merge sort, which decodes a key once per pass. */
-export function sortedOrder(keys: Keys): Uint32Array {
+export function sortedOrder(keys: Keys): Uint32Array<ArrayBuffer> {
   const { count } = keys;
   let order = new Uint32Array(count);
   for (let start = 0; start < count; start += RUN_LENGTH) {
@@ -19,6 +20,7 @@ export function sortedOrder(keys: Keys): Uint32Array {
     }
     [order, merged] = [merged, order];
   }
+  free(merged);
   return order;
 }
 
