@@ -173,6 +173,7 @@ describe("paths", () => {
       ["list", -1],
       ["list", ""],
       ["list", 0.5],
+      ["list", null as never],
       ["text", 0],
     ];
     for (const path of missing) expect(column(...path)).toEqual(new Set([undefined]));
@@ -209,6 +210,50 @@ describe("paths", () => {
     const gross = map.getIn("sku-1", "price", "gross");
     expect([net, nets, certain, gross]).toEqual([0.25, [0, 0.25], 0.25, undefined]);
   });
+
+  test("the types of paths follow tuples and index signatures, and leave out methods", () => {
+    const list = SharedList.from<{ pair: [number, string]; byId: Record<string, number>; at: Date }>([
+      { pair: [1, "a"], byId: { 7: 8 }, at: new Date(0) },
+    ]);
+    const certain: number[] = [...list.column("pair", 0), ...list.column("pair", "length")];
+    const indexed: number | undefined = list.getIn(0, "byId", 7);
+    // @ts-expect-error: the property may be missing
+    const missing: number[] = [...list.column("byId", "9")];
+    // @ts-expect-error: a method is not data
+    const method = list.getIn(0, "at", "getTime");
+    expect<unknown>([certain, indexed, missing, method]).toEqual([[1, 2], 8, [undefined], undefined]);
+  });
+});
+
+test("key types are inferred as for a Map or Set", async () => {
+  interface Prices {
+    apple: number;
+  }
+  const prices: Prices = { apple: 3 };
+  const price: number | undefined = SharedMap.from(prices).get("pear");
+  const floor: [bigint, string] | undefined = SharedMap.from([[1n, "a"]], { sorted: true }).floor(5n);
+  const streamed = await SharedSet.fromAsync([Promise.resolve("a"), "b"]);
+  const declared: SharedSet<"a" | "b"> = SharedSet.from(["a"]);
+  expect([price, floor, SharedSet.from([2, 3]).has(4), streamed.has("c")]).toEqual([
+    undefined,
+    [1n, "a"],
+    false,
+    false,
+  ]);
+  // @ts-expect-error: a declared union stays narrow
+  expect(SharedSet.from(declared).has("c")).toBe(false);
+  // @ts-expect-error: an object is not a key
+  expect(() => SharedSet.from([{}])).toThrow(InvalidArgumentError);
+  // @ts-expect-error: these are not pairs
+  expect(() => SharedMap.from([prices])).toThrow(InvalidArgumentError);
+});
+
+test("an iterator continues after a loop has left it, as that of a Map does", () => {
+  const [map, set, list] = [SharedMap.from({ a: 1, b: 2 }), SharedSet.from([1, 2]), SharedList.from([1, 2])];
+  for (const iterator of [map.entries(), map.keys(), map.values(), set.entries(), set.values(), list.values()]) {
+    for (const _ of iterator) break;
+    expect([...iterator]).toHaveLength(1);
+  }
 });
 
 describe("large buffers", () => {

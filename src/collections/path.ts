@@ -11,6 +11,20 @@ interface List<V> {
   at(index: number): V | undefined;
 }
 
+/** A path can't read methods. */
+type DataKeyOf<T> = keyof {
+  [K in keyof T as unknown extends T[K] ? K : T[K] extends (...args: never) => unknown ? never : K]: 0;
+};
+
+/** `undefined` if `S` only matches an index signature of `T`, and so may be missing. */
+type IfIndexed<T, S extends Step> = string extends keyof T
+  ? undefined
+  : `${S}` extends keyof T
+    ? never
+    : number extends keyof T
+      ? undefined
+      : never;
+
 type StepsOf<T> = unknown extends T
   ? Step
   : T extends ReadonlyMap<infer K, unknown>
@@ -18,7 +32,9 @@ type StepsOf<T> = unknown extends T
     : T extends object
       ? T extends List<unknown>
         ? number | "length"
-        : keyof T & Step
+        : string extends keyof T
+          ? string | number
+          : DataKeyOf<T> & Step
       : never;
 
 type ChildOf<T, S> = unknown extends T
@@ -26,10 +42,12 @@ type ChildOf<T, S> = unknown extends T
   : T extends ReadonlyMap<unknown, infer V>
     ? V | undefined
     : S extends keyof T
-      ? T[S] | (number extends keyof T ? undefined : string extends keyof T ? undefined : never)
+      ? T[S] | IfIndexed<T, S & Step>
       : T extends List<infer V>
         ? V | undefined
-        : undefined;
+        : string extends keyof T
+          ? T[string & keyof T] | undefined
+          : undefined;
 
 /**
  * The type of the part of a `T` that the path `P` leads to.
@@ -83,6 +101,6 @@ function propertyOf(object: object, name: string): unknown {
 /** Returns the array index that a step names as a property, or NaN. */
 export function arrayIndexOf(step: Step): number {
   const index = Number(step);
-  const isCanonical = typeof step !== "string" || String(index) === step;
+  const isCanonical = typeof step === "number" || String(index) === String(step);
   return isCanonical && Number.isInteger(index) && index >= 0 ? index : Number.NaN;
 }

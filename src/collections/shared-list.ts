@@ -6,7 +6,7 @@ import { INSPECT, inspectEntries } from "./inspect.ts";
 import { arrayIndexOf, follow, GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { Entries, WHOLE } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
-import { asyncIterable, iterable } from "./source.ts";
+import { asyncIterable, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
 /**
@@ -51,7 +51,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const orders = await SharedList.fromAsync((async function* () { yield { price: 3 }; })());`
    */
-  static async fromAsync<T>(elements: AsyncIterable<T> | Iterable<T | PromiseLike<T>>): Promise<SharedList<T>> {
+  static async fromAsync<T>(elements: Stream<T>): Promise<SharedList<T>> {
     const builder = new Builder();
     for await (const element of asyncIterable(elements)) builder.addElement(element);
     return new SharedList(builder.finishList());

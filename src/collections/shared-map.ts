@@ -7,7 +7,7 @@ import type { Key } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { Entries, WHOLE } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
-import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable } from "./source.ts";
+import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
 /**
@@ -42,8 +42,14 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
-  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
-  static from<V>(object: Readonly<Record<string, V>>, options?: CollectionOptions): SharedMap<string, V>;
+  static from<K, V>(
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [Key, unknown]>,
+    options?: CollectionOptions,
+  ): SharedMap<K & Key, V>;
+  static from<K extends string | number, V>(
+    object: Readonly<Record<K, V>> & { [Symbol.iterator]?: never; [Symbol.toStringTag]?: never },
+    options?: CollectionOptions,
+  ): SharedMap<string, V>;
   static from(source: unknown, options?: CollectionOptions): SharedMap {
     const sorted = isSorted(options);
     const builder = new Builder();
@@ -57,10 +63,10 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
-  static async fromAsync<K extends Key, V>(
-    entries: AsyncIterable<readonly [K, V]> | Iterable<readonly [K, V]>,
+  static async fromAsync<K, V>(
+    entries: Stream<readonly [K, V]> & Stream<readonly [Key, unknown]>,
     options?: CollectionOptions,
-  ): Promise<SharedMap<K, V>> {
+  ): Promise<SharedMap<K & Key, V>> {
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const entry of asyncIterable(entriesOf(entries))) builder.addEntry(entry);
@@ -169,7 +175,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * Returns the entry with the greatest key that is at most `key`, or undefined.
    *
    * @throws InvalidArgumentError if the map is not sorted.
-   * @example `SharedMap.from<number, string>([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
+   * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
    */
   floor(key: K): [K, V] | undefined {
     const position = this.#entries.floor(key);

@@ -5,7 +5,7 @@ import { INSPECT, inspectEntries } from "./inspect.ts";
 import type { Key } from "./keys.ts";
 import { Entries } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
-import { asyncIterable, type CollectionOptions, isSorted, iterable } from "./source.ts";
+import { asyncIterable, type CollectionOptions, isSorted, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
 /** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
@@ -43,7 +43,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if a member is not a string, number or BigInt.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K> {
+  static from<K>(members: Iterable<K> & Iterable<Key>, options?: CollectionOptions): SharedSet<K & Key> {
+    // `K extends Key` would infer literal types, and `from([2, 3]).has(4)` would not compile. SharedMap does the same.
     const sorted = isSorted(options);
     const builder = new Builder();
     for (const member of iterable(members)) builder.addKey(member);
@@ -56,10 +57,10 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
-  static async fromAsync<K extends Key>(
-    members: AsyncIterable<K> | Iterable<K>,
+  static async fromAsync<K>(
+    members: Stream<K> & Stream<Key>,
     options?: CollectionOptions,
-  ): Promise<SharedSet<K>> {
+  ): Promise<SharedSet<K & Key>> {
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const member of asyncIterable(members)) builder.addKey(member);
@@ -109,7 +110,10 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `[...SharedSet.from([2]).entries()] // [[2, 2]]`
    */
   entries(): SetIterator<[K, K]> {
-    return this.values().map(member => [member, member]);
+    return this.#entries.each(position => {
+      const member = this.#entries.keyAt(position) as K;
+      return [member, member];
+    });
   }
 
   [Symbol.iterator](): SetIterator<K> {
@@ -149,7 +153,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * Returns the greatest member that is at most `key`, or undefined.
    *
    * @throws InvalidArgumentError if the set is not sorted.
-   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).floor(4) // 3`
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
    */
   floor(key: K): K | undefined {
     const position = this.#entries.floor(key);
@@ -160,7 +164,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * Returns the least member that is at least `key`, or undefined.
    *
    * @throws InvalidArgumentError if the set is not sorted.
-   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).ceiling(4) // 5`
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
    */
   ceiling(key: K): K | undefined {
     const position = this.#entries.ceiling(key);

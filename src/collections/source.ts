@@ -15,6 +15,9 @@ export interface CollectionOptions {
   sorted?: boolean;
 }
 
+/** What `for await` accepts. */
+export type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
+
 const OPTION_NAMES = new OptionNames<CollectionOptions>("A collection", { sorted: 1 });
 
 export function isSorted(options: CollectionOptions | undefined): boolean {

@@ -10,6 +10,7 @@ import { compareKeys, isKey, type Key } from "../keys.ts";
 import type { Step } from "../path.ts";
 import { failReleased, Items, KEY_BYTES } from "./cursor.ts";
 import { layoutProblem } from "./layout.ts";
+import { PositionIterator } from "./position-iterator.ts";
 import { ValueReader } from "./value-reader.ts";
 
 export type CollectionName = "SharedMap" | "SharedSet" | "SharedList";
@@ -100,8 +101,8 @@ export class Entries {
   }
 
   /** Yields `read(position)` for each position from `start` up to `end`. */
-  *each<T>(read: (position: number) => T, start = 0, end = this.count): Generator<T, undefined> {
-    for (let position = start; position < end; position++) yield read(position);
+  each<T>(read: (position: number) => T, start = 0, end = this.count): PositionIterator<T> {
+    return new PositionIterator(read, start, end);
   }
 
   /** The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open. */
