@@ -22,6 +22,12 @@ const task: Caller = {
   callMany: count => pool.store.get(Array.from({ length: count }, () => nothing.submit())),
   [Symbol.asyncDispose]: async () => undefined,
 };
+const runTask: Caller = {
+  name: "pool.run",
+  counts,
+  call: () => pool.run(nothing),
+  [Symbol.asyncDispose]: async () => undefined,
+};
 const method: Caller = {
   name: "actor",
   counts,
@@ -31,7 +37,7 @@ const method: Caller = {
 };
 const peers = await startPeers();
 await using worker = new MessageWorkers("one Worker, postMessage", 1);
-const callers = [task, method, worker, ...peers];
+const callers = [task, runTask, method, worker, ...peers];
 const rates = new Map(callers.map(caller => [caller, { one: [] as number[], many: [] as number[] }]));
 const random = randomFrom(1);
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
@@ -45,7 +51,8 @@ for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
 }
 for (const peer of peers) await peer[Symbol.asyncDispose]();
 
-reportAll("null task", task, RAY.task, { one: 4000, many: 40_000 }, peers);
+reportAll("null task", task, RAY.task, { one: 4000, many: 40_000 }, peers, { many: 2 });
+reportAll("null task by pool.run", runTask, RAY.task, { one: 4000, many: 40_000 }, peers, { one: 0.8, many: 2 });
 reportAll("actor call", method, RAY.actor, { one: 15_000, many: 80_000 }, [worker]);
 
 async function run(caller: Caller, mode: Mode): Promise<void> {
@@ -61,6 +68,7 @@ function reportAll(
   ray: Record<Mode, number>,
   goals: Record<Mode, number>,
   baselines: readonly Caller[],
+  piscinaRatios: Partial<Record<Mode, number>> = {},
 ): void {
   for (const mode of ["one", "many"] as const) {
     const found = rates.get(caller)![mode];
@@ -74,7 +82,13 @@ function reportAll(
     for (const peer of baselines) {
       const others = rates.get(peer)![mode];
       const limit = { what: peer.name, measured: sampleOf(others) };
-      report({ ...row, limit, ratio: sampleOf(quotients(found, others)) });
+      const ratio = sampleOf(quotients(found, others));
+      const minRatio = peer.name === "piscina" ? piscinaRatios[mode] : undefined;
+      const goal = minRatio !== undefined && {
+        goal: `at least ${minRatio} times its rate`,
+        reached: ratio.median >= minRatio,
+      };
+      report({ ...row, limit, ratio, ...goal });
     }
   }
 }

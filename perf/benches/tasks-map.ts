@@ -53,10 +53,13 @@ function reportMap(what: string, elapsed: number[]): void {
     goal: "1.8 times as fast",
     reached: ratio.median >= 1.8,
   });
+  const ofThreads = sampleOf(quotients(ms.threads, elapsed));
   report({
     ...row,
     limit: { what: "two threads that already hold the chunks", measured: sampleOf(ms.threads) },
-    ratio: sampleOf(quotients(ms.threads, elapsed)),
+    ratio: ofThreads,
+    goal: "at least 0.9 times their speed",
+    reached: ofThreads.median >= 0.9,
   });
 }
 
