@@ -23,8 +23,10 @@ export function markClass(prototype: object, name: string): void {
 
 /** Like `instanceof` for a marked class, but also accepts instances from before a reload. */
 export function isOfClass<T extends object>(value: unknown, prototype: T): value is T {
-  const [mark, own] = [markOf(value), markOf(prototype)!];
-  return mark === own || (mark?.name === own.name && mark.path === own.path);
+  const mark = markOf(value);
+  if (mark === undefined) return false;
+  const own = markOf(prototype)!;
+  return mark === own || (mark.name === own.name && mark.path === own.path);
 }
 
 /** Whether `value` is an instance of the marked class from another installed copy of this package. */

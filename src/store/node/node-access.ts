@@ -16,6 +16,10 @@ import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
 import { SpilledFile } from "./spilled-file.ts";
 
+/** The arguments of `isPromised`, which runs for every actor call. */
+const QUERIED_REF = new Int32Array(5);
+const QUERIED_STATE = new Int32Array(1);
+
 /** Rows read or written per native call. */
 const ROWS = 1024;
 
@@ -68,8 +72,8 @@ export class NodeAccess {
 
   /** Returns a ref that doesn't retain its object. `words` holds the slot and id, signed or unsigned. */
   refOf(words: ArrayLike<number>, at = 0): ObjectRef {
-    const [slot, a, b, c, d] = [words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!];
-    return new ObjectRef(slot | 0, a | 0, b | 0, c | 0, d | 0, null, this.#home);
+    const word = (i: number) => words[at + i]! | 0;
+    return new ObjectRef(word(0), word(1), word(2), word(3), word(4), null, this.#home);
   }
 
   /** Waits for fetch requests and dequeues them. */
@@ -316,10 +320,10 @@ export class NodeAccess {
   /** Whether the object with this slot and id is still pending. Always false in a destroyed store. */
   isPromised(words: ArrayLike<number>): boolean {
     const { core, at } = this.#segment;
-    const state = new Int32Array(1);
-    const code = core.plasmid_states(at, Int32Array.from(words), 1, state);
+    for (let i = 0; i < QUERIED_REF.length; i++) QUERIED_REF[i] = words[i]!;
+    const code = core.plasmid_states(at, QUERIED_REF, 1, QUERIED_STATE);
     if (code !== Code.DESTROYED) this.#segment.check(code);
-    return state[0] === Code.NOT_SEALED;
+    return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
   }
 
   /** Pins an object for other nodes. Returns three words that identify the pin, or an error code. */

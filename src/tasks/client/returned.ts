@@ -5,9 +5,8 @@
 import { nextTurn } from "../../base/clock.ts";
 import { isThenable } from "../../base/race.ts";
 
-/** Promises returned in the current event loop turn whose values have not been captured yet. */
+/** Returned promises whose values have not been captured yet, and which may settle in the current turn. */
 const uncaptured = new Set<Promise<unknown>>();
-let isClearScheduled = false;
 let waitingCalls = 0;
 
 /** Calls `run` and passes its result to `capture`: synchronously, unless the result is a pending promise. */
@@ -23,18 +22,10 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   const promise = Promise.resolve(returned) as Promise<V>;
   if (Bun.peek.status(promise) === "fulfilled") return capture(Bun.peek(promise) as V);
   uncaptured.add(promise);
-  if (!isClearScheduled) void clearAfterTurn();
   return promise.then(value => {
     uncaptured.delete(promise);
     return capture(value);
   });
-}
-
-async function clearAfterTurn(): Promise<void> {
-  isClearScheduled = true;
-  await nextTurn();
-  isClearScheduled = false;
-  uncaptured.clear();
 }
 
 /**
@@ -50,4 +41,5 @@ async function countedTurn(): Promise<void> {
   waitingCalls++;
   await nextTurn();
   waitingCalls--;
+  uncaptured.clear();
 }

@@ -1,6 +1,7 @@
 import { decode, Encoder } from "../../codec/index.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import type { Task, TaskOptions } from "./task.ts";
 
 type Run = (...args: never[]) => unknown;
@@ -14,7 +15,8 @@ export interface TaskFunction {
 /** Size of the cache of decoded functions. Compiling a function takes longer than running a short task. */
 const MAX_CACHED_FUNCTIONS = 1000;
 
-const functions = new Map<string, TaskFunction>();
+/** By the slot of the stored function, because formatting its ref would take longer than a short task too. */
+const functions = new Map<number, { readonly ref: ObjectRef; readonly sent: TaskFunction }>();
 
 /** Functions above this encoded size are encoded only once, since redoing it for every call would be too slow. */
 const MAX_REENCODED_BYTES = 256 * 1024;
@@ -64,11 +66,10 @@ function freeze({ name }: Task, sent: SentFunction, reason: string): ObjectRef<U
 
 /** Loads a function that `SentFunctions.put` stored. */
 export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Promise<TaskFunction> {
-  const key = String(ref);
-  const cached = functions.get(key);
-  if (cached !== undefined) return cached;
+  const cached = functions.get(ref.slot);
+  if (cached?.ref.equals(ref)) return cached.sent;
   const sent = decode(await store.get(ref), { code: true }) as TaskFunction;
   if (functions.size === MAX_CACHED_FUNCTIONS) functions.clear();
-  functions.set(key, sent);
+  functions.set(ref.slot, { ref: refOf(wordsOf(ref)), sent });
   return sent;
 }

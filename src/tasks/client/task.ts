@@ -374,7 +374,8 @@ function missingFunction(module: string, name: string, isStream: boolean): () =>
 }
 
 export function isGenerator(run: unknown): boolean {
-  return /Generator/.test(Object.prototype.toString.call(run));
+  const tag = (run as { [Symbol.toStringTag]?: unknown } | undefined)?.[Symbol.toStringTag];
+  return tag === "GeneratorFunction" || tag === "AsyncGeneratorFunction";
 }
 
 export function findTask(module: string, key: string): Task | undefined {

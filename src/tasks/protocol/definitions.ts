@@ -50,7 +50,8 @@ interface DefinitionGroup<T> {
 
 /** A registry of this thread's tasks or actors. */
 export class Definitions<T> {
-  readonly #byName = new Map<string, DefinitionGroup<T>>();
+  /** By module, then by name. Every call looks up its task, and building a joint key would take longer than that. */
+  readonly #modules = new Map<string, Map<string, DefinitionGroup<T>>>();
 
   /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
@@ -80,11 +81,12 @@ export class Definitions<T> {
 
   /** Returns the definition with this key, or undefined if none or several match. */
   find(module: string, key: string): T | undefined {
-    const exact = this.#byName.get(`${module}\n${key}`)?.definitions;
+    const byName = this.#modules.get(module);
+    const exact = byName?.get(key)?.definitions;
     if (exact?.length === 1) return exact[0]!.value;
     const name = exact === undefined ? withoutFingerprints(key) : key;
     const wanted = key.slice(name.length + MARK.length);
-    const definitions = exact ?? this.#byName.get(`${module}\n${name}`)?.definitions ?? [];
+    const definitions = exact ?? byName?.get(name)?.definitions ?? [];
     const matches = definitions.filter(({ text, origin }) => `${text}${origin}`.startsWith(wanted));
     // Matches with identical source come from repeated calls of one factory. Use the first of them.
     return matches.every(({ text }) => text === matches[0]!.text) ? matches[0]?.value : undefined;
@@ -93,18 +95,18 @@ export class Definitions<T> {
   /** Explains a failed `find` if duplicate names or a bundle caused it. The string completes the sentence "the module ...". */
   conflictOf(module: string, key: string): string | undefined {
     const name = withoutFingerprints(key);
-    if (name === key && !this.#byName.has(`${module}\n${name}`)) return bundleProblem(name);
+    if (name === key && !this.#modules.get(module)?.has(name)) return bundleProblem(name);
     return `has several definitions of "${name}", and this process cannot find the one that was called. Give each its own name, and define it at the top of its module. The modules of a bundle count as one`;
   }
 
   #groupOf(meta: ImportMeta, name: string): DefinitionGroup<T> {
     // Identify the module evaluation by its `import.meta`. In a bundle from another node, that is the prototype.
     const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
-    const key = `${meta.path}\n${name}`;
-    const known = this.#byName.get(key);
+    const byName = this.#modules.getOrInsert(meta.path, new Map());
+    const known = byName.get(name);
     if (known !== undefined && known.evaluation === evaluation) return known;
     const group = { evaluation, definitions: [], countsBySite: new Map() };
-    this.#byName.set(key, group);
+    byName.set(name, group);
     return group;
   }
 }
