@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { InvalidArgumentError } from "../../src/base/errors.ts";
+import { InvalidArgumentError, StoreDestroyedError } from "../../src/base/errors.ts";
 import { Channel } from "../../src/channel/index.ts";
+import { Store } from "../../src/store/store.ts";
 import { Pool, TaskCancelledError, TaskError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -79,6 +80,49 @@ describe("map", () => {
     await expect(pool.map(tasks.aborted.with({ timeoutMs: 10 }) as never, [1])).rejects.toThrow(/longer than 10 ms/);
     for (const options of [{ timeoutMs: -1 }, { timeoutMs: "1" }, { signal: {} }])
       await expect(pool.map(tasks.sleep, [1], options as never)).rejects.toThrow(InvalidArgumentError);
+  });
+});
+
+describe("run", () => {
+  test.each([1, 0])("with cpus: %d returns while the next task blocks the same worker", async cpus => {
+    using folder = temporaryFolder("run");
+    const gate = join(folder.path, "gate");
+    await using pool = await open(1);
+    // After many short tasks, the worker gets several at once and batches its reports.
+    await pool.run(tasks.gatedSync, folder.path);
+    await Promise.all(Array.from({ length: 200 }, (_, i) => pool.get(tasks.add.submit(i, 1))));
+    await until(() => isIdle(pool));
+    const quick = pool.run(tasks.add.with({ cpus }), 1, 2);
+    const slow = pool.run(tasks.gatedSync, gate);
+    expect(await quick).toBe(3);
+    writeFileSync(gate, "");
+    await slow;
+  });
+
+  test("returns the values of calls that waited in the backlog, and rejects them when the pool closes", async () => {
+    await using pool = await open(2);
+    const indexes = Array.from({ length: 3000 }, (_, i) => i);
+    expect(await Promise.all(indexes.map(i => pool.run(tasks.add, i, 0)))).toEqual(indexes);
+    const outcomes = Promise.allSettled(indexes.map(() => pool.run(tasks.stubborn)));
+    await pool.close();
+    expect((await outcomes).filter(({ status }) => status === "rejected")).toHaveLength(indexes.length);
+  });
+
+  test("rejects when the store is destroyed while its task runs", async () => {
+    await using pool = await open(1);
+    await pool.run(tasks.add, 1, 2);
+    const running = pool.run(tasks.patient).catch(error => error);
+    await until(() => pool.progress().running === 1);
+    Store.destroy(pool.store.name, { directory });
+    expect(await running).toBeInstanceOf(StoreDestroyedError);
+  });
+
+  test("releases the table entries of its calls at once, also if the arguments cannot be stored", async () => {
+    await using pool = await open(1);
+    await pool.run(tasks.add, 1, 2);
+    await pool.run(tasks.split, "abc");
+    await expect(pool.run(tasks.pidWith, new WeakMap())).rejects.toThrow(/WeakMap/);
+    expect([...pool.store.objects()]).toEqual([]);
   });
 });
 

@@ -18,12 +18,10 @@ export class Refs {
   readonly #home: RefHome;
   #name: string | undefined;
   #nameBytes = 0;
-  readonly #bare: BareRef;
 
   constructor(segment: Segment, home: RefHome) {
     this.#segment = segment;
     this.#home = home;
-    this.#bare = new BareRef(home);
   }
 
   /** Creates a ref that owns the native handle `token`. `words` holds the object's slot and id at index `at`. */
@@ -40,9 +38,9 @@ export class Refs {
     );
   }
 
-  /** Points the one reusable `BareRef` at the object just stored, and returns it. The caller must release `token`. */
-  bare(token: number): BareRef {
-    return this.#bare.set(token, this.#segment.words);
+  /** Like `adopt`, but the caller must release `token`. */
+  bare(token: number, words: Int32Array = this.#segment.words, at = 0): BareRef {
+    return new BareRef(token, words, at, this.#home);
   }
 
   /**
@@ -132,6 +130,12 @@ export class Refs {
     rows.words.set(words);
     this.#segment.check(core.plasmid_promise(at, rows.words, 1));
     return this.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
+  }
+
+  /** Like `promise` for a new object, but the caller must release the ref's token. */
+  promiseBare(): BareRef {
+    const { core, at } = this.#segment;
+    return this.bare(this.#segment.check(core.plasmid_promise_new(at)));
   }
 
   /** Like `bind`, but ignores a freed or lost object. @throws InvalidArgumentError if the argument is not a ref. */

@@ -259,8 +259,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     await this.close();
   }
 
-  /** @internal The scheduler can turn a `BareRef` into a full ref on demand. */
-  protected override get acceptsBareRefs(): boolean {
+  /** @internal */
+  protected override get isHost(): boolean {
     return true;
   }
 

@@ -3,8 +3,12 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { now } from "../../base/clock.ts";
 
-/** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */
-export const threadWaits = { count: 0 };
+export const threadWaits: {
+  /** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */
+  count: number;
+  /** Called whenever such a wait begins. */
+  onBegin: (() => void) | undefined;
+} = { count: 0, onBegin: undefined };
 
 /** Receives 1 when a wait begins, and -1 when it ends. */
 type WaitListener = (change: 1 | -1) => void;
@@ -20,6 +24,7 @@ export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
 export function beginWait(): () => void {
   const onChange = waitListeners.getStore();
   threadWaits.count++;
+  threadWaits.onBegin?.();
   onChange?.(1);
   return () => {
     threadWaits.count--;

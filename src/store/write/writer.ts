@@ -70,7 +70,7 @@ export class Writer {
     return this.#refs.adopt(token > 0 ? token : this.#putSmallAgain(token, bytes));
   }
 
-  /** Like `put`, but returns a `BareRef` for a small object, which is only valid until the next call. */
+  /** Like `put`, but returns a `BareRef` for a small object. */
   putBare(value: unknown): ObjectRef {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putBare(value));

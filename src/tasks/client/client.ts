@@ -1,7 +1,9 @@
 import { now, sleep } from "../../base/clock.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
+import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
@@ -49,6 +51,10 @@ interface Submission {
   readonly each: boolean;
   /** Set if something other than `options.signal` may stop the call by force. */
   readonly hasSignal?: true;
+  /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
+  readonly held?: BareRef[];
+  /** See `TaskCall.onEnd`. */
+  readonly onEnd?: (() => void) | undefined;
 }
 
 /** An actor call that is not sent yet, because it or an earlier call is waiting for store space. */
@@ -91,8 +97,8 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Hands a call to the host, or throws. */
   protected abstract add(call: TaskCall): void;
 
-  /** @internal Whether `add` accepts the stored arguments as a `BareRef`, which is cheaper than a full ref. */
-  protected get acceptsBareRefs(): boolean {
+  /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
+  protected get isHost(): boolean {
     return false;
   }
 
@@ -104,7 +110,7 @@ export abstract class PoolClient implements TaskPool {
     this.checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
-    return send(this.acceptsBareRefs ? this.store.internals.writer.putBare(list) : this.store.put(list));
+    return send(this.isHost ? this.store.internals.writer.putBare(list) : this.store.put(list));
   }
 
   /** @internal See `Task.submitAsync`. */
@@ -126,7 +132,7 @@ export abstract class PoolClient implements TaskPool {
     // If the store is full, wait: space becomes free as other tasks finish.
     const storedArgs = writer.putWhenFits(call.list, {
       timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS,
-      isBare: this.acceptsBareRefs,
+      isBare: this.isHost,
     });
     if (!(storedArgs instanceof Promise)) return send(storedArgs);
     return storedArgs.then(stored =>
@@ -172,34 +178,36 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
-  #prepare({ task, args, options, each, hasSignal }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
-    const { code = false } = task.options;
+  #prepare({ task, args, options, each, hasSignal, held, onEnd }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
     const chosen = jobOptionsOf(task.options, options, hasSignal);
     // Never retry a generator: its reader may have consumed values, and a rerun could yield different ones.
     const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
     const count = returns ?? (isStream ? 2 : 1);
-    const results = [this.store.internals.refs.promise()];
-    while (results.length < count) results.push(this.store.internals.refs.promise());
+    const { refs } = this.store.internals;
+    const results: ObjectRef[] = held ?? [];
+    while (results.length < count) results.push(held === undefined ? refs.promise() : refs.promiseBare());
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
-    const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : [];
+    const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : undefined;
     const { near, signal } = options;
     return storedArgs => {
+      // Unused fields are undefined, so that all calls have one shape and messages omit them.
       this.add({
         module,
         task: name,
-        ...(code && { code }),
-        ...(each && { each }),
-        ...(isStream && { stream: true }),
-        ...(consumes && { consumes }),
+        code: task.options.code || undefined,
+        each: each || undefined,
+        stream: isStream || undefined,
+        consumes: consumes || undefined,
         args: storedArgs,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
-        ...(needs.length > 0 && { needs: needs.map(ref => this.store.internals.refs.borrow(wordsOf(ref))) }),
-        ...(near !== undefined && { near }),
+        needs: needs?.map(ref => refs.borrow(wordsOf(ref))),
+        near,
+        onEnd,
       });
       const [first, second] = results as [ObjectRef, ObjectRef];
       if (signal !== undefined) this.#signals.watch(signal, first);
@@ -313,21 +321,20 @@ export abstract class PoolClient implements TaskPool {
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>> {
     const { task: called, options } = unbind(task, "run");
-    const submitted = this.#submitWhenFits({
-      task: called,
-      args,
-      list: this.#listOf(called)(args),
-      options,
-      each: false,
-    });
-    const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
-    const { store } = this;
+    const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
+    const list = this.#listOf(called)(args);
+    const held: BareRef[] = [];
     try {
+      const call = { task: called, args, list, options, each: false, held, onEnd: ended?.resolve };
+      const submitted = this.#submitWhenFits(call);
+      const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
+      const { store } = this;
+      if (ended !== undefined) await countAsWait(ended.promise);
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await store.wait([refs[0]!]);
       return (await store.get(refs as ObjectRef)) as Awaited<R>;
     } finally {
-      for (const ref of [refs].flat()) discard(store, ref);
+      for (const result of held) discard(result);
     }
   }
 
@@ -394,9 +401,12 @@ export abstract class PoolClient implements TaskPool {
 }
 
 /** Frees a result that no other code has a ref to, and its entry in the object table. */
-function discard(store: Store, result: ObjectRef): void {
-  freeArguments(store, result);
-  result[Symbol.dispose]();
+function discard(result: BareRef): void {
+  const { store, node, closed } = result.home as Store["internals"];
+  if (closed) return;
+  // A result is still pending if its call was never submitted.
+  if (!node.isPromised(wordsOf(result))) freeArguments(store as Store, result);
+  node.release(result.token);
 }
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */

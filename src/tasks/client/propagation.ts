@@ -73,7 +73,7 @@ export function withContext(args: readonly unknown[], context: Captured | undefi
  * Calls a task's function through the propagators. Resolves as soon as `call` does, whereas the propagators also wait
  * for its `outcome`, which includes the body of a generator.
  */
-export function restoreContext<T extends { readonly outcome: Promise<unknown> }>(
+export function restoreContext<T extends { readonly outcome: unknown }>(
   context: Captured,
   call: () => T | Promise<T>,
 ): Promise<T> {

@@ -34,6 +34,16 @@ export function isStored(store: Store, ref: ObjectRef): boolean {
   }
 }
 
+/** Whether the store that holds an object is closed or destroyed. */
+export function isUnusable(store: Store, ref: ObjectRef): boolean {
+  try {
+    store.contains(ref);
+    return false;
+  } catch (error) {
+    return store.closed || error instanceof StoreDestroyedError;
+  }
+}
+
 /** An object's size, or 0 if this node does not hold its data. */
 export function bytesHere(store: Store, ref: ObjectRef): number {
   try {

@@ -54,6 +54,8 @@ export const RunFlag = {
   OUTLIVES: 8,
   /** The task may have to be killed, so no other task runs while it does, even if one of them is blocked. */
   ALONE: 16,
+  /** The caller waits for the task's report, so the worker sends it at once. See `TaskCall.onEnd`. */
+  AWAITED: 32,
 } as const;
 
 /** A task definition, sent to a worker before the task's first call. Later calls refer to it by index. */
@@ -61,9 +63,9 @@ export interface NamedTask {
   readonly module: string;
   readonly task: string;
   /** True if the task's function is serialized in the store. The first argument is then a ref to it. */
-  readonly code?: boolean;
+  readonly code?: boolean | undefined;
   /** The task runs once for each argument, and the result is a list. */
-  readonly each?: boolean;
+  readonly each?: boolean | undefined;
   /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;
 }

@@ -15,18 +15,23 @@ export interface TaskCall extends NamedTask {
   readonly results: readonly ObjectRef[];
   readonly options: JobOptions;
   /** The arguments include refs or streams, so finishing the task may free store space. */
-  readonly consumes?: boolean;
+  readonly consumes?: boolean | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
   /** The task is a generator. */
-  readonly stream?: boolean;
+  readonly stream?: boolean | undefined;
   /**
    * The refs among the arguments. If set, the call gets a worker only once they are ready: see `PoolClient`. The refs
    * are non-owning, so that their space can be reused for the result.
    */
-  readonly needs?: readonly ObjectRef[];
+  readonly needs?: readonly ObjectRef[] | undefined;
   /** In a cluster, the size of each of the `needs` in bytes, or 0 if unknown. Set when a node is chosen. */
   sizes?: readonly number[];
   /** In a cluster, runs the task on the node that holds this object, overriding `needs`. */
-  readonly near?: ObjectRef;
+  readonly near?: ObjectRef | undefined;
+  /**
+   * Called when the job has ended or the store has been destroyed. A caller in the host's process waits for this,
+   * because the worker's report wakes that process anyway, and a wait in the store would wake it once more.
+   */
+  readonly onEnd?: (() => void) | undefined;
 }

@@ -15,9 +15,6 @@ import { Cancellation } from "../worker/cancellation.ts";
 import { runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
-/** A placeholder: a task with the `code` option carries its function in its arguments. */
-const SENT_FUNCTION: TaskFunction = { run: () => undefined, options: {} };
-
 /** The numbers of jobs by their signals. */
 type JobNumbers = WeakMap<AbortSignal, number>;
 
@@ -118,9 +115,9 @@ export class InlineWorker implements Executor {
   }
 
   async #call(job: Job, attempt: Attempt): Promise<Outcome> {
-    const { module, task, code = false, each = false, args, results, options } = job.call;
-    const defined = code ? SENT_FUNCTION : (findTask(module, task) ?? (await importTask(job.call)));
-    if (defined === undefined) {
+    const { module, task, code, each, args, results, options } = job.call;
+    const defined = code ? undefined : (findTask(module, task) ?? (await importTask(job.call)));
+    if (defined === undefined && !code) {
       const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
       rejectResults(this.#store, results, new Failure({ kind: "unknown", message, task, pid: this.pid }));
       return "failed";
@@ -132,7 +129,7 @@ export class InlineWorker implements Executor {
     };
     const mayRetry = job.retries < options.retries;
     try {
-      return await runCall(this.#store, { task, code, each, args, results, defined, mayStart, mayRetry }, attempt);
+      return await runCall(this.#store, { task, each, args, results, mayStart, mayRetry }, defined, attempt);
     } catch (error) {
       // Ignore errors caused by the pool closing in the meantime.
       if (this.#store.closed) return "failed";

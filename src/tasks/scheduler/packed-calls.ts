@@ -37,6 +37,8 @@ export class PackedCalls {
   readonly #store: Store;
   readonly #targets: Target[] = [];
   #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
+  /** The `onEnd` of the rows that have one. */
+  readonly #callbacks = new Map<number, () => void>();
   readonly #free: number[] = [];
   /** The first row that has never been used. */
   #end = 0;
@@ -57,7 +59,7 @@ export class PackedCalls {
 
   /** Packs a plain call and returns its row, or undefined if the call has fields that a row cannot hold. */
   add(call: TaskCall, owner: number): number | undefined {
-    const { args, results, needs, near } = call;
+    const { args, results, needs, near, onEnd } = call;
     if (results.length > 1 || needs !== undefined || near !== undefined) return undefined;
     const target = this.#targetOf(call);
     if (target < 0) return undefined;
@@ -76,6 +78,7 @@ export class PackedCalls {
     rows[at + OWNER] = owner;
     writeRef(rows, at + ARGS, args, argsToken);
     writeRef(rows, at + RESULT, result, resultToken);
+    if (onEnd !== undefined) this.#callbacks.set(row, onEnd);
     this.#count++;
     this.#used++;
     return row;
@@ -123,12 +126,13 @@ export class PackedCalls {
     if (target === undefined) return undefined;
     rows[at] = EMPTY;
     this.#count--;
-    const call = { ...target, args: this.#refAt(at + ARGS), results: [this.#refAt(at + RESULT)] };
-    return { call, owner: rows[at + OWNER]! };
-  }
-
-  #refAt(at: number): ObjectRef {
-    return this.#store.internals.node.adopt(this.#rows[at + 5]!, this.#rows, at);
+    const { refs, node } = this.#store.internals;
+    const args = refs.bare(rows[at + ARGS + 5]!, rows, at + ARGS);
+    const results = [node.adopt(rows[at + RESULT + 5]!, rows, at + RESULT)];
+    const onEnd = this.#callbacks.get(row);
+    if (onEnd !== undefined) this.#callbacks.delete(row);
+    const { module, task, code, each, consumes, options } = target;
+    return { call: { module, task, code, each, consumes, args, results, options, onEnd }, owner: rows[at + OWNER]! };
   }
 
   // Returns the index of a call's target, or -1 if there are too many.
@@ -145,8 +149,7 @@ export class PackedCalls {
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
     if (found >= 0 || this.#targets.length === MAX_TARGETS) return found;
-    const flags = { ...(code && { code }), ...(each && { each }), ...(consumes && { consumes }) };
-    return this.#targets.push({ module, task, ...flags, options }) - 1;
+    return this.#targets.push({ module, task, code, each, consumes, options }) - 1;
   }
 
   #grow(): void {

@@ -11,10 +11,9 @@ import { State } from "../core/state.ts";
 import type { Worker } from "../core/worker.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments, isSpent } from "../protocol/arguments.ts";
+import { freeArguments, isSpent, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure } from "../protocol/failure.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
@@ -291,7 +290,7 @@ export class Scheduler {
       // The call must not overtake those in the backlog.
       this.#unpack(owner);
     }
-    this.#submit(withOwnArgs(this.#store, call), owner, parent);
+    this.#submit(call, owner, parent);
   }
 
   #submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
@@ -388,7 +387,7 @@ export class Scheduler {
         break;
       case "setTick":
         this.#tick?.cancel();
-        this.#tick = startTimeout(() => this.#emit({ type: "tick" }), effect.ms).unref();
+        this.#tick = startTimeout(() => this.#onTick(), effect.ms).unref();
         break;
       case "stalled":
         process.emitWarning(stallWarning(this.#store.name, effect.holders, effect.queued, effect.ms), "PlasmidWarning");
@@ -443,6 +442,16 @@ export class Scheduler {
     }
   }
 
+  #onTick(): void {
+    const [first] = this.jobs.values();
+    if (first !== undefined && isUnusable(this.#store, first.call.args)) {
+      // Like callers that wait in the store, these must not wait for results that can never be read.
+      this.#unpackAll();
+      for (const { call } of this.jobs.values()) call.onEnd?.();
+    }
+    this.#emit({ type: "tick" });
+  }
+
   #setTimer(job: Job, ms: number | undefined): void {
     this.#timers.get(job)?.cancel();
     this.#timers.delete(job);
@@ -460,6 +469,7 @@ export class Scheduler {
     const isLeft = (cause === "request" || cause === "closed") && this.#events.isLeftToOwner(job);
     // Free the arguments first, because the failure may need their space.
     if (!isGuest && !isLeft) freeArguments(this.#store, args);
+    if (args instanceof BareRef && !this.#store.closed) this.#store.internals.node.release(args.token);
     if (cause !== undefined && !isLeft) {
       const involved = worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
       rejectResults(this.#store, results, new Failure({ ...failureFor(job, cause, involved), task }));
@@ -468,14 +478,9 @@ export class Scheduler {
     if (cause !== undefined || !isAway(from)) this.history.count(job.state !== "done");
     this.#inputs.onLeftQueue(job);
     this.#events.onEnd(job);
+    job.call.onEnd?.();
     if (this.#awaited.size === 0) return;
     for (const resolve of this.#awaited.get(job) ?? []) resolve();
     this.#awaited.delete(job);
   }
-}
-
-// Upgrades a `BareRef` to a full ref, so the job keeps its arguments alive.
-function withOwnArgs(store: Store, call: TaskCall): TaskCall {
-  const { args } = call;
-  return args instanceof BareRef ? { ...call, args: store.internals.node.adopt(args.token, wordsOf(args), 0) } : call;
 }

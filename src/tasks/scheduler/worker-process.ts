@@ -187,8 +187,8 @@ export class WorkerProcess implements Executor {
   }
 }
 
-function flagsOf({ call: { options, consumes }, retries, cpus, isIsolated }: Job): number {
+function flagsOf({ call: { options, consumes, onEnd }, retries, cpus, isIsolated }: Job): number {
   const retryFlags = retries >= options.retries ? 0 : RunFlag.RETRY | (options.idempotent ? RunFlag.OUTLIVES : 0);
   const sharingFlags = cpus === 0 ? RunFlag.LIGHT : isIsolated ? RunFlag.ALONE : 0;
-  return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0);
+  return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0) | (onEnd ? RunFlag.AWAITED : 0);
 }

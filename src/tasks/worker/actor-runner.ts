@@ -146,8 +146,6 @@ export class ActorRunner {
     const task = `${this.#message.type}.${method}`;
     const call = {
       task,
-      code: false,
-      defined: { run, options: {} },
       args: this.#store.internals.refs.borrow(args),
       results: [this.#store.internals.refs.borrow(result)],
       mayRetry: false,
@@ -156,7 +154,7 @@ export class ActorRunner {
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
-    const outcome = await runCall(this.#store, call, cancellation);
+    const outcome = await runCall(this.#store, call, { run, options: {} }, cancellation);
     this.#running.delete(job);
     if (outcome === "cancelled") {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.

@@ -16,16 +16,13 @@ import { isAborted } from "./cancellation.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
 import { isIterator, sendStream } from "./send-stream.ts";
 
-/** A call whose function has been looked up. */
+/** A call that a worker, an actor or the host itself runs. */
 export interface RunnableCall {
   readonly task: string;
   /** The job number assigned by the host. */
   readonly job?: number;
   /** See `NamedTask`. */
-  readonly code?: boolean;
-  readonly each?: boolean;
-  /** The function to run. Ignored if `code` is set, because the function then comes with the arguments. */
-  readonly defined: TaskFunction;
+  readonly each?: boolean | undefined;
   readonly args: ObjectRef;
   readonly results: readonly ObjectRef[];
   /** Whether an error that matches `retryOn` may be retried. */
@@ -34,52 +31,64 @@ export interface RunnableCall {
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayStart?: () => boolean;
+  /** Called if the results are stored without a wait. Other calls may block the thread before `runCall` resolves. */
+  readonly onStored?: ((outcome: Outcome) => void) | undefined;
 }
 
-/** Wraps the promise for storing the results, so that an async function can return it without awaiting it. */
+/** Wraps the outcome of storing the results, so that an async function can return it without awaiting it. */
 interface Delivery {
-  readonly outcome: Promise<Outcome>;
+  readonly outcome: Outcome | Promise<Outcome>;
 }
 
-/** Runs a function on its arguments and stores the results. `cancellation` provides the task's signal. */
+/**
+ * Runs a function on its arguments and stores the results. `defined` is undefined if `code` is set, because the
+ * function then comes with the arguments. `cancellation` provides the task's signal.
+ */
 export async function runCall(
   store: Store,
   call: RunnableCall,
+  defined: TaskFunction | undefined,
   cancellation: { readonly signal: AbortSignal },
 ): Promise<Outcome> {
-  const { task, results, mayRetry, each } = call;
-  let { options } = call.defined;
+  const { mayRetry, each } = call;
+  let options = defined?.options;
+  let delivery: Delivery | undefined;
   try {
-    const delivery = await callFunction(store, call, cancellation, sent => {
+    delivery = await callFunction(store, call, defined, cancellation, sent => {
       options = sent.options;
     });
-    return delivery?.outcome ?? "cancelled";
   } catch (error) {
     // If the task was cancelled, assume that the cancellation caused the error.
     if (isAborted(cancellation)) return "cancelled";
     let reason = error;
     try {
-      if (mayRetry && !each && options.retryOn?.(error) === true) return "retry";
+      if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
     } catch (retryOnError) {
       reason = retryOnError; // `retryOn` is user code and can throw too.
     }
-    rejectResults(store, results, failureOf(reason, { task, pid: process.pid }));
-    return "failed";
+    return fail(store, call, reason);
   }
+  return delivery?.outcome ?? "cancelled";
+}
+
+function fail(store: Store, { task, results }: Pick<RunnableCall, "task" | "results">, error: unknown): Outcome {
+  rejectResults(store, results, failureOf(error, { task, pid: process.pid }));
+  return "failed";
 }
 
 // Calls the task's function, or returns undefined if the call was cancelled first. Does not wait until the results are
 // stored, because that would keep the arguments alive, and the results may need their space.
 async function callFunction(
   store: Store,
-  { task, job, code, each, defined, args, results, mayStart, retriesOnCrash = false }: RunnableCall,
+  { task, job, each, args, results, mayStart, onStored, retriesOnCrash = false }: RunnableCall,
+  defined: TaskFunction | undefined,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
   const stored = (await store.get(args)) as ArgumentList;
-  const [...list] = stored;
-  const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
-  if (code) onSent(found);
+  const list = stored.slice(defined === undefined ? 1 : 0);
+  const found = defined ?? (await functionOf(store, stored[0] as ObjectRef<Uint8Array>));
+  if (defined === undefined) onSent(found);
   const { run, options } = found;
   let values = list as never[];
   if (each) await awaitArguments(store, list, cancellation.signal);
@@ -90,13 +99,21 @@ async function callFunction(
   const isList = results.length > 1 || (!each && options.returns === 1);
   const resultsOf = { task, results, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
-  const deliver = (value: unknown): Delivery => ({ outcome: storeResults(store, resultsOf, value, isList) });
+  const deliver = (value: unknown): Delivery => {
+    const outcome = storeResults(store, resultsOf, value, isList);
+    if (typeof outcome === "string") onStored?.(outcome);
+    return { outcome };
+  };
   const call = () =>
     each
       ? runEach(store, found, { args, list }, cancellation.signal, deliver)
       : whenReturned(() => run(...values), deliver);
   const { context } = stored;
-  return await runInContext(contextOf(task, job, cancellation), context ? () => restoreContext(context, call) : call);
+  const delivery = runInContext(
+    contextOf(task, job, cancellation),
+    context ? () => restoreContext(context, call) : call,
+  );
+  return delivery instanceof Promise ? await delivery : delivery;
 }
 
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
@@ -122,7 +139,8 @@ async function runEach(
     const turn = ownTurn();
     if (turn !== undefined) await turn;
     try {
-      const delivery = await whenReturned(() => run(value as never), collect);
+      const returned = whenReturned(() => run(value as never), collect);
+      const delivery = returned instanceof Promise ? await returned : returned;
       if (delivery !== undefined) return delivery;
       retries = 0;
     } catch (error) {
@@ -135,25 +153,38 @@ async function runEach(
 }
 
 /**
- * Stores a function's return value, capturing it before the first `await`. With `isList`, the value is an array with
- * one element per result. Returns "failed" if a failure was stored instead.
+ * Captures and stores a function's return value. With `isList`, the value is an array with one element per result.
+ * Returns "failed" if a failure was stored instead, and a promise only if it has to wait.
  */
-async function storeResults(
+function storeResults(
   store: Store,
-  { task, results, cancellation, used }: PendingResults,
+  pending: PendingResults,
   value: unknown,
   isList: boolean,
-): Promise<"done" | "failed" | "cancelled"> {
+): Outcome | Promise<Outcome> {
+  const { results, used } = pending;
   try {
-    if (isIterator(value)) {
-      if (!(await sendStream(store, { task, results, cancellation, used }, value))) return "cancelled";
-    } else {
-      await fulfilAll(store, results, isList ? listOf(value, results.length) : [value], used);
-    }
-    return "done";
+    if (isIterator(value)) return outcomeOf(store, pending, sendStream(store, pending, value));
+    const waiting = isList
+      ? fulfilAll(store, results, listOf(value, results.length), used)
+      : fulfilWhenFits(store, results[0]!, value, used);
+    return waiting === undefined
+      ? "done"
+      : outcomeOf(
+          store,
+          pending,
+          waiting.then(() => true),
+        );
   } catch (error) {
-    rejectResults(store, results, failureOf(error, { task, pid: process.pid }));
-    return "failed";
+    return fail(store, pending, error);
+  }
+}
+
+async function outcomeOf(store: Store, pending: PendingResults, isComplete: Promise<boolean>): Promise<Outcome> {
+  try {
+    return (await isComplete) ? "done" : "cancelled";
+  } catch (error) {
+    return fail(store, pending, error);
   }
 }
 

@@ -1,5 +1,4 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
-import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
@@ -10,7 +9,6 @@ import {
   type NamedTask,
   PACKED_WORDS,
   REPORT_WORDS,
-  type RefWords,
   RunFlag,
   type WorkerCommands,
 } from "../protocol/messages.ts";
@@ -23,26 +21,31 @@ import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
-import { runCall } from "./run-call.ts";
+import { type RunnableCall, runCall } from "./run-call.ts";
 
 /** Once this many results wait for store space, a worker starts only tasks that may free some. */
 const MAX_UNSTORED = 8;
 
 const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
 
-interface QueuedCall extends NamedTask {
+interface QueuedCall extends RunnableCall {
   readonly job: number;
-  readonly args: ObjectRef;
-  readonly results: readonly ObjectRef[];
-  readonly mayRetry: boolean;
   readonly retriesOnCrash: boolean;
   readonly isLight: boolean;
   readonly isAlone: boolean;
+  readonly isAwaited: boolean;
   readonly consumes: boolean;
   /** The index of the task's definition in `Runner.#tasks`. */
   readonly number: number;
   /** See `WorkerState`. */
   readonly claim: number;
+}
+
+interface RunningCall {
+  readonly call: QueuedCall;
+  readonly start: number;
+  readonly cancellation: Cancellation;
+  isReported: boolean;
 }
 
 export interface RunnerSettings {
@@ -59,10 +62,7 @@ export class Runner {
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #queue: QueuedCall[] = [];
-  readonly #running = new Map<
-    number,
-    { readonly call: QueuedCall; readonly start: number; readonly cancellation: Cancellation }
-  >();
+  readonly #running = new Map<number, RunningCall>();
   /** Whether the running task must stay the only one. */
   #isAlone = false;
   #startedCount = 0;
@@ -93,6 +93,7 @@ export class Runner {
     this.#send = send;
     this.#state = state;
     this.#origin = origin - performance.timeOrigin;
+    threadWaits.onBegin = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
       this.#send({ isFull });
@@ -100,28 +101,35 @@ export class Runner {
     });
   }
 
-  add({ run, tasks, more = [] }: WorkerCommands["run"]): void {
+  add({ run, tasks, more }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
-    this.#tasks.push(...tasks);
-    const others = new Map(more);
+    for (const task of tasks) this.#tasks.push(task);
+    const others = more && new Map(more);
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
-      const [job, number] = [run[at]!, run[at + 1]!];
-      // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
-      const words = (from: number) =>
-        this.#store.internals.refs.borrow(run.slice(at + from, at + from + 5) as unknown as RefWords);
+      const job = run[at]!;
+      const number = run[at + 1]!;
       const flags = run[at + 12]!;
-      const call = {
-        ...this.#tasks[number]!,
+      const claim = run[at + 13]!;
+      const { task, each } = this.#tasks[number]!;
+      // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
+      const results = [this.#store.internals.node.refOf(run, at + 7)];
+      if (others !== undefined) results.push(...(others.get(job) ?? []).map(refOf));
+      const call: QueuedCall = {
+        task,
+        each,
         job,
         number,
-        args: words(2),
-        results: [words(7), ...(others.get(job) ?? []).map(refOf)],
+        args: this.#store.internals.node.refOf(run, at + 2),
+        results,
         mayRetry: (flags & RunFlag.RETRY) !== 0,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         isAlone: (flags & RunFlag.ALONE) !== 0,
+        isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
-        claim: run[at + 13]!,
+        claim,
+        mayStart: () => this.#state.begin(claim),
+        onStored: (flags & RunFlag.AWAITED) === 0 ? undefined : outcome => this.#report(job, outcome),
       };
       if (!call.isLight) this.#queue.push(call);
       else if (this.#state.take(call.claim)) void this.#run(call);
@@ -180,23 +188,22 @@ export class Runner {
   }
 
   async #run(call: QueuedCall): Promise<void> {
-    const { job, claim, results, code = false } = call;
+    const { job, number, results } = call;
+    const { module, task, code } = this.#tasks[number]!;
     const cancellation = new Cancellation();
-    this.#running.set(job, { call, start: now(), cancellation });
+    this.#running.set(job, { call, start: now(), cancellation, isReported: false });
     this.#startedCount++;
     if (call.isLight) this.#light++;
     if (call.isAlone) this.#isAlone = true;
     let outcome: Outcome = "failed";
-    const found = code ? undefined : (findTask(call.module, call.task) ?? (await this.#import(call)));
+    const found = code ? undefined : (findTask(module, task) ?? (await this.#import(number)));
     if (found instanceof Failure) {
       rejectResults(this.#store, results, found);
     } else {
-      const why = this.#importErrors.get(call.module);
-      const run =
-        found === undefined ? () => undefined : why === undefined ? found.run : withImportError(found.run, why);
-      const defined = { run, options: found?.options ?? {} };
-      const mayStart = () => this.#state.begin(claim);
-      outcome = await runCall(this.#store, { ...call, code, defined, mayStart }, cancellation);
+      const why = this.#importErrors.get(module);
+      const defined =
+        found && why !== undefined ? { run: withImportError(found.run, why), options: found.options } : found;
+      outcome = await runCall(this.#store, call, defined, cancellation);
     }
     this.#finish(job, outcome);
   }
@@ -204,28 +211,32 @@ export class Runner {
   #finish(job: number, outcome: Outcome): void {
     const running = this.#running.get(job);
     if (running === undefined) return; // It has failed with an uncaught error.
+    this.#report(job, outcome);
     this.#running.delete(job);
     if (running.call.isLight) this.#light--;
     if (running.call.isAlone) this.#isAlone = false;
-    if (outcome === "retry") {
-      this.flush();
-      this.#send({ retry: job });
-    } else {
-      this.#report(job, running.start, outcome !== "done");
-    }
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
     if (this.#blocked > 0) this.#countBlocked();
     this.#next();
   }
 
-  #report(job: number, start: number, hasFailed: boolean): void {
+  #report(job: number, outcome: Outcome): void {
+    const running = this.#running.get(job);
+    if (running === undefined || running.isReported) return;
+    running.isReported = true;
+    if (outcome === "retry") {
+      this.flush();
+      this.#send({ retry: job });
+      return;
+    }
+    const { call, start } = running;
     const us = (ms: number) => Math.round(ms * 1000);
     const time = now();
-    this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
+    this.#done.push(job, us(start - this.#origin), us(time - start), outcome === "done" ? 0 : 1);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
     const count = this.#done.length / REPORT_WORDS;
-    if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
+    if (call.isAwaited || 2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
 
@@ -246,9 +257,9 @@ export class Runner {
     this.#since = time;
   }
 
-  // Periodically counts the tasks that are waiting for the store. The timer can fire only while no task is computing.
+  // Periodically counts the tasks that wait for the store, if any may. The timer fires only while no task is computing.
   #watch(): void {
-    if (this.#timer !== undefined || this.#running.size === 0) return;
+    if (this.#timer !== undefined || this.#running.size === 0 || threadWaits.count + this.#blocked === 0) return;
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       this.#countBlocked();
@@ -268,7 +279,8 @@ export class Runner {
   }
 
   // Imports a call's module and looks up its task.
-  async #import({ module, task, number, file = module }: QueuedCall): Promise<Task | Failure> {
+  async #import(number: number): Promise<Task | Failure> {
+    const { module, task, file = module } = this.#tasks[number]!;
     let why = NOT_DEFINED;
     this.#importing.push(number);
     this.#state.importing = number;
