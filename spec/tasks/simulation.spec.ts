@@ -20,6 +20,9 @@ import { type Plant, World } from "./simulator/world.ts";
 
 const SCHEDULES = scaled(2500, 100_000);
 
+/** Schedules with races that about one in 100,000 has. They change with the generator. */
+const RARE_SEEDS = [154_043, 1_040_058, 1_124_202, 1_192_607];
+
 test(`${SCHEDULES} random schedules pass all checks without a stall warning, and reach every state`, () => {
   const seen = new Set(["new"]);
   const passes = (seed: number) => {
@@ -27,7 +30,10 @@ test(`${SCHEDULES} random schedules pass all checks without a stall warning, and
     for (const state of world.seen) seen.add(state);
     return world.stalls.length === 0;
   };
-  fc.assert(fc.property(fc.noShrink(fc.noBias(fc.integer())), passes), { numRuns: SCHEDULES });
+  fc.assert(fc.property(fc.noShrink(fc.noBias(fc.integer())), passes), {
+    numRuns: SCHEDULES,
+    examples: RARE_SEEDS.map((seed): [number] => [seed]),
+  });
   expect([...seen].sort()).toEqual(Object.keys(TRANSITIONS).sort());
 }, 600_000);
 

@@ -154,6 +154,8 @@ export class World {
   onStart(call: Call, worker?: Worker): void {
     const { job, program } = call;
     call.startedAt = this.now;
+    const isCancelled = job.state === "cancelling" || job.state === "killing";
+    check(!isCancelled, () => `started after its cancellation: ${job.call.task}`);
     const allowed = 1 + call.thrown + (program.options.idempotent ? call.crashes : 0);
     check(++call.starts <= Math.min(allowed, 1 + program.options.retries), () => `started again: ${job.call.task}`);
     const started = [...this.workers.values()]

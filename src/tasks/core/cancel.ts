@@ -28,7 +28,7 @@ export function cancel(state: State, job: Job, isEnforced: boolean): void {
     state.transition(job, "cancelling");
     // A task that ignores its signal is still bound by its timeout.
     if (leftMs !== undefined && !isEnforced) state.setTimer(job, leftMs + TIMEOUT_GRACE_MS);
-    if (from === "assigned") state.effects.push({ type: "recall", worker, jobs: [job], isForced: false });
+    if (isUnconfirmed(from)) state.effects.push({ type: "recall", worker, jobs: [job], isForced: false });
     state.effects.push({ type: "abort", worker, job });
     if (worker.jobs.size > 1 && worker.openProbes === 0) probe(state, worker);
   }
@@ -74,7 +74,11 @@ export function enforce(state: State, worker: Worker, { running, finished, impor
   }
   if (worker.phase !== "condemned") {
     if (culprits.length > 0) condemn(state, worker);
-  } else if (worker.jobs.values().every(job => job.state === "killing")) {
+    return;
+  }
+  for (const job of [...worker.jobs.values()])
+    if (job.state === "cancelling" && !running.includes(job)) settleCancelled(state, job);
+  if (worker.jobs.values().every(job => job.state === "killing")) {
     stop(state, worker, "kill");
   } else {
     if (worker.openProbes > 0 && isLikelyComputing(worker, culprits))

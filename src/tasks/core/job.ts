@@ -10,7 +10,7 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * - `ready`: queued for a worker.
  * - `delayed`: waits for its next attempt.
  * - `assigned`: sent to a worker, and not known to have started.
- * - `importing`: its worker is importing its module.
+ * - `importing`: like `assigned`, while the worker imports its module, possibly for an earlier job.
  * - `running`: its function has started.
  * - `cancelling`: its signal is aborted. What it returns still counts.
  * - `killing`: it is being stopped by force.

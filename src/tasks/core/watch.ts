@@ -2,7 +2,7 @@
 
 import { POOL_POLL_MS, STALL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../timeouts.ts";
 import { inspect, probe } from "./cancel.ts";
-import type { Job } from "./job.ts";
+import { isUnconfirmed, type Job } from "./job.ts";
 import { stop, stopIdle } from "./scale.ts";
 import type { State } from "./state.ts";
 import type { Worker } from "./worker.ts";
@@ -30,7 +30,7 @@ function isWorthInspecting({ cpus, state }: Job): boolean {
 export function recallQueued(state: State, worker: Worker): void {
   worker.ahead = 1;
   // A job with `cpus: 0` is never queued behind others, but a blocked thread may be waiting for it.
-  const isQueued = (job: Job) => job.state === "assigned" && (job.cpus > 0 || worker.isThreadBlocked);
+  const isQueued = (job: Job) => isUnconfirmed(job.state) && (job.cpus > 0 || worker.isThreadBlocked);
   const jobs = [...worker.jobs.values()].filter(isQueued);
   if (jobs.length > 0) state.effects.push({ type: "recall", worker, jobs, isForced: false });
 }
