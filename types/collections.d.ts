@@ -57,7 +57,7 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const orders = await SharedList.fromAsync((async function* () { yield { price: 3 }; })());`
    */
-  static fromAsync<T>(elements: AsyncIterable<T> | Iterable<T | PromiseLike<T>>): Promise<SharedList<T>>;
+  static fromAsync<T>(elements: Stream<T>): Promise<SharedList<T>>;
   /** The size of the list's data in bytes, which is about what it takes in a store. */
   get byteLength(): number;
   /**
@@ -92,6 +92,12 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
    */
   values(): ArrayIterator<T>;
   [Symbol.iterator](): ArrayIterator<T>;
+  /**
+   * Decodes all elements, so that `JSON.stringify` writes the list as an array.
+   *
+   * @example `JSON.stringify(SharedList.from([1, 2])) // "[1,2]"`
+   */
+  toJSON(): T[];
 }
 
 /**
@@ -119,18 +125,27 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
-  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
-  static from<V>(object: Readonly<Record<string, V>>, options?: CollectionOptions): SharedMap<string, V>;
+  static from<K, V>(
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [Key, unknown]>,
+    options?: CollectionOptions,
+  ): SharedMap<K & Key, V>;
+  static from<K extends string | number, V>(
+    object: Readonly<Record<K, V>> & {
+      [Symbol.iterator]?: never;
+      [Symbol.toStringTag]?: never;
+    },
+    options?: CollectionOptions,
+  ): SharedMap<string, V>;
   /**
    * Like `from`, for a stream. Each entry is encoded as it arrives, so the values are never in the heap together.
    *
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
-  static fromAsync<K extends Key, V>(
-    entries: AsyncIterable<readonly [K, V]> | Iterable<readonly [K, V]>,
+  static fromAsync<K, V>(
+    entries: Stream<readonly [K, V]> & Stream<readonly [Key, unknown]>,
     options?: CollectionOptions,
-  ): Promise<SharedMap<K, V>>;
+  ): Promise<SharedMap<K & Key, V>>;
   /** Whether the map was built with `{ sorted: true }`. */
   get sorted(): boolean;
   /** The size of the map's data in bytes, which is about what it takes in a store. */
@@ -197,7 +212,7 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * Returns the entry with the greatest key that is at most `key`, or undefined.
    *
    * @throws InvalidArgumentError if the map is not sorted.
-   * @example `SharedMap.from<number, string>([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
+   * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
    */
   floor(key: K): [K, V] | undefined;
   /**
@@ -232,17 +247,14 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if a member is not a string, number or BigInt.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
+  static from<K>(members: Iterable<K> & Iterable<Key>, options?: CollectionOptions): SharedSet<K & Key>;
   /**
    * Like `from`, for a stream. The members are never in the heap together.
    *
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
-  static fromAsync<K extends Key>(
-    members: AsyncIterable<K> | Iterable<K>,
-    options?: CollectionOptions,
-  ): Promise<SharedSet<K>>;
+  static fromAsync<K>(members: Stream<K> & Stream<Key>, options?: CollectionOptions): Promise<SharedSet<K & Key>>;
   /** Whether the set was built with `{ sorted: true }`. */
   get sorted(): boolean;
   /** The size of the set's data in bytes, which is about what it takes in a store. */
@@ -296,14 +308,14 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * Returns the greatest member that is at most `key`, or undefined.
    *
    * @throws InvalidArgumentError if the set is not sorted.
-   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).floor(4) // 3`
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
    */
   floor(key: K): K | undefined;
   /**
    * Returns the least member that is at least `key`, or undefined.
    *
    * @throws InvalidArgumentError if the set is not sorted.
-   * @example `SharedSet.from<number>([2, 3, 5], { sorted: true }).ceiling(4) // 5`
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
    */
   ceiling(key: K): K | undefined;
   /**
@@ -373,10 +385,12 @@ type ChildOf<T, S> = unknown extends T
   : T extends ReadonlyMap<unknown, infer V>
     ? V | undefined
     : S extends keyof T
-      ? T[S] | (number extends keyof T ? undefined : string extends keyof T ? undefined : never)
+      ? T[S] | IfIndexed<T, S & Step>
       : T extends List<infer V>
         ? V | undefined
-        : undefined;
+        : string extends keyof T
+          ? T[string & keyof T] | undefined
+          : undefined;
 
 /** `P` with its first invalid step replaced by the valid ones, which is what the compiler then suggests. */
 type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
@@ -384,6 +398,20 @@ type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
     ? readonly [S, ...Corrected<ChildOf<T, S>, Rest>]
     : readonly [StepsOf<T>, ...Step[]]
   : readonly Step[];
+
+/** A path can't read methods. */
+type DataKeyOf<T> = keyof {
+  [K in keyof T as unknown extends T[K] ? K : T[K] extends (...args: never) => unknown ? never : K]: 0;
+};
+
+/** `undefined` if `S` only matches an index signature of `T`, and so may be missing. */
+type IfIndexed<T, S extends Step> = string extends keyof T
+  ? undefined
+  : `${S}` extends keyof T
+    ? never
+    : number extends keyof T
+      ? undefined
+      : never;
 
 /** An array, typed array or SharedList. */
 interface List<V> {
@@ -405,7 +433,12 @@ type StepsOf<T> = unknown extends T
     : T extends object
       ? T extends List<unknown>
         ? number | "length"
-        : keyof T & Step
+        : string extends keyof T
+          ? string | number
+          : DataKeyOf<T> & Step
       : never;
+
+/** What `for await` accepts. */
+type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
 
 export {};

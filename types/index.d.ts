@@ -805,7 +805,10 @@ export interface OpenOptions {
    * by the first Store that a process opens on the store.
    */
   lockTimeoutMs?: number;
-  /** How long a synchronous put may block for space, in milliseconds. Default: 100. */
+  /**
+   * How long a synchronous put may block for space, in milliseconds. Default: 100. With 0, a put also never waits for
+   * other processes to release old versions.
+   */
   fullTimeoutMs?: number;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
@@ -894,7 +897,10 @@ export declare class PlatformError extends StoreError {
 export interface PutOptions {
   /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
   name?: string;
-  /** Atomically rebinds the name if it is taken. Default: false, which throws NameTakenError. */
+  /**
+   * Atomically rebinds the name if it is taken. The replaced object is removed once nothing retains it. Default: false,
+   * which throws NameTakenError.
+   */
   replace?: boolean;
   /**
    * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the
@@ -1310,7 +1316,8 @@ export declare class Store implements Disposable {
    */
   check(options?: CheckOptions): void;
   /**
-   * Returns the free pages at the end of the heap to the operating system, and reports the number of bytes released.
+   * Returns the heap's free pages to the operating system now, and reports the number of bytes released. Pages that stay
+   * unused for 5 to 10 seconds are returned automatically.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */

@@ -4,7 +4,7 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { ObjectRef, OpenOptions, PlasmidError, Store, WaitOptions } from "./index.js";
+import type { InvalidArgumentError, ObjectRef, OpenOptions, PlasmidError, Store, WaitOptions } from "./index.js";
 
 export { inspectSerializability } from "./codec.js";
 
@@ -15,30 +15,59 @@ export { inspectSerializability } from "./codec.js";
  * @example `const Counter = actor(import.meta, "Counter", class { count = () => 1; });`
  */
 export declare class Actor<C extends ActorType> {
+  #private;
   /** The actor's name within its module. */
   readonly name: string;
   /** The path of the module that defines it. */
   readonly module: string;
   /** The class itself. */
   readonly type: C;
-  #private;
   /** @internal */
   constructor(internal: never);
   /**
+   * Lists the live actors of a pool or server. In a cluster, lists those of the local node.
+   *
+   * @throws (rejects) VersionError if the server is of a release that cannot list them.
+   * @example `for (const { name, isOutdated } of await Actor.list()) console.log(name, isOutdated);`
+   */
+  static list(options?: ActorPoolOptions): Promise<ActorInfo[]>;
+  /**
    * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken;
-   * DirectoryUnavailableError if the cluster cannot check the name.
+   * @throws (rejects) TaskError if the constructor throws; ActorNameTakenError; DirectoryUnavailableError if the
+   * cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
-   * Finds a named actor, from any process of the pool.
+   * Returns the actor with this name, and creates it if there is none. Of any number of concurrent callers on a pool,
+   * server or cluster, exactly one creates it, and only that caller's options apply. Set `detached` if the actor must
+   * outlive that caller.
    *
-   * @throws (rejects) InvalidArgumentError if not found; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
+   * @throws (rejects) ActorNameTakenError if an actor of another class has the name; else as `create` and `lookup`.
+   * @example `const counter = await Counter.getOrCreate({ name: "requests", detached: true });`
+   */
+  getOrCreate(options: NamedOptions<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
+  /**
+   * Finds a named actor, from any process of the pool. Warns if the actor is detached and runs outdated code.
+   *
+   * @throws (rejects) ActorNotFoundError; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
-  lookup(name: string): Promise<ActorProxy<InstanceType<C>>>;
+  lookup(name: string, options?: ActorPoolOptions): Promise<ActorProxy<InstanceType<C>>>;
+}
+
+/**
+ * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
+ * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
+ *
+ * @example `const options: ActorCallOptions = { timeoutMs: 5000, signal: new AbortController().signal };`
+ */
+export interface ActorCallOptions {
+  /** Maximum time for each call in milliseconds, including its wait behind other calls. Default: no limit. */
+  timeoutMs?: number;
+  /** Cancels the calls when it is aborted. No default. */
+  signal?: AbortSignal;
 }
 
 /**
@@ -65,11 +94,45 @@ export declare class ActorDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
+ * The status of a live actor.
+ *
+ * @example `const outdated: ActorInfo[] = (await Actor.list()).filter(({ isOutdated }) => isOutdated);`
+ */
+export interface ActorInfo {
+  /** The name of its class. */
+  readonly type: string;
+  /** The name under which `lookup` finds it, if any. */
+  readonly name: string | undefined;
+  /** The ID of its process. */
+  readonly pid: number;
+  /** The number of pending calls. */
+  readonly calls: number;
+  /** How often it has restarted after a crash. */
+  readonly restarts: number;
+  /** Whether it is detached, and its module or one of the module's relative imports has changed since it started. */
+  readonly isOutdated: boolean;
+}
+
+/**
+ * Another actor has the name.
+ *
+ * @example `await Counter.create({ name: "counter" }); // throws an ActorNameTakenError`
+ */
+export declare class ActorNameTakenError extends InvalidArgumentError {}
+
+/**
+ * No live actor has the name.
+ *
+ * @example `await Counter.lookup("nobody"); // throws an ActorNotFoundError`
+ */
+export declare class ActorNotFoundError extends InvalidArgumentError {}
+
+/**
  * Options for creating an actor.
  *
  * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
  */
-export interface ActorOptions<A extends unknown[] = unknown[]> {
+export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
   /** The constructor's arguments. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
@@ -83,21 +146,33 @@ export interface ActorOptions<A extends unknown[] = unknown[]> {
 }
 
 /**
- * A handle to an actor. Its methods return promises; the same methods under `call` return refs.
+ * Selects the pool in which an actor is created or looked up.
+ *
+ * @example `const options: ActorPoolOptions = { pool: Pool.current };`
+ */
+export interface ActorPoolOptions {
+  /** The pool to use. Default: `Pool.current`. */
+  pool?: PoolClient;
+}
+
+/**
+ * A handle to an actor: its methods, and `with`, which applies a timeout or a signal to calls. Disposing of any handle
+ * stops the actor.
  *
  * @example
  * ```ts
  * await using counter = await Counter.create();
  * console.log(await counter.add(2)); // 2
+ * console.log(await counter.with({ timeoutMs: 5000 }).add(1)); // 3
  * ```
  */
-export type ActorProxy<T> = {
-  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => Promise<Awaited<R>>
-    : never;
-} & {
-  readonly call: ActorCalls<T>;
-} & AsyncDisposable;
+export type ActorProxy<T> = BoundActor<T> &
+  AsyncDisposable &
+  ("with" extends Methods<T>
+    ? unknown
+    : {
+        with(options: ActorCallOptions): BoundActor<T>;
+      });
 
 /**
  * A class that can be used as an actor.
@@ -105,6 +180,19 @@ export type ActorProxy<T> = {
  * @example `const type: ActorType = class {};`
  */
 export type ActorType = new (...args: never[]) => object;
+
+/**
+ * An actor's methods, which return promises. The same methods under `call` return refs.
+ *
+ * @example `const hurried: BoundActor<{ add(by: number): number }> = (await Counter.create()).with({ timeoutMs: 500 });`
+ */
+export type BoundActor<T> = {
+  readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
+    ? (...args: Submitted<A>) => Promise<Awaited<R>>
+    : never;
+} & {
+  readonly call: ActorCalls<T>;
+};
 
 /**
  * A task bound to call options by `Task.with`.
@@ -132,6 +220,11 @@ export interface ConnectOptions extends OpenOptions {
   progress?: boolean;
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
+  /**
+   * How many milliseconds a call waits for a stopped server to come back. With 0, calls throw while it is away, and no
+   * task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
+   */
+  reconnectTimeoutMs?: number;
 }
 
 /**
@@ -142,6 +235,16 @@ export interface ConnectOptions extends OpenOptions {
 export declare class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #private;
   private constructor();
+  /**
+   * Whether the server is accepting this client's calls. False from its shutdown until the pool has reconnected.
+   *
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log(connected?.isConnected);
+   * ```
+   */
+  get isConnected(): boolean;
   /**
    * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old.
    *
@@ -155,7 +258,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
   /**
    * Returns when and where the server's last 10,000 tasks ran, for all clients, in Chrome's trace event format.
    *
-   * @throws (rejects) NodeUnavailableError if the server has stopped.
+   * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
    * const connected = await Pool.connect("features").catch(() => undefined);
@@ -164,7 +267,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   trace(): Promise<TraceEvent[]>;
   /**
-   * Closes the connection and the store. The server cancels this client's unfinished tasks.
+   * Closes the connection and the store. This client's unfinished tasks are cancelled.
    *
    * @example
    * ```ts
@@ -177,16 +280,41 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
 }
 
 /**
+ * Carries one kind of context into tasks and actor calls. See `propagateContext`.
+ *
+ * @example `const propagator: ContextPropagator<string> = { capture: () => "en", restore: (_language, run) => run() };`
+ */
+export interface ContextPropagator<T = unknown> {
+  /** Returns the caller's context as a value that can be stored, or undefined if there is none. */
+  capture(): T | undefined;
+  /**
+   * Calls `run` once within the captured context, in the process of the task. The promise of `run` settles when the
+   * task has finished, and rejects with what its function threw. Nothing that happens after `run` changes the result.
+   */
+  restore(captured: T, run: () => Promise<void>, task: TaskContext): unknown;
+}
+
+/**
  * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
  * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
  */
 export declare class LinkedPool extends PoolClient {
   #private;
-  readonly store: Store;
-  readonly workers: number;
   /** @internal */
   constructor(internal: never);
+  /**
+   * The store that holds arguments and results.
+   *
+   * @example `const { store } = Pool.current;`
+   */
+  get store(): Store;
+  /**
+   * The number of workers.
+   *
+   * @example `const { workers } = Pool.current;`
+   */
+  get workers(): number;
   /**
    * See `PoolClient.cancel`.
    *
@@ -198,11 +326,15 @@ export declare class LinkedPool extends PoolClient {
 /**
  * Options of `map`.
  *
- * @example `const options: MapOptions = { chunk: 16 };`
+ * @example `const options: MapOptions = { chunk: 16, timeoutMs: 60_000 };`
  */
 export interface MapOptions {
   /** Items per task. Default: 1. */
   chunk?: number;
+  /** Cancels the whole `map` after this many milliseconds. For each task, use `task.with`. Default: no timeout. */
+  timeoutMs?: number;
+  /** Aborting this signal cancels the `map`. Default: none. */
+  signal?: AbortSignal;
 }
 
 /**
@@ -312,6 +444,21 @@ export declare abstract class PoolClient {
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
   /**
+   * Runs a task in this pool and returns its value. Waits like `submitAsync` if the queue or the store is full. The
+   * result does not stay in the store, except for the bytes of large arrays while you use them.
+   *
+   * @throws (rejects) the errors of `submitAsync` and `get`; InvalidArgumentError for a generator.
+   * @example
+   * ```ts
+   * console.log(await pool.run(double, 21)); // 42
+   * console.log(await pool.run(double.with({ timeoutMs: 5000 }), 4)); // 8
+   * ```
+   */
+  run<A extends unknown[], R, N extends number | undefined = undefined>(
+    task: Task<A, R, N> | BoundTask<A, R, N>,
+    ...args: NoInfer<Submitted<A>>
+  ): Promise<Awaited<R>>;
+  /**
    * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
    * `timeoutMs`, the loop ends without the remaining refs.
    *
@@ -320,16 +467,17 @@ export declare abstract class PoolClient {
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
    * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
-   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks.
+   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
+   * of `task.with` apply to each chunk.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
-   * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
+   * @throws (rejects) the first error of any item; TaskCancelledError after `timeoutMs` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   map<T, R>(
-    task: Task<[T], R>,
+    task: Task<[T], R> | BoundTask<[T], R>,
     items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
     options?: MapOptions,
   ): Promise<Awaited<R>[]>;
@@ -342,17 +490,18 @@ export declare abstract class PoolClient {
  */
 export interface PoolOptions extends OpenOptions {
   /**
-   * The number of worker processes. With 0, tasks run one at a time in this process, for debugging and tests. Default:
-   * one per CPU. Always 0 where other processes cannot open the store: see `Store.shared`.
+   * The number of worker processes, or a range within which it follows the load. With 0, tasks run one at a time in this
+   * process, for debugging and tests. Default: one per CPU. Always 0 where other processes cannot open the store: see
+   * `Store.shared`.
    */
-  workers?: number;
+  workers?: number | WorkerRange;
   /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
   /** The available amounts of named resources that tasks can reserve. Default: none. */
   resources?: Readonly<Record<string, number>>;
   /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker between tasks once it uses more than this many bytes of memory. Default: never. */
+  /** Replaces a worker between tasks once it uses more than this many bytes of private memory. Default: never. */
   maxMemory?: number;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
@@ -428,6 +577,8 @@ export interface SubmitOptions {
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
   near?: ObjectRef;
+  /** Overrides `TaskOptions.priority`. Default: the task's value. */
+  priority?: number;
   /** Overrides `TaskOptions.cpus`. Default: the task's value. */
   cpus?: number;
   /** Overrides `TaskOptions.resources`. Default: the task's value. */
@@ -550,6 +701,11 @@ export declare class TaskError extends PlasmidError implements TaskPlace {
 export interface TaskOptions {
   /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
+  /**
+   * Milliseconds before the first retry. The delay doubles with each retry, up to 10 seconds, and is lengthened by up to
+   * half at random. Default: 100.
+   */
+  retryDelayMs?: number;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -561,6 +717,8 @@ export interface TaskOptions {
    * anywhere. See `capture`. Default: false.
    */
   code?: boolean;
+  /** Queued calls with a higher priority start first. Default: that of the submitting task, or 0. */
+  priority?: number;
   /** Workers reserved per call, for multithreaded functions. Use 0 for a task that only waits. Default: 1. */
   cpus?: number;
   /** How much of the pool's `resources` each call reserves. Default: none. */
@@ -638,6 +796,20 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
+ * A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle.
+ *
+ * @example `const workers: WorkerRange = { min: 0, max: 8 };`
+ */
+export interface WorkerRange {
+  /** The number of workers that stay when the pool is idle. Default: 0. */
+  min?: number;
+  /** The number of tasks that may compute at once. Default: one per CPU, or `min` if that is more. */
+  max?: number;
+  /** A worker beyond `min` exits after it has been idle for this many milliseconds. Default: 10,000. */
+  idleMs?: number;
+}
+
+/**
  * Defines an actor class. Actor processes import the module, so define it at the top level.
  *
  * @param meta the module's `import.meta`
@@ -654,6 +826,20 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
  * ```
  */
 export declare function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C>;
+
+/**
+ * Carries context from `submit`, `run`, `map` and actor calls into the functions that they run, until the result is
+ * disposed. Workers need the propagator too, so call this in a module that your tasks' modules import, or in a preload.
+ *
+ * @param name identifies the propagator across processes; a later one with the same name replaces it
+ * @throws InvalidArgumentError if an argument is invalid.
+ * @example
+ * ```ts
+ * const user = new (await import("node:async_hooks")).AsyncLocalStorage<string>();
+ * using _user = propagateContext("user", { capture: () => user.getStore(), restore: (id, run) => user.run(id, run) });
+ * ```
+ */
+export declare function propagateContext<T>(name: string, propagator: ContextPropagator<T>): Disposable;
 
 /**
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
@@ -704,6 +890,15 @@ type Methods<T> = {
   [K in keyof T]: T[K] extends Method ? K : never;
 }[keyof T] &
   string;
+
+/** The options of `Actor.getOrCreate`: a name, and `args` unless the constructor needs none. */
+type NamedOptions<A extends unknown[]> = ActorOptions<A> & {
+  name: string;
+} & ([] extends A
+    ? unknown
+    : {
+        args: A;
+      });
 
 /** The interface that every registered pool provides. */
 interface OpenPool {

@@ -60,7 +60,7 @@ class Entries:
 
     def _probe(self, key: Key) -> Cursor | None:
         code = hash_of(key, self._seed)
-        tag = code & ~_CHUNK_MASK | 0x100
+        tag = code * 0x297A2D39 & 0xFFFFFFFF & ~_CHUNK_MASK | 0x100
         slots = len(self._index) // _SLOT.size
         slot = code >> 1
         budget = _PROBE_BUDGET

@@ -5,7 +5,6 @@ import type { Key } from "./keys.ts";
 
 /** The work that one lookup may do: 1 for each slot, and `MISMATCH_COST` more for each key that it compares in vain. */
 export const PROBE_BUDGET = 1024;
-/** Small, because keys with the same tag also have nearby slots, and there are dozens of them in the largest tables. */
 export const MISMATCH_COST = 8;
 export const CHUNK_MASK = 0xff;
 
@@ -41,7 +40,7 @@ export function firstSlot(hash: number, words: number): number {
   return ((hash >>> 1) % (words >> 1)) << 1;
 }
 
-/** The bits of a hash that a slot stores. Never 0. */
+/** The part of a hash that a slot stores; never 0. The multiplication makes it differ between neighbouring slots. */
 export function tagOf(hash: number): number {
-  return (hash & ~CHUNK_MASK) | 0x100;
+  return (Math.imul(hash, 0x297a2d39) & ~CHUNK_MASK) | 0x100;
 }
