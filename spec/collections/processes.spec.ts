@@ -72,7 +72,8 @@ test("building from a stream and reading need little private memory", async () =
   expect(reading).toBeLessThan(0.3);
 }, 120_000);
 
-test.each([
+// Members are so small that it takes millions for the compiler's memory to be negligible.
+test.if(isLong).each([
   ["a sorted set", "i", true],
   ["a set with a repeated member", "i || 1", false],
 ])(
@@ -86,7 +87,7 @@ test.each([
     const build = count => SharedSet.from(members(count), { sorted: ${sorted} });
     build(100_000);
     const before = process.memoryUsage.rss();
-    const { byteLength } = build(2_000_000);
+    const { byteLength } = build(8_000_000);
     const peak = 1024 * /VmHWM:\\s+(\\d+)/.exec(await Bun.file("/proc/self/status").text())[1];
     console.log((peak - before) / byteLength);`);
     expect(ended).toEqual(well);
