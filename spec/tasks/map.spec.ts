@@ -30,6 +30,18 @@ describe("map", () => {
     expect((await mapped).map(bytes => bytes[0])).toEqual(items.map(({ index }) => index));
   });
 
+  test("captures large waiting items in the store and beyond its share, and frees them after a failure", async () => {
+    await using pool = await open(1, { capacity: "16MiB", queue: 1 });
+    const items = Array.from({ length: 40 }, (_, i) => new Float64Array(10_000).fill(i));
+    const mapped = pool.map(tasks.sum, items);
+    expect(pool.store.stats().used).toBeWithin(2 ** 20, 3 * 2 ** 20);
+    for (const item of items) item.fill(-1);
+    expect(await mapped).toEqual(items.map((_, i) => i * 10_000));
+    await expect(pool.map(tasks.unreadable as never, items)).rejects.toThrow(TaskError);
+    await until(() => isIdle(pool));
+    expect([...pool.store.objects()].filter(({ state, bytes }) => state === "sealed" && bytes > 10_000)).toEqual([]);
+  });
+
   test("fails behind a slow item", async () => {
     using folder = temporaryFolder("map");
     await using pool = await open(2);

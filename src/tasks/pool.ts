@@ -270,6 +270,11 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
+  flush(): void {
+    this.#host.scheduler.dispatch();
+  }
+
+  /** @internal */
   protected override checkSpace(): void {
     this.checkOpen();
     if (this.#jobCount >= this.#limit) throw new TaskQueueFullError(this.#limit);

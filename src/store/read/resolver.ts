@@ -106,6 +106,12 @@ export class Resolver {
     return code >= 0 ? this.#codec.peeked(code) : this.#resolveSlow(code, target, ReadMode.BLOCKING).value;
   }
 
+  /** Reads an object that the core copies out, so that its value holds no lease. Returns undefined for any other. */
+  peekSmall(ref: ObjectRef): Found | undefined {
+    const code = this.#codec.busy ? Code.LARGE : this.#copyOut(ref);
+    return code >= 0 ? { value: this.#codec.peeked(code) } : undefined;
+  }
+
   /** Copies a small object to the exchange buffer. Returns its size or a negative `Code` (BAD_NAME for ref strings). */
   #copyOut(target: Target): number {
     if (typeof target === "string") {

@@ -9,7 +9,7 @@ import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem }
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { privateCopy } from "../../object/snapshot.ts";
+import { privateCopy, Snapshot } from "../../object/snapshot.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
@@ -245,6 +245,17 @@ export class Writer {
       if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
     }
     return this.putEncoded(encoded, options);
+  }
+
+  /** Stores a value if `isWanted` accepts its size and there is space right now. Otherwise returns a snapshot of it. */
+  putOrSnapshot(value: unknown, isWanted: (bytes: number) => boolean): MeasuredObject | Snapshot {
+    if (this.codec.busy) return this.codec.reentrant(() => this.putOrSnapshot(value, isWanted));
+    const object = this.#objectOf(this.codec.encodeSmall(value), 0);
+    const bytes = payloadBytes(object);
+    if (!isWanted(bytes)) return new Snapshot(object);
+    const items = new Items([object]);
+    const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
+    return code < 0 ? new Snapshot(object) : { ref: this.#adoptFirst(items, code), bytes };
   }
 
   /** Like `putWhenFits`, for a freshly encoded value. A numeric `encoded` is its length in the exchange buffer. */

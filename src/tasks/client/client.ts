@@ -5,7 +5,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { freeArguments } from "../protocol/arguments.ts";
+import { freeArguments, type ListSource } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
 import type { ActorAddress, JobOptions } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
@@ -40,12 +40,12 @@ interface CompletionState<T> {
 const THROTTLE_ABOVE_REFS = 1000;
 const REFS_PER_MS = 500;
 
-/** A task call whose arguments are not stored yet. */
+/** A task call that the host does not have yet. */
 interface Submission {
   readonly task: Task;
   readonly args: readonly unknown[];
-  /** The argument list to store, or a snapshot of it. With the `code` option, its first element is the function. */
-  readonly list: unknown;
+  /** With the `code` option, its first element is the function. */
+  readonly list: ListSource;
   readonly options: SubmitOptions;
   /** Runs the task once per argument and returns one array of results. Used by `map`. */
   readonly each: boolean;
@@ -97,6 +97,9 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Hands a call to the host, or throws. */
   protected abstract add(call: TaskCall): void;
 
+  /** @internal Passes on the batched calls now, instead of in the next microtask. */
+  abstract flush(): void;
+
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected get isHost(): boolean {
     return false;
@@ -122,15 +125,17 @@ export abstract class PoolClient implements TaskPool {
   // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
     const { writer } = this.store.internals;
+    const { list } = call;
     if (this.isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const snapshotted = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
+      const snapshotted = { ...call, list: isRef(list) ? list : writer.codec.snapshot(list), options: { ...call.options } };
       return this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
     }
     this.checkSpace();
     const send = this.#prepare(call);
+    if (isRef(list)) return send(list);
     // If the store is full, wait: space becomes free as other tasks finish.
-    const storedArgs = writer.putWhenFits(call.list, {
+    const storedArgs = writer.putWhenFits(list, {
       timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS,
       isBare: this.isHost,
     });
@@ -393,6 +398,7 @@ export abstract class PoolClient implements TaskPool {
         this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, ...abortable }) as
           | ObjectRef
           | Promise<ObjectRef>,
+      flush: () => this.flush(),
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
     };

@@ -1,7 +1,7 @@
 import { isTypedArray } from "node:util/types";
 import { isThenable, whenAborted } from "../../base/race.ts";
-import { payloadBytes } from "../../object/item.ts";
-import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
+import { isImmutable, type Preserved } from "../../object/snapshot.ts";
+import type { ChunkCopy } from "./chunk-copies.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
@@ -17,9 +17,11 @@ export interface ChunkSink {
   /** Copies an item, so it cannot change while its chunk fills up. */
   preserve(item: unknown): Preserved;
   /** Copies a chunk, so it cannot change before it is sent. */
-  snapshot(chunk: readonly unknown[]): Snapshot;
-  /** Submits a chunk, from its snapshot if given. Returns a promise if the next chunk must wait. */
-  send(chunk: readonly unknown[], snapshot?: Snapshot): Promise<void> | undefined;
+  copy(chunk: readonly unknown[]): ChunkCopy;
+  /** Lets the workers start on the chunks sent so far, without waiting for a microtask. */
+  flush(): void;
+  /** Submits a chunk, from its copy if given. Returns a promise if the next chunk must wait. */
+  send(chunk: readonly unknown[], copy?: ChunkCopy): Promise<void> | undefined;
 }
 
 /** Sends items in chunks. A collection's items are copied now, and an iterator's items as they are yielded. */
@@ -44,33 +46,34 @@ function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unkno
 }
 
 async function sendCollected(items: readonly unknown[], size: number, sink: ChunkSink): Promise<void> {
-  let snapshots: Map<number, Snapshot> | undefined;
+  let copies: Map<number, ChunkCopy> | undefined;
   for (let start = 0; start < items.length; start += size) {
-    const waiting = sink.send(items.slice(start, start + size), snapshots?.get(start));
-    snapshots?.delete(start);
+    const waiting = sink.send(items.slice(start, start + size), copies?.get(start));
+    copies?.delete(start);
     if (waiting === undefined) continue;
     // Copy the remaining items before the first wait, during which the caller's code could mutate them.
-    snapshots ??= snapshotsFrom(items, start + size, size, sink);
+    copies ??= copiesFrom(items, start + size, size, sink);
     await waiting;
   }
 }
 
-/** Snapshots the mutable chunks, keyed by the index of their first item. */
-function snapshotsFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, Snapshot> {
-  const snapshots = new Map<number, Snapshot>();
+/** Copies the mutable chunks, keyed by the index of their first item. */
+function copiesFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, ChunkCopy> {
+  sink.flush();
+  const copies = new Map<number, ChunkCopy>();
   for (let start = first, bytes = 0; start < items.length && bytes < MAX_SNAPSHOT_BYTES; start += size) {
     const chunk = items.slice(start, start + size);
     if (chunk.every(isImmutable)) continue;
     try {
-      const snapshot = sink.snapshot(chunk);
-      snapshots.set(start, snapshot);
-      bytes += payloadBytes(snapshot) + SNAPSHOT_OVERHEAD_BYTES;
+      const copy = sink.copy(chunk);
+      copies.set(start, copy);
+      bytes += copy.bytes + SNAPSHOT_OVERHEAD_BYTES;
     } catch {
       // Ignore the error for now. It recurs when this chunk is sent, after any errors of earlier items.
       break;
     }
   }
-  return snapshots;
+  return copies;
 }
 
 async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise<void> {

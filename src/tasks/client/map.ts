@@ -7,8 +7,10 @@ import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import type { ListSource } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
+import { ChunkCopies } from "./chunk-copies.ts";
 import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
@@ -51,8 +53,9 @@ export interface MapPool {
   workers(): number;
   /** Builds the argument list to store for these items. */
   listOf(items: readonly unknown[]): readonly unknown[];
-  /** Submits a chunk. `list` comes from `listOf`, or is a snapshot of it. Returns a promise only if it must wait. */
-  submit(items: readonly unknown[], list: unknown): ObjectRef | Promise<ObjectRef>;
+  /** Submits a chunk. Returns a promise only if it must wait. */
+  submit(items: readonly unknown[], list: ListSource): ObjectRef | Promise<ObjectRef>;
+  flush(): void;
   cancel(result: ObjectRef): void;
   /** Cancels tasks, and kills the workers of those that ignore it. */
   abort(results: readonly ObjectRef[]): void;
@@ -63,7 +66,9 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
   const { chunk: chunkSize, timeoutMs, signal } = settings;
   const { codec } = pool.store.internals;
   const stopped = new AbortController();
-  const chunks = new RunningChunks(pool, stopped);
+  const { capacity, used } = pool.store.stats();
+  const chunks = new RunningChunks(pool, stopped, capacity - used);
+  const copies = new ChunkCopies(pool.store, capacity - used);
   const cancel = (why: string) => {
     chunks.isAborted = true;
     stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
@@ -79,11 +84,16 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
   const sink: ChunkSink = {
     stopped: stopped.signal,
     preserve: item => codec.preserve(item),
-    snapshot: chunk => codec.snapshot(pool.listOf(chunk)),
-    send(chunk, snapshot) {
+    copy: chunk => copies.add(pool.listOf(chunk)),
+    flush: () => pool.flush(),
+    send(chunk, copy) {
       stopped.signal.throwIfAborted();
-      const result = pool.submit(chunk, snapshot ?? pool.listOf(chunk));
-      return result instanceof Promise ? result.then(ref => chunks.add(ref)) : chunks.add(result);
+      const result = pool.submit(chunk, copy?.list ?? pool.listOf(chunk));
+      const add = (ref: ObjectRef) => {
+        if (copy !== undefined) copies.onSent(copy);
+        return chunks.add(ref);
+      };
+      return result instanceof Promise ? result.then(add) : add(result);
     },
   };
   try {
@@ -93,6 +103,7 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
     timer?.cancel();
     forgetSignal?.();
     chunks.close();
+    copies.close();
   }
 }
 
@@ -127,12 +138,11 @@ class RunningChunks {
   isAborted = false;
 
   /** `stopped` is aborted with a failure that is found while the caller is not waiting here. */
-  constructor(pool: MapPool, stopped: AbortController) {
-    const { capacity, used } = pool.store.stats();
+  constructor(pool: MapPool, stopped: AbortController, freeBytes: number) {
     this.#pool = pool;
     this.#stopped = stopped;
-    this.#reader = new ResultReader(pool.store, capacity - used);
-    this.#aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
+    this.#reader = new ResultReader(pool.store, freeBytes);
+    this.#aheadMs = Math.min(AHEAD_MS, freeBytes / BYTES_PER_MS);
   }
 
   /** Adds a submitted chunk. Returns a promise if the next one must wait. */
@@ -161,8 +171,12 @@ class RunningChunks {
     else for (const result of results) this.#pool.cancel(result);
   }
 
+  get #workers(): number {
+    return Math.max(1, this.#pool.workers());
+  }
+
   #isBusy(): boolean {
-    const workers = Math.max(1, this.#pool.workers());
+    const workers = this.#workers;
     const limit = Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, this.#aheadMs / this.#meanMs));
     return this.#running.size >= limit;
   }
@@ -170,7 +184,15 @@ class RunningChunks {
   async #readWhile(isNeeded: () => boolean): Promise<void> {
     this.#isReading = true;
     if (this.#polling !== undefined) await this.#polling;
-    while (isNeeded()) await this.#readReady({ signal: this.#stopped.signal });
+    const { signal } = this.#stopped;
+    while (isNeeded()) {
+      // If chunks are short, sleep until about half are done. A wake-up for each would take CPU time from the workers.
+      if (this.#running.size > this.#workers * MIN_AHEAD) {
+        const middle = [...this.#running.keys()][this.#running.size >> 1]!;
+        await this.#pool.store.wait([middle], { signal, timeoutMs: AHEAD_MS });
+      }
+      await this.#readReady({ signal });
+    }
     this.#isReading = false;
   }
 
@@ -217,6 +239,8 @@ class ResultReader {
     using result = ref;
     const store = this.#store;
     if (!store.contains(result)) await store.wait([result]);
+    const small = store.internals.resolver.peekSmall(result);
+    if (small !== undefined) return small.value;
     const bytes = store.internals.server.objectInfo(result)?.bytes ?? 0;
     if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
     return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0

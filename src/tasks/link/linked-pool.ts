@@ -183,7 +183,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#welcome = welcome;
   }
 
-  /** @internal Sends the batched calls now, instead of in the next microtask. */
+  /** @internal */
   flush(): void {
     const submitted = this.#submitted;
     this.#submitted = [];

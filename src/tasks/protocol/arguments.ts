@@ -1,7 +1,11 @@
 import { StoreDestroyedError } from "../../base/errors.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import type { Snapshot } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
 import { wordsOf } from "./ref-words.ts";
+
+/** An argument list for a call: the list itself, a snapshot of it, or its object if it is stored already. */
+export type ListSource = readonly unknown[] | Snapshot | ObjectRef;
 
 /** Replaces the arguments that are refs with their values. Nested refs stay refs. The signal aborts the wait. */
 export async function resolveArguments(

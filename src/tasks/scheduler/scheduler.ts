@@ -100,7 +100,7 @@ export class Scheduler {
     this.#backlog = new Backlog(store);
     const { onFetchError } = events;
     this.#inputs = new Inputs(store, { emit: this.#emit, producerOf: ref => this.#jobAt(ref), onFetchError });
-    this.#dispatch();
+    this.dispatch();
   }
 
   /** The number of unfinished calls, including those in the backlog. */
@@ -154,7 +154,7 @@ export class Scheduler {
       for (const job of this.jobs.values())
         if (job.state === "waiting" && job.call.options.resources === undefined)
           this.#emit({ type: "resolved", job, inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY });
-      this.#dispatch();
+      this.dispatch();
     }
     const job = this.#jobOf(result);
     return job === undefined ? this.#backlog.has(result) : this.#inline !== undefined || !isOnWorker(job.state);
@@ -339,12 +339,13 @@ export class Scheduler {
     if (!this.#isDispatchDue) {
       // Dispatch in a microtask, so that calls from the same turn are batched into one message.
       this.#isDispatchDue = true;
-      queueMicrotask(this.#dispatch);
+      queueMicrotask(this.dispatch);
     }
     this.#handle(event);
   };
 
-  readonly #dispatch = (): void => {
+  /** Assigns queued jobs to workers. Every event also schedules this for the next microtask. */
+  readonly dispatch = (): void => {
     this.#isDispatchDue = false;
     this.#handle(DISPATCH);
     this.#refill();
