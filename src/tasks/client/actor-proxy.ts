@@ -106,16 +106,20 @@ export function actorProxy(actor: ActorId): object {
 
 /** Creates a proxy that calls the actor through `pool`. `limits` apply to each of its calls. */
 export function createProxy(actor: ActorId, pool: ProxyPool, limits?: ActorCallOptions): object {
+  const address = addressOf(actor);
   const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      if (limits === undefined) return pool.callActor(addressOf(actor), method, args, actor.token);
-      return callWithin(pool, method, limits, () => pool.callActor(addressOf(actor), method, args, actor.token));
+      if (limits === undefined) return pool.callActor(address, method, args, actor.token);
+      return callWithin(pool, method, limits, () => pool.callActor(address, method, args, actor.token));
     };
   const promiseMethod =
     (method: string) =>
-    (...args: readonly unknown[]) =>
-      Object.assign(pool.get(refMethod(method)(...args)), { [Symbol.asyncIterator]: rejectIteration });
+    (...args: readonly unknown[]) => {
+      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = pool.get(refMethod(method)(...args));
+      value[Symbol.asyncIterator] = rejectIteration;
+      return value;
+    };
   // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
   const calls = new Proxy(promiseMethod("call"), {
     get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),

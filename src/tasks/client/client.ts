@@ -128,7 +128,11 @@ export abstract class PoolClient implements TaskPool {
     const { list } = call;
     if (this.isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const snapshotted = { ...call, list: isRef(list) ? list : writer.codec.snapshot(list), options: { ...call.options } };
+      const snapshotted = {
+        ...call,
+        list: isRef(list) ? list : writer.codec.snapshot(list),
+        options: { ...call.options },
+      };
       return this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
     }
     this.checkSpace();
@@ -229,12 +233,12 @@ export abstract class PoolClient implements TaskPool {
     this.checkOpen();
     const storedArgs = this.putForActor(withContext(args, captureContext()));
     const result = this.store.internals.refs.promise();
-    const key = `${actor.number} ${actor.node}`;
-    const previous = this.#delayed.get(key);
+    const previous = this.#delayed.size === 0 ? undefined : this.#delayed.get(keyOf(actor));
     if (previous === undefined && !(storedArgs instanceof Promise)) {
       this.sendCall(actor, method, storedArgs, result);
       return result;
     }
+    const key = keyOf(actor);
     const sending = this.#callLater({ actor, method, result, token }, storedArgs, previous).then(() => {
       if (this.#delayed.get(key) === sending) this.#delayed.delete(key);
     });
@@ -404,6 +408,10 @@ export abstract class PoolClient implements TaskPool {
     };
     return (await runMap(pool, called.name, items, settings)) as Awaited<R>[];
   }
+}
+
+function keyOf({ number, node }: ActorAddress): string {
+  return `${number} ${node}`;
 }
 
 /** Frees a result that no other code has a ref to, and its entry in the object table. */
