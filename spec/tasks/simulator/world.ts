@@ -311,6 +311,8 @@ export class World {
     for (const job of [...this.state.ready.plainJobs()]) {
       this.emit({ type: "sendAway", job });
       this.#runAway(this.callOf(job));
+      // An independent cancellation would rarely hit the short time that a job is away.
+      if (target % 2 === 0) this.after(target % 8, () => cancel(job, false));
     }
   }
 
