@@ -1,12 +1,15 @@
 /** Actors that record what happens to them in a file. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import { actor, task, taskContext } from "./package.ts";
+import { actor, Pool, task, taskContext } from "./package.ts";
 
 export const linesOf = (file: string) => (existsSync(file) ? readFileSync(file, "utf8").trim().split("\n") : []);
 
 const note = (file: string, line: string) => appendFileSync(file, `${line}\n`);
 
-export type Behavior = "throws" | "hangs" | "exits" | "fails once";
+export type Behavior = "throws" | "hangs" | "exits" | "fails once" | "submits";
+
+const echo = task(import.meta, "echo", (value: number) => value);
+export const neverEnds = task(import.meta, "neverEnds", () => new Promise(() => undefined));
 
 export const Journal = actor(
   import.meta,
@@ -52,6 +55,7 @@ export const Journal = actor(
       if (this.#behavior === "throws") throw new RangeError("cannot flush");
       if (this.#behavior === "hangs") await new Promise(() => undefined);
       if (this.#behavior === "exits") process.exit(3);
+      if (this.#behavior === "submits") this.#count = await Pool.current.run(echo, 7);
       await this.#inner?.[Symbol.asyncDispose]();
       await Bun.sleep(20);
       note(this.#file, `disposed at ${this.#count}`);

@@ -16,7 +16,7 @@ import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
-import { callWith, idOf, Journal, linesOf, listenBriefly, nameErrors, Plain } from "./actor-classes.ts";
+import { callWith, idOf, Journal, linesOf, listenBriefly, nameErrors, neverEnds, Plain } from "./actor-classes.ts";
 
 let files: ReturnType<typeof temporaryFolder>;
 let stores: TestFolder;
@@ -197,6 +197,20 @@ test("closing a pool aborts an endless call, and lets an actor dispose of its ow
   expect(linesOf(inner)).toEqual(["disposed"]);
   expect(await endless).toBeInstanceOf(Error);
 });
+
+test.each([0, 1])(
+  "a closing pool with %d workers cancels its tasks, but runs those of a dispose method",
+  async workers => {
+    const file = newFile();
+    const pool = await open("last-tasks", workers);
+    await Journal.create({ name: "kept", args: [file, "submits"] });
+    const errors = [1, 2].map(() => errorOf(pool.run(neverEnds)));
+    await until(() => pool.progress().running > 0);
+    await pool.close();
+    expect(linesOf(file)).toEqual(["constructed", "disposed at 7"]);
+    for (const error of errors) expect(await error).toBeInstanceOf(TaskCancelledError);
+  },
+);
 
 test("an actor is disposed of when its last proxy is released", async () => {
   const file = newFile();

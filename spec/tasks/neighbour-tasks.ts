@@ -12,6 +12,7 @@ export const parent = task(import.meta, "parent", (n: number) => Pool.current.ge
 export const catchTimeout = task(import.meta, "catchTimeout", (spins: boolean) =>
   Pool.current.get((spins ? spin : stubborn).with({ timeoutMs: 20 }).submit()).catch(error => (error as Error).name),
 );
+export const spinInChild = task(import.meta, "spinInChild", () => Pool.current.run(spin));
 /** Notes each start in a file, and returns its process once `gate` exists. It ignores its signal. */
 export const noted = task(
   import.meta,

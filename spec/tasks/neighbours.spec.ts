@@ -41,6 +41,12 @@ test.each([
     { timeoutMs: 600_000 },
     () => stubborn.with({ cpus: 0, timeoutMs: 20 }).submit(),
   ],
+  [
+    "times out next to other timed tasks, and never yields",
+    { timeoutMs: 600_000 },
+    () => spin.with({ cpus: 0, timeoutMs: 20 }).submit(),
+  ],
+  ["times out, and its subtask never yields", {}, () => tasks.spinInChild.with({ timeoutMs: 500 }).submit()],
   ["is aborted and never yields", {}, () => spin.with({ signal: AbortSignal.timeout(300) }).submit()],
 ])("tasks with `cpus: 0` finish, and run once, if another task %s", async (_, options, submit) => {
   using folder = temporaryFolder("neighbours");
@@ -52,6 +58,39 @@ test.each([
   writeFileSync(gate, "");
   await pool.store.get(others);
   expect(textOf(file)).toBe("xxx");
+});
+
+test("many calls of a timed task with `cpus: 0` share a worker", async () => {
+  await using pool = await open();
+  await pool.run(pidOf);
+  const refs = Array.from({ length: 50 }, () => pidOf.with({ cpus: 0, timeoutMs: 600_000 }).submit());
+  expect(new Set(await pool.store.get(refs)).size).toBe(1);
+});
+
+test("tasks survive a worker that is killed while it imports their module", async () => {
+  using folder = temporaryFolder("neighbours");
+  const [module, deaths] = [join(folder.path, "module.ts"), join(folder.path, "deaths")];
+  writeFileSync(
+    module,
+    `import { appendFileSync, readFileSync } from "node:fs";
+    import { task } from ${JSON.stringify(join(import.meta.dir, "package.ts"))};
+    export const once = task(import.meta, "once", () => 1);
+    export const again = task(import.meta, "again", () => 2, { idempotent: true, retries: 2 });
+    if (process.env.PLASMID_TASK_WORKER && readFileSync(${JSON.stringify(deaths)}).length < 2) {
+      appendFileSync(${JSON.stringify(deaths)}, "x");
+      process.kill(process.pid, "SIGKILL");
+    }`,
+  );
+  const { once, again } = await import(module); // bun-ignore TS100064
+  const run = async (earlierDeaths: string) => {
+    writeFileSync(deaths, earlierDeaths);
+    await using pool = await open();
+    return await Promise.all([again, once, again].map(task => pool.run(task).catch(error => error.name)));
+  };
+  expect([await run("x"), await run("")]).toEqual([
+    [2, 1, 2],
+    [2, "WorkerDiedError", 2],
+  ]);
 });
 
 test("a task that is cancelled twice ends at once, and its process once the other tasks there have finished", async () => {

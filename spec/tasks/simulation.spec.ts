@@ -161,6 +161,29 @@ describe("with one slot", () => {
     expect(statesOf(run([neighbour, rogue], [{ at: 200, type: "kill", target: 1 }]))).toEqual(["failed", "cancelled"]);
   });
 
+  test("neighbours with timeouts survive a task with `cpus: 0` that times out and never yields", () => {
+    const neighbour = () => programOf([{ type: "sleep", ms: 500 }], { cpus: 0, timeoutMs: 50_000 });
+    const rogue = programOf([{ type: "compute", ms: Infinity }], { cpus: 0, timeoutMs: 50 });
+    expect(statesOf(run([neighbour(), neighbour(), rogue]))).toEqual(["done", "done", "cancelled"]);
+  });
+
+  test("a neighbour survives the subtask of a timed-out parent that never yields", () => {
+    const neighbour = programOf([{ type: "sleep", ms: 500 }], { cpus: 0 });
+    const parent = programOf(parentOf(programOf([{ type: "compute", ms: Infinity }])).steps as Step[], {
+      timeoutMs: 200,
+    });
+    expect(statesOf(run([neighbour, parent]))).toEqual(["done", "cancelled"]);
+  });
+
+  test("a killed task that blocks a shared thread only later does not hang its neighbours", () => {
+    const neighbour = programOf([{ type: "sleep", ms: 5000 }], { cpus: 0 });
+    const rogue = programOf([
+      { type: "sleep", ms: 3000 },
+      { type: "compute", ms: Infinity },
+    ]);
+    expect(statesOf(run([neighbour, rogue], [{ at: 200, type: "kill", target: 1 }]))).toEqual(["failed", "cancelled"]);
+  });
+
   test("a long computation survives the killing of a task that waits in its worker, and is no stall", () => {
     const waiting = programOf([{ type: "sleep", ms: Infinity }], { cpus: 0 });
     const computing = programOf([{ type: "compute", ms: 45_000 }]);

@@ -29,7 +29,7 @@ function check(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
 
-/** The first steps use only idempotent tasks, which fail only if a worker dies while importing their module. */
+/** The first steps use only idempotent tasks, which never fail. */
 const SURE_STEPS = 2;
 
 const steps: Step[] = [
@@ -116,7 +116,7 @@ if (import.meta.main) {
         count++;
       } catch (error) {
         const { name, message } = error as Error;
-        const isExpected = at < SURE_STEPS ? /while importing/.test(message) : EXPECTED.has(name);
+        const isExpected = at >= SURE_STEPS && EXPECTED.has(name);
         if (!isExpected) say({ fault: `step ${at}: ${name}: ${message}` });
       } finally {
         running.delete(step);

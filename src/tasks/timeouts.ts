@@ -11,6 +11,9 @@ export const ABORT_GRACE_MS = 1000;
 /** How long a cancelled task may block a thread that it shares with other tasks, before they die with it. */
 export const STUCK_WORKER_MS = 10_000;
 
+/** The same if one of the other tasks may be the one that blocks the thread. */
+export const BUSY_WORKER_MS = 600_000;
+
 /** How long the pending calls of a stopping actor may take to finish. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 

@@ -272,7 +272,8 @@ export class World {
     const reasons: Record<string, boolean> = {
       request: cause === "request" && isCancelled(call),
       timeout: this.now >= call.startedAt + job.call.options.timeoutMs!,
-      closed: this.state.isClosed,
+      closed:
+        this.state.isClosed || this.scenario.incidents.some(({ type, at }) => type === "close" && at === this.now),
       died: hasCrashed,
       diedImporting: hasCrashed,
       stuck: worker !== undefined && this.workers.get(worker)!.isHeldForever,
@@ -306,7 +307,7 @@ export class World {
     if (type === "kill") cancel(pick(jobs), false);
     if (type === "disconnect") for (const job of jobs) if (job.owner === target % 2) cancel(job, true);
     if (type === "replace") this.emit({ type: "replace", rests: target % 4 === 0 });
-    if (type === "close") this.emit({ type: "close" });
+    if (type === "close") this.emit({ type: target % 2 === 0 ? "close" : "clear" });
     if (type !== "steal") return;
     for (const job of [...this.state.ready.plainJobs()]) {
       this.emit({ type: "sendAway", job });

@@ -1,6 +1,6 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
-import { isUnconfirmed, type Job } from "./job.ts";
+import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { Lane, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
 import type { State } from "./state.ts";
@@ -11,6 +11,9 @@ const MAX_CONSUMERS = 4;
 
 /** Isolation may cost this many extra processes. Beyond that, jobs share workers. */
 export const MAX_ISOLATION_WORKERS = 16;
+
+/** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
+export const MAX_SOLITARY_JOBS = 8;
 
 export function dispatch(state: State): void {
   if (state.isClosed) return;
@@ -57,6 +60,7 @@ class Round {
   /** The workers that accept jobs, least loaded first. */
   readonly #workers: Worker[] = [];
   readonly #mayIsolate: boolean;
+  readonly #isCrowded: boolean;
   #freeSlots: number;
   /** The number of additional workers that could be given a job right away. */
   #wanted = 0;
@@ -67,15 +71,18 @@ class Round {
     // If no more processes can start, workers serve beyond their retirement. Their tasks may be waiting for subtasks.
     const usesRetiring = isAtProcessLimit(state);
     let occupied = 0;
+    let light = state.light.size;
     this.#freeSlots = slots;
     for (const worker of state.workers.values()) {
       this.#freeSlots -= worker.slots;
       if (worker.hasIdleJobs) occupied++;
+      if (worker.isolated > 0) light += worker.light;
       const isOpen = worker.phase === "ready" || (usesRetiring && worker.phase === "retiring");
       if (isOpen && !worker.isThreadBlocked) this.#workers.push(worker);
     }
     if (this.#workers.length > 1) this.#workers.sort(byLoad);
     this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS;
+    this.#isCrowded = light > MAX_SOLITARY_JOBS;
   }
 
   /** Returns the number of additional workers that the remaining jobs need. */
@@ -99,7 +106,7 @@ class Round {
     for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
       const worker = this.#workers.sort(byLoad).find(worker => this.#accepts(worker, job));
       if (worker === undefined) {
-        this.#wanted = 1;
+        this.#wanted += this.#isolates(job) && !this.#isCrowded ? lane.size : 1;
         break;
       }
       batches.getOrInsert(worker, []).push(this.#assign(job, worker));
@@ -182,13 +189,25 @@ class Round {
 
   #accepts(worker: Worker, job: Job): boolean {
     if (worker.tasksLeft <= 0 && !isAtProcessLimit(this.#state)) return false;
-    return worker.canLoad(job.call.file) && worker.canShare(job.cpus === 0, this.#isolates(job));
+    return worker.canLoad(job.call.file) && this.#canShare(worker, job);
+  }
+
+  // Keeps a job that may be stopped by force away from unrelated ones, which it would take with it if it never yields.
+  #canShare(worker: Worker, job: Job): boolean {
+    const isIsolated = this.#isolates(job);
+    // The job only queues behind the others.
+    if (job.cpus > 0 && !worker.hasIdleJobs) return true;
+    const other = worker.jobs.values().next().value;
+    if (other === undefined) return true;
+    if (!isIsolated) return worker.isolated === 0 && (other.scope === job.scope || !this.#mayIsolate);
+    const hasOnlyPeers = worker.light === worker.jobs.size && worker.isolated === worker.light;
+    return job.cpus === 0 && this.#isCrowded && hasOnlyPeers && other.call.task === job.call.task;
   }
 
   // Jobs that are likely to be killed are isolated. So are wide ones, because a worker reports only how many of its
   // tasks are blocked, and their slots are free only while they are blocked themselves.
-  #isolates({ call: { options }, cpus }: Job): boolean {
-    return this.#mayIsolate && (options.timeoutMs !== undefined || options.hasSignal === true || cpus > 1);
+  #isolates(job: Job): boolean {
+    return this.#mayIsolate && (isKillable(job) || job.cpus > 1);
   }
 
   #assign(job: Job, worker: Worker, isIsolated = this.#isolates(job)): Job {

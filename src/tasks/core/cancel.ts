@@ -1,6 +1,6 @@
 /** Cancellation, from the abort signal to the killing of a worker. */
 
-import { STUCK_WORKER_MS, TIMEOUT_GRACE_MS } from "../timeouts.ts";
+import { BUSY_WORKER_MS, STUCK_WORKER_MS, TIMEOUT_GRACE_MS } from "../timeouts.ts";
 import type { Inspection } from "./events.ts";
 import { isAway, isFinal, isOnWorker, isUnconfirmed, type Job } from "./job.ts";
 import { stop } from "./scale.ts";
@@ -85,6 +85,15 @@ export function enforce(state: State, worker: Worker, { running, finished, impor
       worker.killAt = Math.min(worker.killAt, state.now + STUCK_WORKER_MS);
     for (const job of culprits) settleCancelled(state, job);
   }
+}
+
+/** Bounds the time for which an abandoned function can keep the remaining jobs of its worker from finishing. */
+export function watchCondemned(state: State, worker: Worker): void {
+  if (worker.openProbes === 0) probe(state, worker);
+  // Jobs with `cpus: 0` only wait. Any other may be the one that computes.
+  const ms = worker.light === worker.jobs.size ? STUCK_WORKER_MS : BUSY_WORKER_MS;
+  worker.killAt = Math.min(worker.killAt, state.now + ms);
+  inspect(state, worker);
 }
 
 // Takes back all jobs that have not started, so that none can start between the next inspection and the kill.

@@ -37,6 +37,8 @@ export type Event =
   | { type: "cancel"; job: Job; isEnforced: boolean }
   /** Replaces all workers once they have finished their jobs. With `rests`, new ones start only on demand. */
   | { type: "replace"; rests: boolean }
+  /** Cancels all jobs like "close", but still runs later ones, on workers that start on demand. */
+  | { type: "clear" }
   | { type: "close" }
   /** Assigns jobs and starts workers. Send it after each batch of other events, so that jobs share messages. */
   | { type: "dispatch" }

@@ -63,6 +63,8 @@ export class Job {
   readonly priority: number;
   /** The number of slots that the job takes while it computes. */
   readonly cpus: number;
+  /** The nearest ancestor with a timeout or a signal, whose cancellation would stop this job by force, or 0. */
+  readonly scope: number;
   /** Assigned only by `State.transition`. */
   state: JobState = "new";
   /** The unfinished jobs that this one submitted. */
@@ -71,6 +73,8 @@ export class Job {
   retries = 0;
   /** How many workers have died after receiving this job but before starting it. */
   deaths = 0;
+  /** How many workers have died while importing the job's module. */
+  failedImports = 0;
   inputs = NO_INPUTS;
   cancelReason: CancelReason = "request";
   /** The ID of the worker that has the job, or 0. */
@@ -93,6 +97,7 @@ export class Job {
     this.parent = parent;
     this.priority = call.options.priority ?? parentJob?.priority ?? 0;
     this.cpus = call.options.cpus ?? 1;
+    this.scope = parentJob === undefined ? 0 : isKillable(parentJob) ? parentJob.number : parentJob.scope;
   }
 }
 
@@ -122,6 +127,11 @@ export function isAway(state: JobState): boolean {
 /** Whether a call needs just one slot, and any worker will do. */
 export function isPlain({ options, file }: TaskCall): boolean {
   return options.cpus === undefined && options.resources === undefined && file === undefined;
+}
+
+/** Whether a job's caller has prepared for stopping it by force. */
+export function isKillable({ call: { options } }: Job): boolean {
+  return options.timeoutMs !== undefined || options.hasSignal === true;
 }
 
 /** Whether the scheduler must learn when a job starts: to start its timeout, or to see that its inputs are in use. */

@@ -29,6 +29,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   submit: onSubmit,
   cancel: (state, { job, isEnforced }) => cancel(state, job, isEnforced),
   replace: onReplace,
+  clear: onClear,
   close: onClose,
   dispatch: state => {
     dispatch(state);
@@ -102,9 +103,17 @@ function onReplace(state: State, { rests }: EventOf<"replace">): void {
   for (const worker of state.workers.values()) retire(state, worker);
 }
 
+function onClear(state: State): void {
+  const busy = [...state.workers.values()].filter(({ jobs, phase }) => jobs.size > 0 && phase !== "stopping");
+  for (const job of state.jobs.values()) state.settle(job, "cancelled", "closed");
+  if (state.config.isInline) return;
+  state.minWorkers = 0;
+  for (const worker of busy) stop(state, worker);
+}
+
 function onClose(state: State): void {
   state.isClosed = true;
-  for (const job of state.jobs.values()) state.settle(job, "cancelled", "closed");
+  onClear(state);
   for (const worker of state.workers.values()) if (worker.phase !== "stopping") stop(state, worker);
 }
 
@@ -186,11 +195,7 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
   const { phase } = worker;
   worker.phase = "stopping";
   for (const job of finished) if (job.worker === worker.id) state.settle(job, "done");
-  // Fail all jobs of a module that crashes on import, or it would kill one worker after another.
-  if (importing !== undefined && phase !== "stopping") {
-    const isHit = (job: Job) => job.call.module === importing && (job.worker === worker.id || isQueuedHere(job));
-    failAll(state, isHit, "diedImporting", worker);
-  }
+  if (importing !== undefined && phase !== "stopping") onDiedImporting(state, worker, importing);
   const started = new Set(running);
   const cause = phase === "stopping" && worker.killAt <= state.now ? "stuck" : "died";
   for (const job of [...worker.jobs.values()].reverse()) {
@@ -208,6 +213,17 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
   }
   state.workers.delete(worker.id);
   if (phase === "starting") onFailedStart(state, worker);
+}
+
+// A module that crashes on import would kill one worker after another, so each death counts against all its jobs.
+function onDiedImporting(state: State, worker: Worker, module: string): void {
+  for (const job of state.jobs.values()) {
+    if (job.call.module !== module || (job.worker !== worker.id && !isQueuedHere(job))) continue;
+    // The death may have had another cause, and the job has not started, so any job gets a second chance.
+    const { idempotent, retries } = job.call.options;
+    if (job.failedImports++ >= Math.max(1, idempotent ? retries : 0))
+      state.settle(job, "failed", "diedImporting", worker);
+  }
 }
 
 function mayRunAgain({ call: { options }, retries }: Job, isSpent: boolean): boolean {
@@ -234,15 +250,11 @@ function onRefused(state: State, { worker, failure }: EventOf<"refused">): void 
 // Fails the queued jobs, and starts no worker until another job is queued.
 function giveUp(state: State, cause: Cause, worker?: Worker): void {
   state.spawnAt = Number.POSITIVE_INFINITY;
-  failAll(state, isQueuedHere, cause, worker);
+  for (const job of state.jobs.values()) if (isQueuedHere(job)) state.settle(job, "failed", cause, worker);
 }
 
 function isQueuedHere({ state }: Job): boolean {
   return !isOnWorker(state) && !isAway(state);
-}
-
-function failAll(state: State, matches: (job: Job) => boolean, cause: Cause, worker?: Worker): void {
-  for (const job of state.jobs.values()) if (matches(job)) state.settle(job, "failed", cause, worker);
 }
 
 function onReturned(state: State, { job, isFirst, failure }: EventOf<"returned">): void {

@@ -1,7 +1,7 @@
 /** What the scheduler does as time passes. One timer serves the whole pool, so short tasks never need their own. */
 
 import { POOL_POLL_MS, STALL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../timeouts.ts";
-import { inspect, probe } from "./cancel.ts";
+import { inspect, probe, watchCondemned } from "./cancel.ts";
 import { isUnconfirmed, type Job } from "./job.ts";
 import { stop, stopIdle } from "./scale.ts";
 import type { State } from "./state.ts";
@@ -15,7 +15,7 @@ export function tick(state: State): void {
     const isSlow = worker.hasQueue && state.now - worker.since >= WORKER_POLL_MS;
     if (isSlow) recallQueued(state, worker);
     if (worker.killAt <= state.now) stop(state, worker, "kill");
-    else if (worker.phase === "condemned") inspect(state, worker);
+    else if (worker.phase === "condemned") watchCondemned(state, worker);
     else if (isSlow || worker.watched > 0) inspect(state, worker, [...worker.jobs.values().filter(isWorthInspecting)]);
   }
   stopIdle(state);

@@ -86,13 +86,4 @@ export class Worker {
   canLoad(file: string | undefined): boolean {
     return this.file === file || this.file === null;
   }
-
-  /**
-   * Whether a job can join the present ones. An isolated job that takes a slot runs alone, though it may queue behind
-   * others. Isolated jobs with `cpus: 0` share a worker only with each other.
-   */
-  canShare(isLight: boolean, isIsolated: boolean): boolean {
-    if (!isIsolated) return this.isolated === 0 || !(isLight || this.hasIdleJobs);
-    return isLight ? this.light === this.jobs.size && this.isolated === this.light : !this.hasIdleJobs;
-  }
 }

@@ -297,7 +297,9 @@ export class TaskHost {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
+    // The dispose methods of actors may still run tasks.
+    this.scheduler.clear();
+    await this.#actors.endAll().finally(() => this.scheduler.close());
   }
 
   /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */

@@ -4,7 +4,6 @@ import type { Cause, JobFailure } from "../core/events.ts";
 import type { Job } from "../core/job.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledMessage } from "../protocol/failure.ts";
-import { STUCK_WORKER_MS } from "../timeouts.ts";
 import type { Executor } from "./executor.ts";
 
 /** A warning lists at most this many task names in each group. */
@@ -33,7 +32,7 @@ export function failureFor({ call: { task, module, options } }: Job, cause: Caus
     case "noWorkers":
       return died("the pool's workers fail to start");
     case "stuck": {
-      const why = `a cancelled task blocked its thread for ${STUCK_WORKER_MS / 1000} s`;
+      const why = "a cancelled task kept running there, and the thread stopped responding";
       const advice = "Submit tasks that may have to be killed with `timeoutMs` or `signal`, and without `cpus: 0`.";
       return { kind: "died", message: `process ${pid} was killed while it ran task "${task}": ${why}. ${advice}`, pid };
     }

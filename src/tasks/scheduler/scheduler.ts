@@ -200,6 +200,12 @@ export class Scheduler {
     this.#emit({ type: "replace", rests: true });
   }
 
+  /** Cancels all tasks like `close`, but still runs later ones. */
+  clear(): void {
+    this.#unpackAll();
+    this.#emit({ type: "clear" });
+  }
+
   /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
     this.#unpackAll();
