@@ -228,7 +228,7 @@ function isIdle(worker: Worker): boolean {
   return worker.active === 0;
 }
 
-// Whether a busy worker can be sent short tasks in advance.
+// Whether a busy worker should be sent short tasks in advance. Its queue drains by half first, so they go in batches.
 function hasRoomInQueue({ active, ahead, wide }: Worker): boolean {
-  return active > 0 && active < ahead && wide === undefined;
+  return active > 0 && 2 * active <= ahead && wide === undefined;
 }
