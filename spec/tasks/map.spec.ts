@@ -129,11 +129,12 @@ describe("run", () => {
     expect(await running).toBeInstanceOf(StoreDestroyedError);
   });
 
-  test("releases the table entries of its calls at once, also if the arguments cannot be stored", async () => {
+  test("releases the table entries of its calls at once, also of those that are refused", async () => {
     await using pool = await open(1);
     await pool.run(tasks.add, 1, 2);
     await pool.run(tasks.split, "abc");
     await expect(pool.run(tasks.pidWith, new WeakMap())).rejects.toThrow(/WeakMap/);
+    await expect(pool.run(tasks.add.with({ cpus: 2 }), 1, 2)).rejects.toThrow(/needs 2 workers/);
     expect([...pool.store.objects()]).toEqual([]);
   });
 });

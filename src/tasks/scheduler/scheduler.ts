@@ -132,8 +132,11 @@ export class Scheduler {
   add(call: TaskCall, owner: number, parent?: number): void {
     const shortage = shortageOf(this.#state, call);
     if (this.#inline !== undefined) this.#addInline(call, owner, shortage, false);
-    else if (shortage !== undefined) throw shortage;
-    else this.#add(call, owner, parent);
+    else if (shortage === undefined) this.#add(call, owner, parent);
+    else {
+      this.#dropArguments(call, false);
+      throw shortage;
+    }
   }
 
   /** Like `add`, for a call that arrived in a message. In a pool without workers, only actors send those. */
@@ -470,13 +473,17 @@ export class Scheduler {
     this.#timers.set(job, startUserTimeout(fire, Math.min(ms, MAX_TIMER_MS)));
   }
 
+  #dropArguments({ args, isGuest }: TaskCall, isLeftToOwner: boolean): void {
+    if (!isGuest && !isLeftToOwner) freeArguments(this.#store, args);
+    if (args instanceof BareRef && !this.#store.closed) this.#store.internals.node.release(args.token);
+  }
+
   #settle({ job, from, cause, worker }: Extract<Effect, { type: "settle" }>): void {
-    const { task, args, results, isGuest } = job.call;
+    const { task, results } = job.call;
     for (const { slot } of results) if (this.#bySlot.get(slot) === job) this.#bySlot.delete(slot);
     const isLeft = (cause === "request" || cause === "closed") && this.#events.isLeftToOwner(job);
     // Free the arguments first, because the failure may need their space.
-    if (!isGuest && !isLeft) freeArguments(this.#store, args);
-    if (args instanceof BareRef && !this.#store.closed) this.#store.internals.node.release(args.token);
+    this.#dropArguments(job.call, isLeft);
     if (cause !== undefined && !isLeft) {
       const involved = worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
       rejectResults(this.#store, results, new Failure({ ...failureFor(job, cause, involved), task }));
