@@ -10,8 +10,8 @@ export const URGENT_BYTES = 2 ** 24;
 export const GROWTH = 1.5;
 
 // The pause after a collection or a scan is a multiple of its cost, which bounds their share of the thread's time.
-const CHEAP_COLLECTION_MS = 20;
-const EXPENSIVE_PAUSE = 10;
+const CHEAP_COLLECTION_MS = 50;
+const MAX_URGENT_PAUSE = 10;
 const MIN_LAZY_PAUSE = 50;
 const MAX_LAZY_PAUSE = 1000;
 const SCAN_PAUSE = 20;
@@ -31,15 +31,19 @@ class Pace {
     return this.#at + pause * this.#costMs;
   }
 
+  /** When the next urgent collection may start. The pause grows with the cost, so that a slow one has no cliff. */
+  get urgentAt(): number {
+    return this.after(Math.min(Math.max(1, this.#costMs / CHEAP_COLLECTION_MS), MAX_URGENT_PAUSE));
+  }
+
   run(collect: () => void): void {
     const begin = now();
     const usage = process.cpuUsage();
     collect();
     const { user, system } = process.cpuUsage(usage);
-    const cpuMs = (user + system) / 1000;
     this.#at = now();
     // On a busy machine, even a cheap collection can take long, so judge it by its processor time.
-    this.#costMs = Math.min(this.#at - begin, cpuMs < CHEAP_COLLECTION_MS ? cpuMs : Infinity);
+    this.#costMs = Math.min(this.#at - begin, (user + system) / 1000);
   }
 }
 
@@ -217,7 +221,7 @@ export class CollectableObjects {
   #collect(isUrgent: boolean): void {
     young.run(() => this.#collector.collectYoung());
     let kept = this.bytesHeld("here");
-    if (isUrgent ? this.#isUrgent(kept) && (full.isCheap || now() >= full.after(EXPENSIVE_PAUSE)) : kept > 0) {
+    if (isUrgent ? this.#isUrgent(kept) && (full.isCheap || now() >= full.urgentAt) : kept > 0) {
       full.run(() => this.#collector.collect());
       kept = this.bytesHeld("here");
     }
@@ -228,5 +232,5 @@ export class CollectableObjects {
 }
 
 function urgentDueAt(): number {
-  return Math.max(young.after(young.isCheap ? 1 : EXPENSIVE_PAUSE), full.after(full.isCheap ? 1 : 0));
+  return Math.max(young.urgentAt, full.isCheap ? full.urgentAt : -Infinity);
 }
