@@ -306,7 +306,8 @@ static void count_references(pm_client *client, uint32_t slot) {
 	const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
 	for (uint32_t i = 0; i < entry->linked; i++) {
 		uint32_t target = pm_reference_slot(client, &references[i]);
-		if (target != 0 && pm_state_of(pm_entry_at(client, target)) != PLASMID_ABSENT)
+		/* An absent target counts too, because it may be promised again in the same slot. */
+		if (target != 0)
 			pm_entry_at(client, target)->contained++;
 	}
 }

@@ -276,6 +276,18 @@ static void a_waiter_wakes_at_the_seal(void) {
 	WELL(plasmid_forget(store, token));
 }
 
+static void a_lost_object_that_returns_to_its_slot_is_still_contained(void) {
+	uint32_t token, inner_token;
+	plasmid_ref inner = promise(store, 9131, 0, &inner_token), ref = promise(store, 9130, ELSEWHERE, &token);
+	WELL(plasmid_forget(store, receive(store, ref, 30, 9, &inner, 1)));
+	WELL(plasmid_fail(store, REF(inner), PLASMID_E_LOST));
+	WELL(plasmid_forget(store, inner_token));
+	CHECK(promise(store, 9131, 0, &inner_token).slot == inner.slot);
+	WELL(plasmid_check(store));
+	WELL(plasmid_forget(store, token));
+	WELL(plasmid_forget(store, inner_token));
+}
+
 #ifndef PLASMID_DEBUG_CHECK /* that build aborts when it detects the corruption */
 /* The queue of containers that release their refs is damaged, and lacks this one. */
 static void a_copy_outside_its_queue_is_received_again(void) {
@@ -308,6 +320,7 @@ int main(void) {
 	a_small_object_needs_no_draft();
 	small_objects_arrive_together();
 	a_waiter_wakes_at_the_seal();
+	a_lost_object_that_returns_to_its_slot_is_still_contained();
 #ifndef PLASMID_DEBUG_CHECK
 	a_copy_outside_its_queue_is_received_again();
 #endif

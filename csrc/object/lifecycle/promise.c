@@ -141,6 +141,9 @@ void pm_promise_clear_bytes(pm_entry *entry) {
 
 static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	pm_entry *entry = pm_entry_at(client, slot);
+	/* If an object returns to the slot that it has just left, the refs in its containers point to it again. */
+	if (!pm_id_equal(entry->id, id))
+		entry->contained = 0;
 	for (int i = 0; i < 4; i++)
 		pm_store_relaxed(&entry->id[i], id[i]);
 	pm_promise_clear_bytes(entry);
@@ -150,7 +153,7 @@ static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	pm_store_relaxed(&entry->name_bytes, 0);
 	entry->name_capacity = 0;
 	entry->made_s = pm_unix_seconds();
-	entry->contained = entry->node = entry->pin_records = 0;
+	entry->node = entry->pin_records = 0;
 	pm_store_relaxed(&entry->evictable, PM_RETAINED);
 	entry->in_drop = 0;
 	entry->named = entry->charged = entry->marked = entry->name_pins = 0;
