@@ -31,6 +31,11 @@ const app = new AppFolder({
       announce("task", [shell.pid, Number(Buffer.from(value)), process.pid]);
       for (;;);
     });
+    export const starts = task(import.meta, "starts", async (name, isAwaited) => {
+      const sleeper = Bun.spawn(["sleep", "60"], { stdout: "ignore", stderr: "ignore" });
+      announce(name, [sleeper.pid]);
+      if (isAwaited) await sleeper.exited;
+    });
     export const runs = task(import.meta, "runs", async program => {
       const child = Bun.spawn([process.execPath, program], { stderr: "pipe" });
       return (await child.stdout.text()) + (await child.stderr.text());
@@ -50,6 +55,15 @@ const app = new AppFolder({
     pool.cancel(ref);
     pool.cancel(ref);
     ${report("await pool.get(ref).catch(error => error.name)")}`,
+  "closes.ts": `${IMPORTS}
+    import { starts } from "./tasks.ts";
+    const pool = ${OPEN};
+    const isAwaited = process.argv[2] === "awaited";
+    const ref = starts.submit("task", isAwaited);
+    if (!isAwaited) await pool.get(ref);
+    while (!existsSync("task")) await Bun.sleep(5);
+    await pool.close();
+    ${report('"closed"')}`,
   "outer.ts": `${IMPORTS}
     import { runs } from "./tasks.ts";
     await using pool = ${OPEN};
@@ -110,6 +124,18 @@ test("the subprocesses of a killed task die with it", async () => {
   go();
   expect((await running).result).toBe("TaskCancelledError");
   await until(() => !pids.some(lives));
+}, 60_000);
+
+test("closing the pool kills the subprocess of a running task, but not that of a finished one", async () => {
+  reset();
+  await app.run(["closes.ts", "awaited"]);
+  const pids = await announced("task");
+  await until(() => !pids.some(lives));
+  reset();
+  await app.run(["closes.ts"]);
+  const [sleeper] = (await announced("task")) as [number];
+  expect(lives(sleeper)).toBe(true);
+  process.kill(sleeper, "SIGKILL");
 }, 60_000);
 
 test("a busy worker and its subprocesses die with a killed host", async () => {

@@ -172,7 +172,8 @@ export class Child {
       },
       onExit: child => {
         running.delete(this);
-        killGroup(child.pid);
+        // A finished task may have left a subprocess running on purpose, so an orderly exit spares the group.
+        if (!this.#isEnding || child.exitCode !== 0) killGroup(child.pid);
         this.#startTimer?.cancel();
         onExit();
       },

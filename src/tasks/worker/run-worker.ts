@@ -41,8 +41,9 @@ export function runWorker(replay?: () => Promise<void>): void {
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
   process.on("message", receive);
-  // Exit with the host, since nothing can use this worker's results without it.
-  process.on("disconnect", () => process.exit());
+  // Exit with the host, since nothing can use this worker's results without it. The code 1 makes the host kill the
+  // subprocesses of unfinished tasks.
+  process.on("disconnect", () => process.exit(runner?.hasRunningTasks ? 1 : 0));
   ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));

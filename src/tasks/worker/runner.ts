@@ -137,6 +137,10 @@ export class Runner {
     this.#next();
   }
 
+  get hasRunningTasks(): boolean {
+    return this.#running.size > 0;
+  }
+
   cancel(job: number): void {
     this.#running.get(job)?.cancellation.abort();
   }
