@@ -1,4 +1,6 @@
 import { describe, expect, test } from "bun:test";
+import { now, useClock } from "../../src/base/clock.ts";
+import { realClock } from "../../src/base/real-clock.ts";
 import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
 import { isLong } from "../support/long.ts";
 import { until } from "../support/until.ts";
@@ -105,6 +107,9 @@ test("an idle thread releases a version that it has read, and one that it drops 
 }, 30_000);
 
 test.each([20_000, MIB])("a synchronous loop that drops refs to versions of %d bytes reuses their space", bytes => {
+  // Stop the clock after any earlier pause, so that the pauses between collections don't depend on the machine's load.
+  const time = now() + 1000;
+  using _clock = useClock({ ...realClock, now: () => time });
   const store = freshStore({ capacity: "256MiB" });
   const value = new Uint8Array(bytes);
   for (let written = 0; written < 200 * MIB; written += bytes) store.put(value, VERSION);
