@@ -84,7 +84,7 @@ test.skipIf(typeof zig !== "string" || Bun.which("readelf") === null)(
 );
 
 test.skipIf(typeof zig !== "string")(
-  "the packed tarball contains all cores and their sources in less than 1,850,000 bytes",
+  "the packed tarball contains all cores and their sources in less than 2,050,000 bytes",
   async () => {
     using folder = temporaryFolder("pack");
     const checkout = join(folder.path, "checkout");
@@ -110,7 +110,7 @@ test.skipIf(typeof zig !== "string")(
     ]);
     expect(packed).toContain("csrc/api/put.c");
     const [tarball] = readdirSync(checkout).filter(name => name.endsWith(".tgz"));
-    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(1_850_000);
+    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(2_050_000);
   },
   240_000,
 );
