@@ -99,7 +99,10 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [OTHERS, "from another process", "until another process", "a Worker blocks", "the creator of an awaited draft"],
     [OTHERS, "the death of a producer", "a pending get keeps a process alive"],
   ],
-  "spec/tasks/actor-lifecycle.spec.ts": [[OTHERS, "a server", "a blocked process"]],
+  "spec/tasks/actor-lifecycle.spec.ts": [
+    [OTHERS, "a server", "a blocked process"],
+    ["the actor shares the application's pool, which is already closed", "runs those of a dispose method"],
+  ],
   "spec/tasks/actors.spec.ts": [
     [
       OTHERS,
