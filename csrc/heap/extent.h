@@ -7,6 +7,7 @@
 #include "base/failpoint.h"
 #include "heap/heap.h"
 #include "base/unwind.h"
+#include "platform/prefetch.h"
 
 /* Indexes of a node's links; base/heap_records.h has the table of their meanings. */
 enum {
@@ -100,6 +101,7 @@ static inline uint32_t slot_acquire(pm_heap *heap, pm_extent *nodes) {
 	if (slot) {
 		PM_VERIFY(nodes[valid_node(heap, slot)].link[KIND] == IS_SLOT);
 		heap->node_free = nodes[slot].link[NEXT];
+		pm_prefetch_write(&nodes[heap->node_free]); /* garbage collections free slots in bulk, so they are cold */
 		return slot;
 	}
 	PM_VERIFY(heap->node_high < heap->node_reserved);

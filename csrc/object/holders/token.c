@@ -215,6 +215,27 @@ static void prefetch_end(const pm_client *client, uint32_t token) {
 		prefetch_drop(client, at->slot);
 }
 
+/* Prefetches for the first tokens to drain. Returns the token after them, or 0. */
+static uint32_t prefetch_first(const pm_client *client) {
+	uint32_t token = client->tokens.draining;
+	for (uint32_t i = 0; i < DRAIN_AHEAD && token != 0; i++, token = pm_token_at(client, token)->next)
+		prefetch_end(client, token);
+	return token;
+}
+
+/* Prefetches the heap node of the object a few tokens after `token`, in case that object is removed. Its entry has been
+ * prefetched by now. */
+static void prefetch_node(const pm_client *client, uint32_t token) {
+	for (uint32_t i = 0; i < DRAIN_AHEAD / 2 && token != 0; i++)
+		token = pm_token_at(client, token)->next;
+	if (token == 0)
+		return;
+	const pm_token *at = pm_token_at(client, token);
+	/* This reads the segment, which may be gone if the token has ended or the client was refused. */
+	if (at->kind == PM_TOKEN_HANDLE && at->slot != 0 && pm_load(&client->refused) == 0)
+		pm_prefetch_write(&client->nodes[pm_entry_at(client, at->slot)->node]);
+}
+
 /* Takes all released tokens off their stack and returns them as a list in release order. That way, the object released
  * first becomes the least recently used. */
 static uint32_t take_released(pm_client *client) {
@@ -240,21 +261,20 @@ static uint32_t end_released(pm_client *client, uint32_t token) {
 }
 
 uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
-	uint32_t done = 0, ahead = client->tokens.draining;
-	for (uint32_t i = 0; i < DRAIN_AHEAD && ahead != 0; i++, ahead = pm_token_at(client, ahead)->next)
-		prefetch_end(client, ahead);
+	uint32_t done = 0, ahead = prefetch_first(client);
 	while (done < budget) {
 		if (client->tokens.draining == 0) {
 			if (pm_load_relaxed(&client->tokens.released) == 0)
 				break;
 			pm_store_relaxed(&client->tokens.draining, take_released(client));
-			ahead = client->tokens.draining;
+			ahead = prefetch_first(client);
 		}
 		if (ahead != 0) {
 			prefetch_end(client, ahead);
 			ahead = pm_token_at(client, ahead)->next;
 		}
 		uint32_t token = client->tokens.draining;
+		prefetch_node(client, token);
 		pm_store_relaxed(&client->tokens.draining, pm_token_at(client, token)->next);
 		done += end_released(client, token);
 	}

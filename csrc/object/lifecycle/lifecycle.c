@@ -19,6 +19,9 @@
 #include "segment/view_mapping.h"
 #include "segment/waiters.h"
 
+/* Freeing a smaller object that still has views is not reported as a collectable change. A loop of such objects makes the
+ * engine collect their views often enough, and more collections would only slow it down. */
+#define NOTED_FREED_GRANULES ((256u << 10) / PM_GRANULE)
 /* Number of refs released immediately when the object that contains them is removed; later calls release the rest. */
 #define CHILDREN_AT_ONCE 64u
 
@@ -126,7 +129,7 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
 	if (entry->node != 0 && (!leased || oversize) && !entry->in_drop)
 		release_extent(client, entry);
-	if (leased && state == PLASMID_FREED)
+	if (leased && state == PLASMID_FREED && entry->granules >= NOTED_FREED_GRANULES)
 		pm_collectable_note(client, entry);
 	if (oversize && !leased) {
 		pm_disk_location_clear(client, slot);

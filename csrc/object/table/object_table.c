@@ -4,6 +4,7 @@
 
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"
+#include "platform/prefetch.h"
 
 /* Takes a never-used slot. No integrity check covers such slots, so it is reinitialized in case a bit has flipped. */
 static uint32_t take_unused(pm_client *client) {
@@ -20,6 +21,13 @@ static uint32_t take_unused(pm_client *client) {
 	return slot;
 }
 
+/* Garbage collections free slots in bulk, so the next one is rarely in the CPU's caches. `slot` need not be valid. */
+static void prefetch_slot(const pm_client *client, uint32_t slot) {
+	pm_prefetch_write(&pm_entry_at(client, slot)->word);
+	pm_prefetch_write(&pm_entry_at(client, slot)->free_next);
+	pm_prefetch_write(pm_handles_at(client, slot));
+}
+
 uint32_t pm_slot_allocate(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t slot = super->free_slot;
@@ -33,6 +41,7 @@ uint32_t pm_slot_allocate(pm_client *client) {
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)) + 1, 0, PLASMID_ABSENT));
 	pm_fence_release();
 	super->objects++;
+	prefetch_slot(client, super->free_slot);
 	return slot;
 }
 
