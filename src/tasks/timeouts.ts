@@ -118,7 +118,7 @@ export const ACTOR_MESSAGE_POLL_MS = 2;
 /** How often a worker checks whether to collect garbage to release dropped actor proxies. */
 export const PROXY_POLL_MS = 1000;
 
-/** Delay before `getOrCreate` looks again for an actor that another caller is creating. */
+/** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };
 
 /** How long `getOrCreate` retries a name that is taken although no actor is found. Longer than stopping an actor. */

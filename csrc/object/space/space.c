@@ -356,7 +356,7 @@ static int32_t enforce_quota(pm_client *client, uint32_t granules, bool *locked)
 	return 0;
 }
 
-/* Gives up a new extent that overlaps a hole, and looks for one that doesn't. Small objects fill the hole instead, so
+/* Frees a new extent that overlaps a hole, and searches for one that doesn't. Small objects fill the hole instead, so
  * that only one of them per chunk comes here, and so do puts that must leave space for a waiter. `refused` is set if the
  * hole cannot be filled. */
 static __attribute__((noinline, cold)) uint32_t avoid_holes(pm_client *client, uint32_t node, uint32_t granules,

@@ -22,7 +22,7 @@ interface OtherRequest extends RequestRefs {
   readonly message: FromClient;
 }
 
-/** A request to a host that somebody waits for: a call of a task or an actor, or a question. */
+/** A request that expects a reply from the host: a task call, an actor call or a query. */
 export type Request = TaskRequest | OtherRequest;
 
 /** The store in which a request was made. Its pool may have switched to a recreated one since. */
