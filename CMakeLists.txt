@@ -83,7 +83,7 @@ endfunction()
 
 # These single-step a process with ptrace.
 set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
-    lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call)
+    lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock)
 foreach(source IN LISTS test_sources)
   get_filename_component(name ${source} NAME_WE)
   if(name IN_LIST stepped)
@@ -106,6 +106,7 @@ target_link_options(test_any_call_to_the_disk_may_fail PRIVATE ${injected})
 target_link_options(test_a_get_without_a_free_mapping_is_a_copy PRIVATE ${injected})
 target_link_options(test_an_interrupted_reservation_continues PRIVATE -Wl,--wrap=fallocate)
 target_link_options(test_free_pages_return_to_the_system PRIVATE -Wl,--wrap=fallocate)
+target_link_options(test_a_store_may_have_terabytes PRIVATE -Wl,--wrap=pm_file_reserve -Wl,--wrap=pm_bulk_reserve -Wl,--wrap=pm_file_space)
 target_link_options(test_a_structure_on_its_way_to_disk_may_change PRIVATE -Wl,--wrap=pwrite)
 # This one loads the library at run time, as Bun does.
 add_dependencies(test_fault_handler_allocates_nothing plasmid)
@@ -113,6 +114,9 @@ target_compile_definitions(test_fault_handler_allocates_nothing PRIVATE PLASMID_
 target_link_libraries(test_fault_handler_allocates_nothing PRIVATE ${CMAKE_DL_LIBS})
 # Makes each fuzzer case reproducible from its seed.
 target_link_options(test_fuzz_segments PRIVATE -Wl,--wrap=pm_random)
+
+target_link_options(test_the_lock_is_taken_in_turn PRIVATE -Wl,--wrap=pm_futex_wait)
+target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 
 # It counts the steps of each critical section.
 target_link_options(test_many_refs_leave_the_lock_free PRIVATE -Wl,--wrap=pm_handle_add -Wl,--wrap=pm_handle_drop -Wl,--wrap=pm_lock_release
@@ -134,6 +138,11 @@ foreach(name a_write_through_a_view_stays_private a_draft_view_keeps_its_bytes)
   target_link_options(test_${name}_64k PRIVATE ${paged})
 endforeach()
 
+# Runs for PLASMID_SOAK_SECONDS, 10 by default.
+add_core_test(a_long_life_leaks_nothing soak_tests spec/soak/a_long_life_leaks_nothing.c)
+target_include_directories(test_a_long_life_leaks_nothing PRIVATE spec/csrc)
+set_tests_properties(a_long_life_leaks_nothing PROPERTIES TIMEOUT 900)
+
 # Benchmarks and single-stepping use the release build, because that is what ships.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # The stepper must fail on a core with two steps in the wrong order. This copy of create.c, the only user of PM_ORDERED, takes the place of
@@ -145,11 +154,6 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_target_properties(test_planted_bug PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
   add_test(NAME a_planted_bug_is_found COMMAND test_planted_bug "seal")
   set_tests_properties(a_planted_bug_is_found PROPERTIES LABELS stepper_tests WILL_FAIL TRUE TIMEOUT 300)
-
-  # Runs for PLASMID_SOAK_SECONDS, 10 by default.
-  add_core_test(a_long_life_leaks_nothing soak_tests spec/soak/a_long_life_leaks_nothing.c)
-  target_include_directories(test_a_long_life_leaks_nothing PRIVATE spec/csrc)
-  set_tests_properties(a_long_life_leaks_nothing PROPERTIES TIMEOUT 900)
 
   # The programs and libraries that `bun perf` needs.
   add_custom_target(perf_tools)

@@ -8,9 +8,9 @@ import { temporaryFolder } from "./support/program.ts";
 const RELACY = "/usr/include/relacy/relacy.hpp";
 const compiler = Bun.which("c++") ?? Bun.which("g++") ?? Bun.which("clang++");
 
-/** Returns the sorted names of the models in docs/reliability.md. */
+/** Returns the sorted names of the models in docs/internals/failure-handling.md. */
 function documented(): string[] {
-  const text = readFileSync(join(root, "docs", "reliability.md"), "utf8");
+  const text = readFileSync(join(root, "docs/internals/failure-handling.md"), "utf8");
   const section = text.split("\n## ").find(part => part.startsWith("Memory order"));
   return [...(section ?? "").matchAll(/\| `(\w+)` \|$/gm)].map(([, name]) => name!).sort();
 }

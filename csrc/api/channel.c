@@ -19,14 +19,22 @@ static void await_change(plasmid_store *store, const pm_channel *channel) {
 		pm_watch_owners(store->client);
 }
 
-PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t sends) {
+/* Rounds a duration up to whole milliseconds. Treats a negative one or NaN as 0. */
+static uint64_t whole_ms(double ms) {
+	if (!(ms > 0))
+		return 0;
+	uint64_t whole = (uint64_t)(ms < 0x1p53 ? ms : 0x1p53);
+	return whole + ((double)whole < ms);
+}
+
+PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t role) {
 	pm_channel channel;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = pm_channel_of(store, structure, &channel);
 	if (r == 0)
-		r = pm_channel_join(store, &channel, sends != 0);
+		r = pm_channel_join(store, &channel, role);
 	pm_exit_call(store);
 	return r;
 }
@@ -58,9 +66,11 @@ enum may_send {
 
 /* Fills *channel and checks whether it has room. Returns an enum may_send, PLASMID_CHANNEL_ENDED or an error. On YES,
  * lowers *count to the number of messages that fit. */
-static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, pm_channel *channel,
-                        uint32_t *count) {
+static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint64_t delay_ms,
+                        pm_channel *channel, uint32_t *count) {
 	int32_t r = pm_channel_of(store, structure, channel);
+	if (r == 0 && delay_ms != 0 && channel->fans_out)
+		r = pm_fail(PLASMID_E_INVALID, "a fan-out channel cannot delay messages");
 	if (r == 0)
 		r = pm_channel_space(store, channel, sender);
 	if (r <= 0 || r == PLASMID_CHANNEL_ENDED)
@@ -111,24 +121,24 @@ static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t max) {
 
 /* Stores up to *count small messages, starting at *at, in one object, sends them, and advances *at past them.
  * Returns YES with the number sent in *count, or another result of may_send. */
-static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t *at, uint32_t *count,
-                          bool *locked) {
+static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sender, uint64_t delay_ms, uint32_t *at,
+                          uint32_t *count, bool *locked) {
 	pm_client *client = store->client;
 	pm_channel channel;
 	uint32_t slot, node;
-	int32_t r = may_send(store, structure, sender, &channel, count);
+	int32_t r = may_send(store, structure, sender, delay_ms, &channel, count);
 	if (r != YES)
 		return r;
 	const bundle all = bundle_at(store, *at, *count);
 	const uint32_t bytes = all.to - all.from;
 	const plasmid_item item = {.inband_bytes = bytes};
-	const pm_object_layout layout = {.bytes = bytes, .granules = pm_inband_granules(bytes), .align = 1};
+	const pm_object_layout layout = {.bytes = bytes, .granules = pm_inband_granules(client, bytes), .align = 1};
 	*count = all.count;
 	r = pm_space_take(client, layout.granules, layout.align, &slot, &node, locked);
 	if (r != 0)
 		return r;
 	/* Check for room again, because pm_space_take may have released the lock. */
-	r = may_send(store, structure, sender, &channel, count);
+	r = may_send(store, structure, sender, delay_ms, &channel, count);
 	if (r != YES) {
 		pm_space_return(client, slot, node);
 		return r;
@@ -138,7 +148,7 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 	for (uint32_t i = 0; i < *count; i++) {
 		const uint32_t start = *at + (uint32_t)sizeof(plasmid_message), end = end_of(store, *at);
 		const pm_message_part part = {.offset = start - all.from, .bytes = end - start};
-		pm_channel_send(&channel, sender, slot, all.count == 1 ? PM_WHOLE_OBJECT : part);
+		pm_channel_send(&channel, sender, slot, all.count == 1 ? PM_WHOLE_OBJECT : part, delay_ms);
 		*at = (uint32_t)pm_align(end, 8);
 	}
 	if (all.count == 1)
@@ -148,6 +158,11 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 
 PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                          uint32_t count) {
+	return plasmid_channel_send_after(store, structure, sender, at, count, 0);
+}
+
+PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
+                                               uint32_t count, double delay_ms) {
 	uint32_t sent = 0, max = UINT32_MAX;
 	bool locked = true;
 	int32_t r = pm_enter_call(store);
@@ -156,7 +171,7 @@ PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structur
 	for (r = YES; r == YES && sent < count;) {
 		uint32_t some = count - sent < max ? count - sent : max;
 		r = end_of(store, at) != 0
-		        ? send_small(store, structure, sender, &at, &some, &locked)
+		        ? send_small(store, structure, sender, whole_ms(delay_ms), &at, &some, &locked)
 		        : pm_fail(PLASMID_E_INVALID, "message %u is outside of the exchange, or too large", sent);
 		if (r == YES) {
 			sent += some;
@@ -179,6 +194,12 @@ PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structur
 
 PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
                                                 uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
+	return plasmid_channel_send_object_after(store, structure, sender, slot, a, b, c, d, 0);
+}
+
+PLASMID_API int32_t plasmid_channel_send_object_after(plasmid_store *store, uint32_t structure, uint32_t sender,
+                                                      uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                                      double delay_ms) {
 	const uint32_t id[4] = {a, b, c, d};
 	pm_channel channel;
 	uint32_t message, count = 1;
@@ -187,9 +208,9 @@ PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t s
 		return r;
 	r = pm_locate_sealed(store->client, slot, id, &message);
 	if (r == 0)
-		r = may_send(store, structure, sender, &channel, &count);
+		r = may_send(store, structure, sender, whole_ms(delay_ms), &channel, &count);
 	if (r == YES)
-		pm_channel_send(&channel, sender, message, PM_WHOLE_OBJECT);
+		pm_channel_send(&channel, sender, message, PM_WHOLE_OBJECT, whole_ms(delay_ms));
 	else if (r == FULL && sender != 0)
 		await_change(store, &channel);
 	pm_exit_call(store);
@@ -221,7 +242,50 @@ PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t struct
 		return r;
 	r = pm_channel_of(store, structure, &channel);
 	if (r == 0)
-		r = pm_channel_settle(store, &channel, receiver, row, again != 0);
+		r = pm_channel_settle(store, &channel, receiver, row, again != 0, 0);
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_retry_after(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double delay_ms) {
+	pm_channel channel;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0)
+		r = pm_channel_settle(store, &channel, receiver, row, true, whole_ms(delay_ms));
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double ms) {
+	pm_channel channel;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0)
+		r = pm_channel_renew(store, &channel, receiver, row, whole_ms(ms));
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                           uint32_t target) {
+	pm_channel channel, other;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0 && target != 0)
+		r = pm_channel_of(store, target, &other);
+	if (r == 0 && target != 0 && (other.fans_out || other.slot == channel.slot))
+		r = pm_fail(PLASMID_E_INVALID, "the target of a rejected message must be another queue");
+	if (r == 0)
+		r = pm_channel_reject(store, &channel, receiver, row, target != 0 ? &other : NULL);
 	pm_exit_call(store);
 	return r;
 }

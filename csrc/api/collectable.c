@@ -7,14 +7,14 @@
 
 PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store) {
 	int32_t r = pm_usable(store);
-	return r != 0 ? r : (int32_t)(pm_load(&pm_annex_of(store->client)->collectable_changes) & INT32_MAX);
+	return r != 0 ? r : (int32_t)(pm_load(&store->client->super->collectable_changes) & INT32_MAX);
 }
 
 PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t own) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	uint64_t kib = pm_collectable_granules(store->client, own != 0) * PM_GRANULE >> 10;
+	uint64_t kib = pm_to_bytes(store->client, pm_collectable_granules(store->client, own != 0)) >> 10;
 	return kib < INT32_MAX ? (int32_t)kib : INT32_MAX;
 }
 
@@ -26,7 +26,7 @@ static int32_t fits_resident(plasmid_store *store, uint64_t bytes) {
 		return r;
 	uint32_t page = client->plan.page;
 	r = bytes <= pm_capacity(client) &&
-	    pm_free_pages_find(client, (uint32_t)(pm_align(bytes, page) / PM_GRANULE), page / PM_GRANULE, &start) != 0;
+	    pm_free_pages_find(client, pm_to_granules(client, pm_align(bytes, page)), pm_page_granules(client), &start) != 0;
 	pm_exit_call(store);
 	return r;
 }

@@ -22,6 +22,15 @@
 #define COPY_LOCKED_BYTES 4096u /* up to this size, copying under the lock is cheaper than unlocking for it */
 #define FULFILLED_PER_LOCK 64u
 
+/* Prefaults the written pages of a draft that the caller will fill, in the mapping that the caller gets. */
+static void map_for_caller(pm_client *client, const pm_token *at, pm_destination *destination) {
+	destination->to = pm_mapping_payload(client, at->slot, at->count);
+	if (at->count != PM_MAPPING_FIXED)
+		pm_map_present(destination->to, destination->cold);
+	else if (!pm_seems_mapped_for_write(client, destination->at, destination->cold))
+		pm_map_for_write(client, destination->at, destination->cold);
+}
+
 /* Copies the item's in-band bytes and buffers into the draft. A buffer without a source address is left for the caller
  * to fill; *view is set to the first such buffer. Aborts the draft on failure. */
 static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item, uint8_t **view) {
@@ -30,11 +39,8 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 		pm_create_write_references(client, at->slot, item);
 	if (!pm_oversize(client, pm_entry_at(client, at->slot))) {
 		pm_destination destination = pm_destination_of(client, at->slot);
-		pm_destination_map(client, &destination);
-		if (at->viewed != 0) {
-			destination.to = pm_mapping_payload(client, at->slot, at->count);
-			pm_map_present(destination.to, destination.cold);
-		}
+		if (at->buffered)
+			map_for_caller(client, at, &destination);
 		if ((item->flags & PLASMID_ITEM_RAW) != 0)
 			pm_object_write_table(item, *view = destination.to);
 		else
@@ -60,7 +66,7 @@ static int32_t create(plasmid_store *store, plasmid_item *item) {
 	bool locked = true;
 	uint32_t slot;
 	bool promised = (item->flags & PLASMID_ITEM_REMOTE) != 0;
-	int32_t r = pm_object_layout_of(item, client->plan.page, &layout);
+	int32_t r = pm_object_layout_of(client, item, &layout);
 	if (r == 0)
 		r = pm_enter_call(store);
 	if (r != 0)
@@ -254,7 +260,7 @@ static int32_t fulfil(pm_client *client, const plasmid_ref *ref, const uint8_t *
 	const pm_name_claim nameless = {0};
 	pm_object_layout layout;
 	uint32_t found;
-	int32_t r = pm_object_layout_of(&item, client->plan.page, &layout);
+	int32_t r = pm_object_layout_of(client, &item, &layout);
 	if (r == 0)
 		r = pm_create_promised(client, &item, &layout, 0, &found, locked);
 	if (r != 0)

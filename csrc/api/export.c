@@ -70,7 +70,7 @@ static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin
 /* Returns true if the object has a pin from plasmid_pin, or a shared export pin whose process is still running. These
  * are the pins that pm_unpin removes first. A name's pin and the pins of single exported refs do not count. */
 static bool has_plain_pin(const pm_client *client, uint32_t target) {
-	return pm_entry_at(client, target)->pins != 0 || pm_pin_shared(client, target, false) != 0 ||
+	return pm_entry_plain_pins(pm_entry_at(client, target)) != 0 || pm_pin_shared(client, target, false) != 0 ||
 	       pm_pin_shared(client, target, true) != 0;
 }
 
@@ -115,11 +115,27 @@ PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t 
 	if (r != 0)
 		return r;
 	r = pm_locate_retainable(client, slot, id, &found);
-	if (r == 0 && !pm_entry_pinned(pm_entry_at(client, found)))
+	if (r == 0 && !pm_entry_pinned_locally(pm_entry_at(client, found)))
 		r = pm_fail(PLASMID_E_NOT_PINNED, "the object has no pin");
 	if (r == 0) {
 		pm_unpin(client, found);
 		pm_update_retention(client, found);
+	}
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_export_time(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                        uint32_t d) {
+	const uint32_t id[4] = {a, b, c, d};
+	uint32_t found;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_locate_retainable(store->client, slot, id, &found);
+	if (r == 0) {
+		uint64_t ms = pm_pins_last_ms(store->client, found);
+		r = ms < INT32_MAX ? (int32_t)ms : INT32_MAX;
 	}
 	pm_exit_call(store);
 	return r;

@@ -7,14 +7,12 @@
 
 #define MAP_STEP 512u /* slots scanned per call, which bounds the time under the lock */
 
-/* Adds an extent's bytes to each part of the heap map that it overlaps. Each part covers `size` granules, except the
+/* Adds the bytes [at, end) to each part of the heap map that they overlap. Each part covers `size` bytes, except the
  * last. */
-static void add_extent(const pm_extent *extent, uint32_t size, bool is_evictable, plasmid_heap_part *parts) {
-	uint64_t at = extent->start, end = at + extent->size;
+static void add_range(uint64_t at, uint64_t end, uint64_t size, bool is_evictable, plasmid_heap_part *parts) {
 	while (at < end) {
 		uint64_t part = at / size, part_end = (part + 1) * size;
-		uint64_t bytes = ((end < part_end ? end : part_end) - at) * PM_GRANULE;
-		*(is_evictable ? &parts[part].cache : &parts[part].kept) += bytes;
+		*(is_evictable ? &parts[part].cache : &parts[part].kept) += (end < part_end ? end : part_end) - at;
 		at = part_end;
 	}
 }
@@ -28,7 +26,8 @@ PLASMID_API int32_t plasmid_heap_map(plasmid_store *store, uint32_t cursor, plas
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	uint32_t size = (uint32_t)(((uint64_t)granules + count - 1) / count), used = pm_slots_used(client);
+	uint64_t size = pm_align((pm_to_bytes(client, granules) + count - 1) / count, PM_ALIGNMENT);
+	uint32_t used = pm_slots_used(client);
 	uint32_t slot = cursor == 0 ? 1 : cursor;
 	for (uint32_t steps = 0; slot <= used && steps < MAP_STEP; slot++, steps++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
@@ -36,7 +35,8 @@ PLASMID_API int32_t plasmid_heap_map(plasmid_store *store, uint32_t cursor, plas
 			continue;
 		const pm_extent *extent = &client->nodes[pm_own_node(client, slot, entry->node)];
 		PM_VERIFY((uint64_t)extent->start + extent->size <= granules);
-		add_extent(extent, size, pm_evictable(entry), parts);
+		add_range(pm_to_bytes(client, extent->start), pm_to_bytes(client, extent->start + extent->size), size,
+		          pm_evictable(entry), parts);
 	}
 	*next = slot <= used ? slot : 0;
 	pm_exit_call(store);

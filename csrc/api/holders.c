@@ -32,7 +32,7 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 	uint32_t state = pm_state_of(entry);
 	if (entry->node == 0 || !pm_slot_is_object(pm_load(&entry->word)))
 		return;
-	uint64_t bytes = (uint64_t)client->nodes[pm_own_node(client, slot, entry->node)].size * PM_GRANULE;
+	uint64_t bytes = pm_to_bytes(client, client->nodes[pm_own_node(client, slot, entry->node)].size);
 	/* Count pins only for sealed objects: a freed object keeps its pin count, but its pins no longer retain it. */
 	if (pm_entry_pinned(entry) && pm_state_sealed(state))
 		add(&rows[0].leased, entry, bytes);
@@ -56,10 +56,10 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 static void assign_rows(const pm_client *client, plasmid_holder_row *rows) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
-		uint32_t pid = pm_load(&record->state) == PM_CLIENT_FREE ? 0 : pm_load_relaxed(&record->pid);
+		const plasmid_process process = pm_process_of(client, pm_load(&record->state) == PM_CLIENT_FREE ? NULL : record);
 		uint32_t epoch = pm_load_relaxed(&record->epoch);
-		if (rows[i + 1].pid != pid || rows[i + 1].epoch != epoch)
-			rows[i + 1] = (plasmid_holder_row){.pid = pid, .epoch = epoch};
+		if (rows[i + 1].pid != process.pid || rows[i + 1].epoch != epoch)
+			rows[i + 1] = (plasmid_holder_row){.pid = process.pid, .pid_namespace = process.pid_namespace, .epoch = epoch};
 	}
 }
 
@@ -100,9 +100,10 @@ typedef struct hold_list {
 	uint32_t count, limit;
 } hold_list;
 
-static void list_hold(hold_list *list, uint32_t pid, uint32_t kind, uint32_t times) {
+static void list_hold(hold_list *list, plasmid_process holder, uint32_t kind, uint32_t times) {
 	if (times > 0 && list->count < list->limit)
-		list->rows[list->count++] = (plasmid_hold_row){.pid = pid, .kind = kind, .count = times};
+		list->rows[list->count++] =
+				(plasmid_hold_row){.pid = holder.pid, .pid_namespace = holder.pid_namespace, .kind = kind, .count = times};
 }
 
 /* Adds a row for each client whose bit is set in `bits`. The row of this process gets the count `own`. All other rows
@@ -112,8 +113,12 @@ static void list_bits(const pm_client *client, uint64_t bits, uint32_t word, uin
 	for (; bits != 0; bits &= bits - 1) {
 		uint32_t record = word * 64 + (uint32_t)__builtin_ctzll(bits);
 		PM_VERIFY(record < client->plan.max_clients);
-		list_hold(list, client->records[record].pid, kind, record == client->slot ? own : 1);
+		list_hold(list, pm_process_of(client, &client->records[record]), kind, record == client->slot ? own : 1);
 	}
+}
+
+static bool is_pin_of(const plasmid_hold_row *row, plasmid_process owner) {
+	return row->kind == PLASMID_HOLD_PIN && row->pid == owner.pid && row->pid_namespace == owner.pid_namespace;
 }
 
 /* Lists the object's pin records, counted per owner. */
@@ -121,17 +126,19 @@ static void list_pins(const pm_client *client, const pm_entry *entry, hold_list 
 	uint32_t count = 0;
 	for (uint32_t slot = entry->pin_records; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
 		uint64_t word = pm_load(&pm_entry_linked(client, slot)->word);
-		uint32_t pid = pm_word_creator(word) == 0 ? 0 : pm_creator_of(client, word)->pid, at = 0;
+		const plasmid_process owner =
+				pm_process_of(client, pm_word_creator(word) == 0 ? NULL : pm_creator_of(client, word));
+		uint32_t at = 0;
 		PM_VERIFY(count++ < client->super->pin_records);
 		/* A weak pin (one whose process has exited) gets its own row, because it can be released at any time. */
 		if (pm_pin_is_weak(pm_entry_at(client, slot)))
 			at = list->count;
-		while (at < list->count && (list->rows[at].pid != pid || list->rows[at].kind != PLASMID_HOLD_PIN))
+		while (at < list->count && !is_pin_of(&list->rows[at], owner))
 			at++;
 		if (at < list->count)
 			list->rows[at].count++;
 		else
-			list_hold(list, pid, PLASMID_HOLD_PIN, 1);
+			list_hold(list, owner, PLASMID_HOLD_PIN, 1);
 	}
 }
 
@@ -148,16 +155,16 @@ PLASMID_API int32_t plasmid_holders_of(plasmid_store *store, uint32_t slot, uint
 		const pm_entry *entry = pm_entry_at(client, found);
 		uint32_t state = pm_state_of(entry), creator = pm_word_creator(pm_load(&entry->word));
 		if (state == PLASMID_CREATED && creator != 0)
-			list_hold(&list, pm_creator_of(client, pm_load(&entry->word))->pid, PLASMID_HOLD_DRAFT, 1);
+			list_hold(&list, pm_process_of(client, pm_creator_of(client, pm_load(&entry->word))), PLASMID_HOLD_DRAFT, 1);
 		for (uint32_t i = 0; i < client->plan.holder_words; i++) {
 			list_bits(client, lease_bits(client, found, i), i, PLASMID_HOLD_LEASE, client->held.leases[found], &list);
 			list_bits(client, pm_handles_at(client, found)[i], i, PLASMID_HOLD_HANDLE, client->held.handles[found], &list);
 		}
-		list_hold(&list, 0, PLASMID_HOLD_PIN,
-		          pm_entry_retainable(entry) ? entry->pins + pm_entry_pinned_by_name(entry) : 0);
+		list_hold(&list, (plasmid_process){0}, PLASMID_HOLD_PIN,
+		          pm_entry_retainable(entry) ? pm_entry_inline_pins(entry) : 0);
 		if (pm_entry_retainable(entry))
 			list_pins(client, entry, &list);
-		list_hold(&list, 0, PLASMID_HOLD_CONTAINMENT, pm_entry_retainable(entry) ? entry->contained : 0);
+		list_hold(&list, (plasmid_process){0}, PLASMID_HOLD_CONTAINMENT, pm_entry_retainable(entry) ? entry->contained : 0);
 	}
 	pm_exit_call(store);
 	return found != 0 ? (int32_t)list.count : r;

@@ -27,7 +27,10 @@
 #include "api/store.h"
 #include "segment/write_fault.h"
 
-#define LIST_STEP 512u /* table slots scanned each time the lock is taken */
+#define LIST_STEP 512u         /* table slots scanned each time the lock is taken */
+#define CHECKED_AT_ONCE 16384u /* a check of this many slots takes a few milliseconds */
+#define CHECK_ATTEMPTS 4u
+#define CHECK_STEP 2048u /* slots checked per critical section */
 
 static uint64_t metadata_bytes(const pm_client *client) {
 	const pm_superblock *super = client->super;
@@ -77,9 +80,9 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	pm_held_objects(client, &leases, &handles);
 	*stats = (plasmid_stats){
 			.capacity = pm_capacity(client),
-			.committed = (uint64_t)(super->committed - pm_hole_granules(client, 0, super->committed)) * PM_GRANULE,
-			.used = (uint64_t)super->heap.used * PM_GRANULE,
-			.largest = (uint64_t)largest(client) * PM_GRANULE,
+			.committed = pm_to_bytes(client, super->committed - pm_hole_granules(client, 0, super->committed)),
+			.used = pm_to_bytes(client, super->heap.used),
+			.largest = pm_to_bytes(client, largest(client)),
 			.metadata = metadata_bytes(client),
 			.file = pm_file_length(client),
 			.sealed_total = super->sealed_total - pm_slots_preallocated(client),
@@ -88,8 +91,8 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.recovered_total = super->recovered,
 			.reaped_total = super->reaped,
 			.quarantined_total = super->quarantined,
-			.quota = (uint64_t)client->quota * PM_GRANULE,
-			.charged = (uint64_t)pm_charged(&client->records[client->slot]) * PM_GRANULE,
+			.quota = pm_to_bytes(client, client->quota),
+			.charged = pm_to_bytes(client, pm_charged(&client->records[client->slot])),
 			.objects = super->objects - super->pin_records - pm_slots_preallocated(client),
 			.evictable = super->evictable,
 			.max_objects = pm_max_objects(client),
@@ -111,23 +114,27 @@ void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t creator = pm_word_creator(pm_load(&entry->word));
 	memset(row, 0, offsetof(plasmid_object_row, name));
+	row->creator_namespace = 0;
 	pm_ref_of(client, slot, &row->ref);
 	row->state = pm_state_of(entry);
 	row->bytes = entry->bytes;
-	row->extent =
-			entry->node != 0 ? (uint64_t)client->nodes[pm_own_node(client, slot, entry->node)].size * PM_GRANULE : 0;
+	row->extent = entry->node != 0 ? pm_to_bytes(client, client->nodes[pm_own_node(client, slot, entry->node)].size) : 0;
 	row->made_ms = (uint64_t)entry->made_s * 1000u;
 	row->pins = pm_pins_of(client, slot);
 	row->contained = entry->contained;
 	row->references = entry->references;
 	row->leases = pm_lease_clients(client, slot);
 	row->handles = pm_handle_clients(client, slot);
-	if (creator != 0 && pm_load(&pm_creator_of(client, pm_load(&entry->word))->epoch) == entry->creator_epoch)
-		row->creator = pm_creator_of(client, pm_load(&entry->word))->pid;
+	if (creator != 0 && pm_load(&pm_creator_of(client, pm_load(&entry->word))->epoch) == entry->creator_epoch) {
+		const plasmid_process process = pm_process_of(client, pm_creator_of(client, pm_load(&entry->word)));
+		row->creator = process.pid;
+		row->creator_namespace = process.pid_namespace;
+	}
 	row->mine = (client->held.leases[slot] > 0 && row->state != PLASMID_CREATED ? PLASMID_MINE_LEASED : 0) |
 	            (pm_load_relaxed(&client->held.handles[slot]) > 0 ? PLASMID_MINE_HANDLED : 0) |
 	            (creator == client->slot + 1 && entry->creator_epoch == client->epoch ? PLASMID_MINE_MADE : 0) |
-	            (entry->pins > 0 ? PLASMID_PINNED : 0) | (pm_entry_pinned_by_name(entry) ? PLASMID_PINNED_BY_NAME : 0);
+	            (pm_entry_plain_pins(entry) > 0 ? PLASMID_PINNED : 0) |
+	            (pm_entry_pinned_by_name(entry) ? PLASMID_PINNED_BY_NAME : 0);
 	if (entry->named) {
 		row->name_bytes = entry->name_bytes;
 		memcpy(row->name, pm_name_of(client, entry), entry->name_bytes);
@@ -152,11 +159,39 @@ PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_
 	return (int32_t)count;
 }
 
-static int32_t check(plasmid_store *store, bool repairs) {
+/* Checks the store without keeping others from the lock for long. Sets *locked to false if it cannot be taken again. */
+static int32_t check_politely(pm_client *client, bool *locked) {
+	if (client->super->entries_used <= CHECKED_AT_ONCE)
+		return pm_verify(client);
+	/* Totals can only be verified in one critical section. A few attempts outlast an occasional waiter. */
+	for (uint32_t step = 0, from = 1; from <= client->super->entries_used; step++) {
+		int32_t r;
+		if (step < CHECK_ATTEMPTS) {
+			r = pm_verify_unless_awaited(client);
+			if (r != PM_VERIFY_INTERRUPTED)
+				return r;
+		} else {
+			r = pm_verify_slots(client, from, from + CHECK_STEP);
+			if (r != 0)
+				return r;
+			from += CHECK_STEP;
+		}
+		r = pm_lock_yield(client);
+		*locked = r == 0;
+		if (r != 0)
+			return r;
+	}
+	return 0;
+}
+
+static int32_t check(plasmid_store *store, bool at_once, bool repairs) {
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_verify(store->client);
+	bool locked = true;
+	r = at_once ? pm_verify(store->client) : check_politely(store->client, &locked);
+	if (!locked)
+		return r;
 	if (r == PLASMID_E_CORRUPT && repairs)
 		pm_store(&store->client->super->damaged, 1); /* makes the next call repair the store */
 	pm_unlock(store->client);
@@ -164,11 +199,15 @@ static int32_t check(plasmid_store *store, bool repairs) {
 }
 
 PLASMID_API int32_t plasmid_check(plasmid_store *store) {
-	return check(store, true);
+	return check(store, false, true);
+}
+
+PLASMID_API int32_t plasmid_check_at_once(plasmid_store *store) {
+	return check(store, true, true);
 }
 
 PLASMID_API int32_t plasmid_verify(plasmid_store *store) {
-	return check(store, false);
+	return check(store, true, false);
 }
 
 PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store) {
@@ -200,15 +239,16 @@ PLASMID_API int32_t plasmid_reap(plasmid_store *store) {
 	return r;
 }
 
-PLASMID_API int32_t plasmid_is_elsewhere(plasmid_store *store, uint32_t pid) {
+PLASMID_API int32_t plasmid_client_id(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	return r != 0 ? r : (int32_t)store->client->lock_word;
+}
+
+PLASMID_API int32_t plasmid_client_process(plasmid_store *store, uint32_t id, plasmid_process *process) {
 	const pm_client *client = store->client;
 	int32_t r = pm_usable(store);
-	for (uint32_t i = 0; r == 0 && i < client->plan.max_clients; i++) {
-		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_FREE && pm_load_relaxed(&record->pid) == pid &&
-		    pm_load_relaxed(&record->pid_namespace) != client->process.space)
-			r = 1;
-	}
+	if (r == 0)
+		*process = pm_process_of(client, pm_word_alive(client, id) ? &client->records[(id >> 20) - 1] : NULL);
 	return r;
 }
 

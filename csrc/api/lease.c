@@ -356,7 +356,7 @@ static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, 
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (client->held.leases[slot] == 0 && entry->bytes >= MIN_PREFAULT_BYTES) {
-		*at = (uint64_t)entry->start * PM_GRANULE;
+		*at = pm_to_bytes(client, entry->start);
 		*bytes = entry->bytes;
 	}
 	int32_t r = lease_locked(store, slot, &(view_source){0}, locked);
@@ -437,7 +437,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, const uint32_t id[4], 
 		pm_ref_of(store->client, found, &store->exchange->ref);
 	pm_exit_call(store);
 	if (r == 0 && bytes > 0)
-		pm_prefault(store->client, PM_AHEAD_READ, at, bytes);
+		pm_prefault(store->client, at, bytes);
 	return r;
 }
 

@@ -35,6 +35,7 @@
 #include "spill/io_thread.h"
 #include "net/receiver.h"
 #include "object/table/payload_sum.h"
+#include "object/lanes/recycle.h"
 #include "object/space/reservation.h"
 #include "object/space/space.h"
 #include "api/server.h"
@@ -235,11 +236,12 @@ static void end_late(pm_client *client) {
 /* Attaches a new client to its segment, which is already open. Requires the registry's mutex. */
 static int32_t attach_client(pm_client *client, const plasmid_options *options) {
 	client->repair = pm_repair;
+	client->settle = pm_lanes_settle;
 	client->notifier.detach_unused = detach_unused;
 	client->notifier.end_late = end_late;
 	client->tokens.high = 1;
-	uint64_t quota = (options->quota + PM_GRANULE - 1) / PM_GRANULE;
-	client->quota = quota > UINT32_MAX ? UINT32_MAX : (uint32_t)quota;
+	client->quota =
+			options->quota > pm_to_bytes(client, UINT32_MAX) ? UINT32_MAX : pm_granules_for(client, options->quota);
 	int32_t r = pm_attach(client);
 	bool attached = r == 0;
 	if (r == 0)

@@ -13,6 +13,7 @@
 #include "platform/clock.h"
 #include "process/notifier.h"
 #include "segment/entry.h"
+#include "segment/restart.h"
 #include "segment/waiters.h"
 
 #define ROWS_PER_SECTION 128u /* rows handled per hold of the lock; few, as each may scan all freed ids */
@@ -158,7 +159,7 @@ static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 	if (promise->failure != 0 && (uint32_t)pm_monotonic_ms() - promise->failed_ms < FAILURE_MS)
 		return pm_fail(promise->failure, "%s", plasmid_error_message(promise->failure));
 	if (promise->node == 0 || pm_state_of(pm_entry_at(client, slot)) != PLASMID_PROMISED ||
-	    (promise->priority >= priority && promise->server == client->super->servers))
+	    (promise->priority >= priority && promise->server == client->super->servers && !pm_restart_overdue(client)))
 		return 1;
 	if (!pm_server_fetches(client))
 		return unavailable(promise->node);
@@ -228,7 +229,7 @@ static bool is_retained(const pm_client *client, uint32_t slot) {
 	       (pm_entry_retainable(entry) && (pm_entry_pinned(entry) || entry->contained != 0));
 }
 
-static void describe(const pm_client *client, uint32_t slot, plasmid_remote *row) {
+void pm_promise_describe(const pm_client *client, uint32_t slot, plasmid_remote *row) {
 	const pm_promise *promise = pm_promise_at(client, slot);
 	*row = (plasmid_remote){.state = pm_state_of(pm_entry_at(client, slot)),
 	                        .home = {.node = promise->node, .slot = promise->slot},
@@ -247,7 +248,7 @@ static int32_t take_requests(plasmid_store *store, plasmid_remote *rows, uint32_
 	while (count < limit &&
 	       ((slot = lists[PM_PROMISE_AWAITED - 1].first) != 0 || (slot = lists[PM_PROMISE_PREFETCHED - 1].first) != 0)) {
 		PM_VERIFY(slot <= pm_slots_used(client));
-		describe(client, slot, &rows[count++]);
+		pm_promise_describe(client, slot, &rows[count++]);
 		pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	}
 	pm_exit_call(store);
@@ -296,6 +297,25 @@ PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32
 	return r;
 }
 
+PLASMID_API int32_t plasmid_rehome(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                   const plasmid_home *home) {
+	pm_client *client = store->client;
+	const uint32_t id[4] = {a, b, c, d};
+	uint32_t found;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = locate_promised(client, slot, id, &found);
+	if (r == 0 && !pm_promise_is_copy(client, found))
+		r = pm_fail(PLASMID_E_INVALID, "the object belongs to this node");
+	if (r == 0 && home->node == 0 && !pm_state_sealed(pm_state_of(pm_entry_at(client, found))))
+		r = pm_fail(PLASMID_E_NOT_SEALED, "this store has no copy of the object");
+	if (r == 0)
+		pm_promise_redirect(client, found, home);
+	pm_exit_call(store);
+	return r;
+}
+
 PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                  int32_t code) {
 	pm_client *client = store->client;
@@ -324,6 +344,21 @@ PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a
 	return r;
 }
 
+PLASMID_API int32_t plasmid_missing(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                    uint32_t d) {
+	pm_client *client = store->client;
+	const uint32_t id[4] = {a, b, c, d};
+	uint32_t found;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = locate_promised(client, slot, id, &found);
+	if (r == 0 && !pm_state_sealed(pm_state_of(pm_entry_at(client, found))))
+		pm_promise_fail(client, found, PLASMID_E_LOST);
+	pm_exit_call(store);
+	return r;
+}
+
 /* ---- inspection ------------------------------------------------------------------------------------ */
 
 PLASMID_API int32_t plasmid_home_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
@@ -348,7 +383,7 @@ static int32_t list_some(plasmid_store *store, uint32_t *cursor, plasmid_remote 
 	uint32_t used = pm_promises_exist(client) ? pm_slots_used(client) : 0, slot = *cursor;
 	for (uint32_t steps = 0; slot <= used && steps < SCAN && count < limit; slot++, steps++)
 		if (client->promises[slot].check != 0 && pm_promise_is_copy(client, slot))
-			describe(client, slot, &rows[count++]);
+			pm_promise_describe(client, slot, &rows[count++]);
 	*cursor = slot <= used ? slot : 0;
 	pm_exit_call(store);
 	return (int32_t)count;

@@ -5,6 +5,7 @@
 #include "base/failpoint.h"
 #include "object/lifecycle/create.h"
 #include "base/error.h"
+#include "object/lanes/lane.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
@@ -13,6 +14,7 @@
 #include "segment/lock.h"
 #include "object/eviction/policy.h"
 #include "platform/clock.h"
+#include "platform/parallel.h"
 #include "object/space/space.h"
 #include "object/table/object_table.h"
 #include "spill/evict_to_disk.h"
@@ -21,11 +23,9 @@
 #include "object/structures/structure.h"
 #include "api/store.h"
 #include "object/holders/token.h"
-#include "process/notifier.h"
-#include "segment/map_for_write.h"
 
-#define COPY_LOCKED_BYTES 4096u    /* up to this size, copying under the lock is cheaper than unlocking for it */
-#define MAP_AHEAD_BYTES (4u << 20) /* from this size on, a second thread prefaults the pages during the copy */
+#define COPY_LOCKED_BYTES 4096u /* up to this size, copying under the lock is cheaper than unlocking for it */
+#define ITEMS_PER_SECTION 1024u /* a larger batch lets other threads take the lock in between */
 
 /* Counts a handle on the object, and writes the object's ref to *ref. The caller has already allocated the token. */
 static void add_handle(pm_client *client, uint32_t slot, plasmid_ref *ref) {
@@ -65,7 +65,7 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	const plasmid_item item = {.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes};
 	pm_object_layout layout;
 	bool locked = true;
-	int32_t r = pm_object_layout_of(&item, store->client->plan.page, &layout);
+	int32_t r = pm_object_layout_of(store->client, &item, &layout);
 	if (r == 0)
 		r = pm_enter_call(store);
 	if (r != 0)
@@ -84,10 +84,27 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	return r;
 }
 
+/* Preallocates entries in the place of objects that this process has dropped, without the lock. Returns 0 or an error. */
+static __attribute__((noinline)) int32_t recycle_in_lane(plasmid_store *store, uint32_t granules) {
+	int32_t r = pm_lane_enter(store);
+	if (r != 0)
+		return r == PM_LANE_DECLINED ? 0 : r;
+	pm_lane_drain(store, granules, pm_preallocation_batch(granules));
+	pm_lane_leave(store->client);
+	return 0;
+}
+
 /* Slow path of plasmid_put_small. Tries a preallocated entry again, because the fast path skips those if the store has
  * checksums. If there is none, puts under the lock. */
 static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, uint32_t bytes, bool preallocated) {
-	uint32_t token = preallocated ? put_reserved(store, pm_inband_granules(bytes), bytes) : 0;
+	const uint32_t granules = pm_inband_granules(store->client, bytes);
+	uint32_t token = preallocated ? put_reserved(store, granules, bytes) : 0;
+	if (token == 0 && preallocated && pm_lane_wanted(store)) {
+		int32_t r = recycle_in_lane(store, granules);
+		if (r != 0)
+			return r;
+		token = put_reserved(store, granules, bytes);
+	}
 	return token != 0 ? (int32_t)token : put_small_locked(store, bytes, preallocated);
 }
 
@@ -110,17 +127,27 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	uint32_t granules = pm_inband_granules(bytes);
+	uint32_t granules = pm_inband_granules(store->client, bytes);
 	bool preallocated = pm_preallocation_wanted(store, granules);
 	uint32_t token = preallocated ? pm_preallocation_put(store, granules, bytes) : 0;
 	return token != 0 ? (int32_t)token : put_small_slow(store, bytes, preallocated);
 }
 
-/* Aborts the drafts of the first `made` items. If the lock is not held, only queues their tokens; the next call that
- * takes the lock then aborts them. */
-static void abort_drafts(pm_client *client, const plasmid_item *items, uint32_t made, bool locked) {
-	for (uint32_t i = 0; i < made; i++)
-		pm_token_drop(client, items[i].token, locked);
+/* Call before a batch's item number `i`, with the lock. Returns 0, or an error with *locked set to false. */
+static int32_t yield_before(pm_client *client, uint32_t i, bool *locked) {
+	int32_t r = __builtin_expect(i % ITEMS_PER_SECTION == 0 && i > 0, 0) ? pm_lock_yield(client) : 0;
+	*locked = r == 0;
+	return r;
+}
+
+/* Ends the tokens of the first `made` items, which aborts their drafts. Without the lock, only queues the tokens; the
+ * next calls that take the lock then end them. */
+static void abort_drafts(pm_client *client, const plasmid_item *items, uint32_t made, bool *locked) {
+	for (uint32_t i = 0; i < made; i++) {
+		if (*locked)
+			yield_before(client, i, locked);
+		pm_token_drop(client, items[i].token, *locked);
+	}
 }
 
 /* Returns NAME_TAKEN for items[last]. If an earlier item has the same name, the error message says so. */
@@ -141,8 +168,9 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
 		uint32_t slot;
-		*locked = true;
-		int32_t r = pm_object_layout_of(&items[i], client->plan.page, &layout);
+		int32_t r = yield_before(client, i, locked);
+		if (r == 0)
+			r = pm_object_layout_of(client, &items[i], &layout);
 		if (r == 0)
 			r = pm_create_item(client, &items[i], &layout, &slot, locked);
 		if (r == 0) {
@@ -157,7 +185,7 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 			r = name_taken(items, i);
 		items[i].status = r;
 		if (r != 0) {
-			abort_drafts(client, items, i, *locked);
+			abort_drafts(client, items, i, locked);
 			return r;
 		}
 		*bytes += layout.bytes + items[i].reference_count * sizeof(pm_reference);
@@ -173,17 +201,7 @@ static void write_payload(pm_client *client, uint32_t slot, const plasmid_item *
 		return;
 	}
 	pm_destination destination = pm_destination_of(client, slot);
-	uint64_t at = (uint64_t)(destination.to - client->heap_writable), warm = destination.cold;
-	/* Page faults take as long as the copy itself, so the notifier thread prefaults the pages in parallel. It starts a
-	 * quarter of the way in, because the copy gets that far before the thread wakes up. */
-	destination.is_unmapped = warm >= MAP_AHEAD_BYTES && !pm_is_mapped_for_write(client, at + warm / 2);
-	if (destination.is_unmapped)
-		pm_prefault(client, PM_AHEAD_WRITE, at + warm / 4, warm - warm / 4);
-	else
-		pm_destination_map(client, &destination);
 	pm_object_write(item, &destination, false);
-	if (destination.is_unmapped)
-		pm_destination_map(client, &destination); /* only to mark the pages as mapped */
 }
 
 static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count) {
@@ -203,40 +221,56 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Prepares the drafts for sealing. First retains the objects that they refer to, which may release the lock. Then
- * checks that each draft can take its name, and leaves the result for the last draft in `claim`. */
-static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool *locked) {
+/* Retains the objects that the drafts refer to, which may release the lock. */
+static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
-		int32_t r = pm_retain_children(client, items[i].ref.slot, locked);
-		if (!*locked)
-			return r;
-		if (r != 0) {
+		int32_t r = yield_before(client, i, locked);
+		if (r == 0)
+			r = pm_retain_children(client, items[i].ref.slot, locked);
+		if (r != 0 && *locked)
 			items[i].status = r;
+		if (r != 0)
 			return r;
-		}
-	}
-	for (uint32_t i = 0; i < count; i++) {
-		int32_t r = pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
-		if (r != 0) {
-			items[i].status = r;
-			return r;
-		}
 	}
 	return 0;
 }
 
-static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim) {
+/* Checks that each draft can take its name, and leaves the result for the last draft in `claim`. */
+static int32_t claim_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim) {
 	for (uint32_t i = 0; i < count; i++) {
+		items[i].status = pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
+		if (items[i].status != 0)
+			return items[i].status;
+	}
+	return 0;
+}
+
+static void commit(pm_client *client, plasmid_item *item, const pm_name_claim *claim) {
+	pm_token_at(client, item->token)->kind = PM_TOKEN_HANDLE;
+	add_handle(client, item->ref.slot, &item->ref);
+	if (pm_oversize(client, pm_entry_at(client, item->ref.slot)))
+		pm_oversize_finish(client, item->ref.slot);
+	pm_create_commit(client, item->ref.slot, claim);
+}
+
+/* Seals drafts whose names are reserved, or have been checked in this critical section. If `yields` is set and the lock
+ * cannot be taken again, the tokens of the sealed objects are changed to remove them. */
+static int32_t commit_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool yields,
+                          bool *locked) {
+	for (uint32_t i = 0; i < count; i++) {
+		int32_t r = yields ? yield_before(client, i, locked) : 0;
+		if (r != 0) {
+			while (i-- > 0)
+				pm_token_at(client, items[i].token)->kind = PM_TOKEN_UNDO;
+			return r;
+		}
 		/* Recompute the name claim, because an earlier object of this call may just have been sealed under the same name.
-		 * This cannot fail after link_all's check. */
+		 * This cannot fail. */
 		if (count > 1)
 			pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
-		pm_token_at(client, items[i].token)->kind = PM_TOKEN_HANDLE;
-		add_handle(client, items[i].ref.slot, &items[i].ref);
-		if (pm_oversize(client, pm_entry_at(client, items[i].ref.slot)))
-			pm_oversize_finish(client, items[i].ref.slot);
-		pm_create_commit(client, items[i].ref.slot, claim);
+		commit(client, &items[i], claim);
 	}
+	return 0;
 }
 
 /* Checks the structure part of a plasmid_put_if condition. Returns 0 if the given word of the shared structure has not
@@ -274,18 +308,32 @@ static int32_t check_condition(const plasmid_store *store, const plasmid_item *i
 	return store->condition.given ? pm_check_put_condition(store, name, item->name_bytes) : 0;
 }
 
+/* Returns whether a batch may be sealed in several critical sections. One that replaces names may not: a replacement
+ * cannot be undone, and two such batches must not leave a mix of their objects. */
+static bool is_divisible(const plasmid_store *store, const plasmid_item *items, uint32_t count) {
+	if (count <= ITEMS_PER_SECTION || store->condition.given)
+		return false;
+	for (uint32_t i = 0; i < count; i++)
+		if (items[i].name_bytes > 0 && (items[i].flags & PLASMID_ITEM_REPLACE) != 0)
+			return false;
+	return true;
+}
+
 /* Seals the written objects, under the lock. */
-static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count, int32_t r) {
+static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count, bool divisible, int32_t r) {
+	pm_client *client = store->client;
 	bool locked = true;
 	pm_name_claim claim;
 	if (r == 0)
-		r = link_all(store->client, items, count, &claim, &locked);
+		r = link_all(client, items, count, &locked);
+	if (r == 0 && !divisible)
+		r = claim_all(client, items, count, &claim);
 	if (r == 0)
 		r = check_condition(store, items);
 	if (r == 0)
-		commit_all(store->client, items, count, &claim);
-	else
-		abort_drafts(store->client, items, count, locked);
+		r = commit_all(client, items, count, &claim, divisible, &locked);
+	if (r != 0)
+		abort_drafts(client, items, count, &locked);
 	if (locked)
 		pm_exit_call(store);
 	return r;
@@ -296,10 +344,12 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 static __attribute__((noinline)) int32_t write_unlocked(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	pm_client *client = store->client;
 	int32_t written = write_all(client, items, count);
+	bool divisible = is_divisible(store, items, count);
 	int32_t r = pm_lock(client);
 	if (r == 0)
-		return finish(store, items, count, written);
-	abort_drafts(client, items, count, false);
+		return finish(store, items, count, divisible, written);
+	bool locked = false;
+	abort_drafts(client, items, count, &locked);
 	return r;
 }
 
@@ -310,8 +360,8 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	if (r != 0)
 		return r;
 	r = begin_all(store, items, count, &bytes, &locked);
-	if (r == 0 && bytes <= COPY_LOCKED_BYTES)
-		return finish(store, items, count, write_all(store->client, items, count));
+	if (r == 0 && bytes <= COPY_LOCKED_BYTES && count <= ITEMS_PER_SECTION)
+		return finish(store, items, count, false, write_all(store->client, items, count));
 	if (locked)
 		pm_exit_call(store);
 	return r != 0 ? r : write_unlocked(store, items, count);
@@ -326,6 +376,21 @@ static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 }
 
+/* Returns 0, PM_LANE_DECLINED or an error. */
+static __attribute__((noinline)) int32_t put_in_lane(plasmid_store *store, plasmid_item *item, uint32_t granules,
+                                                     uint32_t hash) {
+	if (granules > PM_PREALLOCATION_MAX_SIZE || store->condition.given)
+		return PM_LANE_DECLINED;
+	int32_t r = pm_usable(store);
+	if (r == 0)
+		r = pm_lane_enter(store);
+	if (r != 0)
+		return r;
+	bool done = pm_lane_put(store, item, granules, hash);
+	pm_lane_leave(store->client);
+	return done ? 0 : PM_LANE_DECLINED;
+}
+
 /* Puts one small object that has no buffers or refs; it may have a name. This skips the draft, so it holds the lock for
  * less time than put_many. */
 static int32_t put_one(plasmid_store *store, plasmid_item *item) {
@@ -333,11 +398,17 @@ static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	pm_object_layout layout;
 	uint32_t slot, node;
 	bool locked = true;
-	item->status = pm_object_layout_of(item, client->plan.page, &layout);
+	item->status = pm_object_layout_of(client, item, &layout);
 	if (item->status != 0)
 		return item->status;
 	pm_name_claim claim = {.hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes)};
-	int32_t r = pm_enter_call(store);
+	const bool tries_lane = pm_lane_wanted(store);
+	int32_t r = tries_lane ? put_in_lane(store, item, layout.granules, claim.hash) : PM_LANE_DECLINED;
+	if (r != PM_LANE_DECLINED)
+		return r;
+	r = pm_enter_call(store);
+	if (r == 0 && tries_lane && !store->condition.given)
+		r = pm_preallocation_refill(store, layout.granules, &locked);
 	if (r != 0)
 		return r;
 	r = item->status = pm_create_place(client, item, &layout, &claim, &slot, &node, &locked);
@@ -380,4 +451,11 @@ PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, 
 		r = put_many(store, items, count);
 	store->condition.given = false;
 	return r;
+}
+
+PLASMID_API int32_t plasmid_set_copy_threads(uint32_t threads) {
+	if (threads == 0 || threads > PM_MAX_THREADS)
+		return pm_fail(PLASMID_E_INVALID, "the number of copy threads must be between 1 and %u", PM_MAX_THREADS);
+	pm_parallel_set_threads(threads);
+	return 0;
 }

@@ -19,7 +19,7 @@ static bool needs_lease(const pm_snapshot *snapshot) {
 /* Returns true if the snapshot's location and sizes are within bounds. If they are not, either the entry was reused
  * while it was being read without the lock, or the store is corrupt. */
 static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
-	return (uint64_t)snapshot->start * PM_GRANULE + snapshot->bytes <= client->size.heap_mapped &&
+	return pm_to_bytes(client, snapshot->start) + snapshot->bytes <= client->size.heap_mapped &&
 	       snapshot->inband + (uint64_t)snapshot->buffers * sizeof(pm_buffer) <= snapshot->bytes;
 }
 
@@ -46,7 +46,7 @@ static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, co
 	else if (!pm_snapshot_valid(client, snapshot))
 		r = CHANGED;
 	else
-		memcpy(to, client->heap_writable + (uint64_t)snapshot->start * PM_GRANULE, snapshot->bytes);
+		memcpy(to, client->heap_writable + pm_to_bytes(client, snapshot->start), snapshot->bytes);
 	pm_unlock(client);
 	return r != 0 ? r : (int32_t)snapshot->bytes;
 }
@@ -59,7 +59,7 @@ static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client,
 		return PLASMID_E_LARGE;
 	if (!inside(client, snapshot))
 		return outside(client, snapshot);
-	pm_racy_copy(to, client->heap_peek + (uint64_t)snapshot->start * PM_GRANULE, snapshot->bytes);
+	pm_racy_copy(to, client->heap_peek + pm_to_bytes(client, snapshot->start), snapshot->bytes);
 	if (!pm_snapshot_valid(client, snapshot))
 		return CHANGED;
 	if (__builtin_expect(pm_load_relaxed(&client->truncation.hole_seen) != 0, 0))

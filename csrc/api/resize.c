@@ -20,7 +20,7 @@
 static const pm_client_record *limited_client(const pm_client *client, uint64_t capacity) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_FREE && record->mapped < capacity / PM_GRANULE &&
+		if (pm_load(&record->state) != PM_CLIENT_FREE && record->mapped < pm_to_granules(client, capacity) &&
 		    pm_client_alive(client, i, pm_load(&record->epoch)))
 			return record;
 	}
@@ -36,12 +36,13 @@ static int32_t allowed(const pm_client *client, uint64_t capacity) {
 		               "the store was created with %llu MiB and can grow to %llu MiB, not to %llu MiB. `plasmid save` and "
 		               "`plasmid load` move its objects to a larger store",
 		               MIB(client->plan.capacity), MIB(client->plan.capacity_limit), MIB(capacity));
-	const pm_client_record *limited = limited_client(client, capacity);
-	if (limited != NULL)
-		return pm_fail(PLASMID_E_CAPACITY,
-		               "process %u has the store open, and its address space is limited (ulimit -v): the store cannot grow "
-		               "until that process closes it",
-		               pm_load_relaxed(&limited->pid));
+	const plasmid_process limited = pm_process_of(client, limited_client(client, capacity));
+	if (limited.pid != 0)
+		return pm_fail(
+				PLASMID_E_CAPACITY,
+				"process %u%s has the store open, and its address space is limited (ulimit -v): the store cannot grow "
+				"until that process closes it",
+				limited.pid, pm_pid_suffix(limited));
 	return 0;
 }
 
@@ -74,7 +75,7 @@ static int32_t grow(pm_client *client, uint64_t capacity) {
 	if (r != 0)
 		return r;
 	PM_FAILPOINT("resize:extended");
-	pm_store(&client->super->capacity, pm_capacity_word(capacity));
+	pm_store(&client->super->capacity, pm_capacity_word(&client->plan, capacity));
 	PM_FAILPOINT("resize:published");
 	pm_capacity_set(client, capacity);
 	client->super->heap.maximum = pm_heap_granules(client);
@@ -84,7 +85,7 @@ static int32_t grow(pm_client *client, uint64_t capacity) {
 
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity) {
 	if (capacity < PM_MIN_CAPACITY || capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 128 GiB, not %llu bytes",
+		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 8 TiB, not %llu bytes",
 		               (unsigned long long)capacity);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)

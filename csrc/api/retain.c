@@ -1,5 +1,6 @@
 /* retain.c - the public functions for handles, pins, recency, freeing objects and releasing tokens. */
 #include "base/error.h"
+#include "object/lanes/lane.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
 #include "segment/lock.h"
@@ -91,11 +92,30 @@ PLASMID_API double plasmid_clock_ms(void) {
 	return (double)pm_monotonic_ns() / 1e6;
 }
 
+PLASMID_API double plasmid_uptime_ms(void) {
+	return (double)pm_uptime_ns() / 1e6;
+}
+
+/* Returns 0, PM_LANE_DECLINED or an error, and so does end_in_lane. */
+static __attribute__((noinline)) int32_t free_in_lane(plasmid_store *store, uint32_t slot, const uint32_t id[4]) {
+	int32_t r = pm_usable(store);
+	if (r == 0)
+		r = pm_lane_enter(store);
+	if (r != 0)
+		return r;
+	bool done = pm_lane_free(store, slot, id);
+	pm_lane_leave(store->client);
+	return done ? 0 : PM_LANE_DECLINED;
+}
+
 PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	pm_client *client = store->client;
 	const uint32_t id[4] = {a, b, c, d};
 	uint32_t found;
-	int32_t r = pm_enter_call(store);
+	int32_t r = pm_lane_wanted(store) ? free_in_lane(store, slot, id) : PM_LANE_DECLINED;
+	if (r != PM_LANE_DECLINED)
+		return r;
+	r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = pm_locate_retainable(client, slot, id, &found);
@@ -158,11 +178,27 @@ PLASMID_API void host_release(double context) {
 }
 #endif
 
+static __attribute__((noinline)) int32_t end_in_lane(plasmid_store *store, uint32_t token, bool recycle) {
+	/* A forked child has no mapping of the segment. */
+	int32_t r = store->client->base == NULL ? PM_LANE_DECLINED : pm_lane_enter(store);
+	if (r != 0)
+		return r;
+	bool done = pm_lane_end_token(store, token);
+	if (done && recycle)
+		pm_token_recycle(store->client, token);
+	pm_lane_leave(store->client);
+	return done ? 0 : PM_LANE_DECLINED;
+}
+
 static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
 	pm_client *client = store->client;
 	if (client->base == NULL)
 		return 0; /* the client is detached, so all of its tokens have ended */
 	int32_t r = pm_store_lock(store);
+	if (r == PLASMID_E_LOCK_TIMEOUT && recycle && pm_is_server_loop(client)) {
+		pm_token_released(client, token); /* the next call that gets the lock ends it */
+		return 0;
+	}
 	if (r != 0)
 		return r;
 	pm_token_end(client, token);
@@ -175,8 +211,10 @@ static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
 /* Releases a token. If the store is already closed, holds the registry's mutex, because releasing the last token lets
  * the notifier thread detach the client. `closed` cannot change meanwhile: only the store's own thread closes it. */
 static int32_t end_safely(plasmid_store *store, uint32_t token, bool recycle) {
-	if (pm_load(&store->closed) == 0)
-		return end_token(store, token, recycle);
+	if (pm_load(&store->closed) == 0) {
+		int32_t r = pm_lane_wanted(store) ? end_in_lane(store, token, recycle) : PM_LANE_DECLINED;
+		return r == PM_LANE_DECLINED ? end_token(store, token, recycle) : r;
+	}
 	pm_mutex_lock(&pm_registry_mutex);
 	int32_t r = end_token(store, token, recycle);
 	pm_mutex_unlock(&pm_registry_mutex);
@@ -200,6 +238,7 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 		int32_t r = pm_enter_call(store);
 		if (r != 0)
 			return r;
+		pm_lock_unstuck(client); /* a server polls a stuck lock with this call */
 		some = (int32_t)pm_drain_released(client, PM_DRAIN_MANY);
 		some += pm_release_children(client, CHILDREN_PER_SECTION);
 		done += some;

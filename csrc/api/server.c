@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "api/store.h"
+#include "object/lifecycle/changes.h"
 #include "platform/clock.h"
 #include "platform/datagram.h"
+#include "process/attach.h"
 #include "process/notifier.h"
+#include "segment/restart.h"
 #include "segment/waiters.h"
 
 /* How long to cache the fact that the server is alive, because checking costs two system calls. If the server dies
@@ -19,7 +22,7 @@ PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text
 	char reload[64];
 	if (strcmp(text, "RELOADING=1") == 0) {
 		/* systemd ignores a reload notification unless its timestamp is later than systemd's reload request. */
-		snprintf(reload, sizeof reload, "%s\nMONOTONIC_USEC=%" PRIu64, text, pm_monotonic_ns() / 1000u);
+		snprintf(reload, sizeof reload, "%s\nMONOTONIC_USEC=%" PRIu64, text, pm_local_monotonic_ns() / 1000u);
 		text = reload;
 	}
 	return pm_datagram_send(socket, text) == 0 ? 0 : pm_fail_errno("sending to the supervisor's socket");
@@ -42,7 +45,7 @@ bool pm_server_fetches(pm_client *client) {
 		return true;
 	const pm_client_record *server = find_server(client);
 	if (server == NULL || server->serves != PM_SERVES_NODE)
-		return false;
+		return pm_restart_announced(client) && !pm_restart_overdue(client);
 	client->server_seen.until_ns = now + SEEN_NS;
 	client->server_seen.servers = client->super->servers;
 	return true;
@@ -55,10 +58,13 @@ static void set_server(pm_client *client, uint32_t serves) {
 	if (own->serves == serves)
 		return;
 	if (own->serves == PM_SERVES_NODE || serves == PM_SERVES_NODE) {
-		client->super->servers++;
+		pm_restart_end(client);
+		pm_store_relaxed(&client->super->servers, client->super->servers + 1);
 		pm_notify_all(client);
 	}
 	pm_store_relaxed(&own->serves, serves);
+	if (serves == 0)
+		pm_store_relaxed(&client->stuck_lock.thread, 0);
 	pm_notifier_wake(client); /* the thread polls for dead clients while this process is the server */
 }
 
@@ -75,20 +81,39 @@ PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change) {
 	if (r != 0)
 		return r;
 	const pm_client_record *own = &client->records[client->slot], *server = find_server(client);
-	int32_t pid = server == NULL ? 0 : (int32_t)pm_load_relaxed(&server->pid);
+	const plasmid_process previous = pm_process_of(client, server);
 	bool may_change = server == NULL || server == own;
-	if (change == PLASMID_SERVER_CLAIM && server == NULL)
+	if (change == PLASMID_SERVER_CLAIM && server == NULL) {
 		set_server(client, PM_SERVES);
+		pm_store_relaxed(&client->stuck_lock.thread, pm_thread_self());
+	}
 	if (change == PLASMID_SERVER_JOIN && may_change) {
 		pm_store(&client->super->node, PM_NODE);
 		set_server(client, PM_SERVES_NODE);
+		pm_changes_mark_all(client);
 	}
 	if (change == PLASMID_SERVER_LEAVE && may_change)
 		pm_store(&client->super->node, 0);
 	if (change == PLASMID_SERVER_RESIGN || (change == PLASMID_SERVER_LEAVE && may_change))
 		set_server(client, 0);
 	pm_exit_call(store);
-	return pid;
+	if (change == PLASMID_SERVER_CLAIM)
+		memcpy(store->exchange, &previous, sizeof previous);
+	return (int32_t)previous.pid;
+}
+
+PLASMID_API int32_t plasmid_server_restart(plasmid_store *store, uint32_t grace_ms) {
+	pm_client *client = store->client;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = client->records[client->slot].serves == PM_SERVES_NODE && !pm_last_close_due(client);
+	if (r != 0) {
+		set_server(client, 0);
+		pm_restart_begin(client, grace_ms);
+	}
+	pm_exit_call(store);
+	return r;
 }
 
 PLASMID_API int32_t plasmid_node(plasmid_store *store, uint64_t *node) {

@@ -4,7 +4,7 @@
 
 #include "segment/client.h"
 
-/* Returns true if a live server fetches objects from other nodes. Requires the lock. */
+/* Returns true if a live server fetches objects from other nodes, or one is about to (segment/restart.h). Requires the lock. */
 bool pm_server_fetches(pm_client *client);
 
 /* Resigns as the server. Called when this process closes its last store. */

@@ -71,7 +71,7 @@ static int32_t create(plasmid_store *store, const uint8_t *name, uint32_t name_b
 	                           .flags = structure->flags & PLASMID_ITEM_PIN_NAME};
 	pm_object_layout layout;
 	pm_name_claim claim;
-	int32_t r = pm_object_layout_of(&item, client->plan.page, &layout);
+	int32_t r = pm_object_layout_of(client, &item, &layout);
 	if (r == 0)
 		r = pm_create_begin(client, &item, &layout, 0, slot, locked);
 	if (r != 0)
@@ -288,9 +288,11 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 
 /* ---- limits ---------------------------------------------------------------------------------------- */
 
-static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses, uint32_t limit,
-                         uint32_t window_ms, uint64_t fake_ms) {
+static int32_t use_limit(plasmid_store *store, uint32_t structure, pm_limit_action action, uint32_t key_bytes,
+                         uint32_t uses, uint32_t limit, uint32_t window_ms, double fake_ms) {
 	plasmid_limited limited = {0};
+	if (!(fake_ms >= 0 && fake_ms < 0x1p63))
+		return pm_fail(PLASMID_E_INVALID, "the time of the clock is out of range");
 	if (key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit || window_ms == 0 ||
 	    window_ms > PM_LIMIT_MAX_WINDOW_MS)
 		return pm_fail(PLASMID_E_INVALID, "invalid rate limit request: %u of %u uses in %u ms", uses, limit, window_ms);
@@ -301,11 +303,12 @@ static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_
 	if (slot != 0 && pm_entry_at(store->client, slot)->bytes < PLASMID_LIMIT_GROUP_BYTES)
 		r = pm_fail(PLASMID_E_INVALID, "the structure has no space for limits");
 	if (r == 0) {
-		const pm_use_request request = {.key = pm_string_hash(store->client, store->exchange->name, key_bytes),
+		const pm_use_request request = {.action = action,
+		                                .key = pm_string_hash(store->client, store->exchange->name, key_bytes),
 		                                .uses = uses,
 		                                .limit = limit,
 		                                .window_ms = window_ms,
-		                                .fake_ms = fake_ms};
+		                                .fake_ms = (uint64_t)fake_ms};
 		r = pm_limit_use(store->client, slot, &request, &limited);
 	}
 	pm_exit_call(store);
@@ -315,12 +318,20 @@ static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_
 
 PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                   uint32_t limit, uint32_t window_ms) {
-	return use_limit(store, structure, key_bytes, uses, limit, window_ms, 0);
+	return use_limit(store, structure, PM_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0);
 }
 
 PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                      uint32_t limit, uint32_t window_ms, double now_ms) {
-	if (!(now_ms >= 1 && now_ms < 0x1p63))
-		return pm_fail(PLASMID_E_INVALID, "the time of the clock is out of range");
-	return use_limit(store, structure, key_bytes, uses, limit, window_ms, (uint64_t)now_ms);
+	return use_limit(store, structure, PM_LIMIT_TAKE, key_bytes, uses, limit, window_ms, now_ms);
+}
+
+PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                       uint32_t limit, uint32_t window_ms, double now_ms) {
+	return use_limit(store, structure, PM_LIMIT_PEEK, key_bytes, uses, limit, window_ms, now_ms);
+}
+
+PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
+                                        uint32_t window_ms, double now_ms) {
+	return use_limit(store, structure, PM_LIMIT_RESET, key_bytes, 1, 1, window_ms, now_ms);
 }

@@ -182,6 +182,7 @@ static plasmid_event_row *next_row(row_list *list, uint32_t kind) {
 	plasmid_event_row *row = &list->rows[list->count++];
 	memset(row, 0, offsetof(plasmid_event_row, name));
 	row->kind = kind;
+	row->pid_namespace = 0;
 	return row;
 }
 
@@ -190,6 +191,7 @@ static void add_event(const pm_client *client, const pm_event *event, uint64_t c
 	row->number = event->number;
 	row->at_ms = event->at_ms;
 	row->pid = event->pid;
+	row->pid_namespace = pm_reported_namespace(client, event->pid_namespace);
 	if (event->kind == PLASMID_KIND_DEATH)
 		return;
 	row->bytes = event->bytes;
@@ -225,13 +227,13 @@ static void read_ring(const pm_client *client, pm_subscription *at, row_list *li
 	}
 }
 
-/* Returns the pid of the object's creator, or 0 if it has exited. */
-static uint32_t creator_pid(const pm_client *client, const pm_entry *entry) {
+/* Returns the record of the object's creator, or NULL if it has exited. */
+static const pm_client_record *creator_record(const pm_client *client, const pm_entry *entry) {
 	uint32_t creator = pm_word_creator(pm_load(&entry->word));
 	if (creator == 0 || creator > client->plan.max_clients)
-		return 0;
+		return NULL;
 	const pm_client_record *record = &client->records[creator - 1];
-	return pm_load(&record->epoch) == entry->creator_epoch ? record->pid : 0;
+	return pm_load(&record->epoch) == entry->creator_epoch ? record : NULL;
 }
 
 static void read_existing(const pm_client *client, pm_subscription *at, row_list *list) {
@@ -243,7 +245,9 @@ static void read_existing(const pm_client *client, pm_subscription *at, row_list
 		plasmid_event_row *row = next_row(list, PLASMID_KIND_EXISTING);
 		row->at_ms = (uint64_t)entry->made_s * 1000u;
 		row->bytes = entry->bytes;
-		row->pid = creator_pid(client, entry);
+		const plasmid_process creator = pm_process_of(client, creator_record(client, entry));
+		row->pid = creator.pid;
+		row->pid_namespace = creator.pid_namespace;
 		row->name_bytes = entry->name_bytes < PLASMID_NAME_BYTES ? entry->name_bytes : PLASMID_NAME_BYTES;
 		pm_ref_of(client, at->walk, &row->ref);
 		if (entry->name_bytes > 0)

@@ -19,8 +19,9 @@ PLASMID_API int32_t plasmid_waits(plasmid_store *store, plasmid_wait_row *rows, 
 		return r;
 	for (uint32_t i = 0; i < client->plan.max_clients && count < limit; i++) {
 		uint32_t waits = pm_load(&client->records[i].state) == PM_CLIENT_ACTIVE ? waits_of(client, i) : 0;
+		const plasmid_process process = pm_process_of(client, &client->records[i]);
 		if (waits != 0)
-			rows[count++] = (plasmid_wait_row){.pid = client->records[i].pid, .waits = waits};
+			rows[count++] = (plasmid_wait_row){.pid = process.pid, .pid_namespace = process.pid_namespace, .waits = waits};
 	}
 	pm_exit_call(store);
 	return (int32_t)count;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/racy.h"
+#include "platform/atomic.h"
 #include "platform/processor.h"
 
 #define LOW 0xffffffffull
@@ -65,6 +66,15 @@ void pm_checksum_add(pm_checksum *sum, const uint8_t *from, uint64_t count) {
 		add_steps(sum, last, 1);
 	}
 	sum->bytes += count;
+}
+
+void pm_checksum_merge(pm_checksum *sum, const pm_checksum *part, uint64_t bytes_after) {
+	uint64_t later_steps = (bytes_after + PM_CHECKSUM_STEP - 1) / PM_CHECKSUM_STEP;
+	for (int i = 0; i < 8; i++) {
+		pm_add(&sum->first[i], part->first[i]);
+		pm_add(&sum->second[i], part->second[i] + part->first[i] * later_steps);
+	}
+	pm_add(&sum->bytes, part->bytes);
 }
 
 static uint64_t mix(uint64_t hash, uint64_t word) {

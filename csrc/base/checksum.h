@@ -24,6 +24,10 @@ static inline void pm_checksum_begin(pm_checksum *sum) {
  * detect that write by other means. */
 void pm_checksum_add(pm_checksum *sum, const uint8_t *from, uint64_t count);
 
+/* Adds the checksum of a part of the input, which `bytes_after` more bytes follow. Parts can be added in any order, and
+ * by several threads at once. */
+void pm_checksum_merge(pm_checksum *sum, const pm_checksum *part, uint64_t bytes_after);
+
 uint64_t pm_checksum_end(const pm_checksum *sum);
 
 #endif

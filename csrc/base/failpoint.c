@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "platform/atomic.h"
 #include "platform/process.h"
 
 #ifdef PLASMID_DEBUG_CHECK
@@ -12,9 +13,9 @@ static uint32_t armed_count;
 static bool armed_stop;
 
 void pm_failpoint(const char *name) {
-	if (armed_count == 0 || strcmp(name, armed_name) != 0)
+	if (pm_load(&armed_count) == 0 || strcmp(name, armed_name) != 0)
 		return;
-	if (--armed_count > 0)
+	if (pm_add(&armed_count, UINT32_MAX) != 1)
 		return;
 	if (armed_stop)
 		pm_process_stop();

@@ -86,7 +86,7 @@ static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, ui
 
 uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32_t align) {
 	uint32_t node;
-	PM_ASSERT(size > 0 && (align == 1 || align % PM_HEAP_PAGE == 0));
+	PM_ASSERT(size > 0 && (align & (align - 1)) == 0);
 	PM_ASSERT(size % align == 0);
 	PM_VERIFY(heap->node_high <= heap->node_reserved);
 	if (heap->spare < 3)

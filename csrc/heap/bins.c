@@ -38,7 +38,19 @@ static uint32_t best_unaligned(const pm_heap *heap, const pm_extent *nodes, uint
 	}
 }
 
+/* Returns a free extent for a request whose alignment is below PM_HEAP_PAGE, or 0. An extent that such a request has left
+ * is aligned, so the best fit by size alone is tried first. */
+static __attribute__((noinline)) uint32_t best_finely_aligned(const pm_heap *heap, const pm_extent *nodes,
+                                                              uint32_t size, uint32_t align) {
+	uint32_t node = best_unaligned(heap, nodes, size), dv = valid_node(heap, heap->dv);
+	if (node && !fits(&nodes[node], size, align))
+		node = best_unaligned(heap, nodes, size + align - 1);
+	return !node && dv && fits(&nodes[dv], size, align) ? dv : node;
+}
+
 uint32_t pm_bins_best(const pm_heap *heap, const pm_extent *nodes, uint32_t size, uint32_t align) {
+	if (align > 1 && align < PM_HEAP_PAGE)
+		return best_finely_aligned(heap, nodes, size, align);
 	uint32_t node = align == 1 ? best_unaligned(heap, nodes, size)
 	                           : pm_trie_at_least(heap, nodes, 2 * ((uint64_t)size + align - PM_HEAP_PAGE)),
 					 dv = valid_node(heap, heap->dv);

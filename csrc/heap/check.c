@@ -9,6 +9,7 @@
  *   4. The members of a bin are distinct: lists terminate, and trie children point to their parent and are on the
  *      correct side. The bins hold as many nodes as the address list has binned extents, so each of those is in
  *      exactly one bin. */
+#include "base/interrupt.h"
 #include "heap/trie.h"
 
 typedef struct checker {
@@ -17,6 +18,7 @@ typedef struct checker {
 	uint32_t node;   /* the node that is being checked */
 	uint32_t binned; /* number of free extents not yet found in a bin; must be 0 after all bins are checked */
 	uint32_t dv_count;
+	const uint32_t *interrupt;
 } checker;
 
 #define REQUIRE(condition, message) \
@@ -53,6 +55,7 @@ static const char *check_address_list(checker *check) {
 	bool after_free = false;
 	for (;; previous = node, node = nodes[node].next) {
 		check->node = node;
+		REQUIRE(!pm_interrupted(check->interrupt), "interrupted");
 		REQUIRE(node != ANCHOR && node < heap->node_high, "address list link out of range");
 		REQUIRE(nodes[node].prev == previous, "inconsistent prev link in the address list");
 		REQUIRE(nodes[node].start == end, "gap or overlap between extents");
@@ -86,6 +89,7 @@ static const char *check_slots(checker *check) {
 	uint32_t extents = heap->used_count + heap->free_count + 1, slots = 0, node = heap->node_free;
 	for (; node; node = check->nodes[node].link[NEXT]) {
 		check->node = node;
+		REQUIRE(!pm_interrupted(check->interrupt), "interrupted");
 		REQUIRE(node > TOP && node < heap->node_high, "free slot link out of range");
 		REQUIRE(check->nodes[node].link[KIND] == IS_SLOT, "free slot has the wrong tag");
 		REQUIRE(++slots < heap->node_high, "cycle in the list of free slots");
@@ -100,6 +104,7 @@ static const char *check_list(checker *check, uint32_t previous, uint32_t kind, 
 	uint32_t node = kind == IN_BIN ? check->heap->small[key] : check->nodes[previous].link[NEXT];
 	for (; node; previous = node, node = check->nodes[node].link[NEXT]) {
 		check->node = node;
+		REQUIRE(!pm_interrupted(check->interrupt), "interrupted");
 		REQUIRE(node > TOP && node < check->heap->node_high, "bin link out of range");
 		REQUIRE(check->nodes[node].link[KIND] == kind, "bin or ring member has the wrong tag");
 		REQUIRE(check->nodes[node].link[UP] == previous, "inconsistent back link in a bin or ring");
@@ -137,6 +142,7 @@ static const char *check_trie(checker *check, uint32_t bin) {
 	while (count) {
 		trie_position at = stack[--count];
 		check->node = at.node;
+		REQUIRE(!pm_interrupted(check->interrupt), "interrupted");
 		REQUIRE(at.node > TOP && at.node < check->heap->node_high, "tree link out of range");
 		const uint32_t *link = nodes[at.node].link;
 		REQUIRE(link[KIND] < FIRST_TAG, "tree node has the wrong tag");
@@ -173,8 +179,9 @@ static const char *check_bins(checker *check) {
 	return NULL;
 }
 
-const char *pm_heap_check(const pm_heap *heap, const pm_extent *nodes, uint32_t node_mapped, uint32_t *where) {
-	checker check = {.heap = heap, .nodes = nodes};
+const char *pm_heap_check(const pm_heap *heap, const pm_extent *nodes, uint32_t node_mapped, const uint32_t *interrupt,
+                          uint32_t *where) {
+	checker check = {.heap = heap, .nodes = nodes, .interrupt = interrupt};
 	const char *problem = check_head(heap, nodes, node_mapped);
 	if (!problem)
 		problem = check_address_list(&check);

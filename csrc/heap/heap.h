@@ -1,8 +1,8 @@
 /* heap.h - the allocator. It tracks a store's used and free granules and chooses where each allocation goes.
  *
  * Terms
- *   granule   64 bytes; the unit of all sizes and offsets here
- *   page      64 granules (4096 bytes)
+ *   granule   the unit of all sizes and offsets here: 64 bytes, except in very large stores (segment/layout.h)
+ *   page      64 granules. Where granules are larger, the system's pages are an alignment below this
  *   extent    a run of granules, either all used or all free
  *   node      an extent's descriptor, stored in a slot of a side table. The allocator never touches payload memory
  *   lead      the granules of an extent before its first whole page; the tail is those after its last whole page
@@ -54,7 +54,7 @@ uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep);
 /* Raises the number of usable slots in the node table to `node_reserved`. */
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved);
 
-/* Allocates `size` granules (> 0) at a multiple of `align`. `align` is 1 or a power-of-two multiple of PM_HEAP_PAGE,
+/* Allocates `size` granules (> 0) at a multiple of `align`. `align` is a power of two,
  * and must divide `size`. Returns the node, 0 if no free extent fits, or PM_HEAP_NEEDS_NODES if there are fewer than 3
  * spare slots. */
 uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32_t align);
@@ -100,7 +100,9 @@ uint32_t pm_heap_rebuild(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved
                          pm_used *used, uint32_t count);
 
 /* Checks all heap invariants. Returns NULL if they hold. Otherwise returns a description of the problem and stores the
- * offending node in *where (which may be NULL). Safe on corrupt data: it never reads slots at or beyond node_mapped. */
-const char *pm_heap_check(const pm_heap *heap, const pm_extent *nodes, uint32_t node_mapped, uint32_t *where);
+ * offending node in *where (which may be NULL). Safe on corrupt data: it never reads slots at or beyond node_mapped.
+ * An interruption (base/interrupt.h) is reported as a problem. */
+const char *pm_heap_check(const pm_heap *heap, const pm_extent *nodes, uint32_t node_mapped, const uint32_t *interrupt,
+                          uint32_t *where);
 
 #endif

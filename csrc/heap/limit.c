@@ -13,7 +13,7 @@ void pm_heap_grow(pm_heap *heap, pm_extent *nodes, uint32_t new_limit) {
 
 uint32_t pm_heap_wanted_limit(const pm_heap *heap, const pm_extent *nodes, uint32_t size, uint32_t align) {
 	uint64_t end = (uint64_t)nodes[TOP].start + lead_of(&nodes[TOP], align) + size;
-	PM_ASSERT(size > 0 && (align == 1 || align % PM_HEAP_PAGE == 0));
+	PM_ASSERT(size > 0 && (align & (align - 1)) == 0);
 	return end <= heap->maximum ? (uint32_t)end : 0;
 }
 

@@ -15,8 +15,8 @@
  * CONVENTIONS FOR BINDINGS, so that all languages can find and read each other's objects
  *   - Stores live in $PLASMID_DIRECTORY, by default /dev/shm/plasmid-<effective user id>. If that directory is
  *     writable by other users and is sticky or a mount point, they live in its subdirectory plasmid-<user id>.
- *   - docs/format.md describes the in-band encoding. Arrays of at least PLASMID_BUFFER_BYTES are stored after it as
- *     out-of-band buffers, which readers use in place.
+ *   - docs/internals/format.md describes the in-band encoding. Arrays of at least PLASMID_BUFFER_BYTES are stored
+ *     after it as out-of-band buffers, which readers use in place.
  *   - A get first calls plasmid_peek, which copies small objects, and then plasmid_lease if that returns LARGE.
  *
  * GLOSSARY
@@ -106,7 +106,7 @@ typedef struct plasmid_ref {
 typedef struct plasmid_options {
 	uint64_t capacity;         /* heap size; default: that of the existing store */
 	uint32_t max_objects;      /* default: capacity / 256, at least 4,096 */
-	uint32_t max_clients;      /* default: 64; at most 1,024 */
+	uint32_t max_clients;      /* default: 4 per processor, rounded up to a multiple of 64; at most 1,024 */
 	uint32_t lock_timeout_ms;  /* default: 5,000 */
 	uint32_t flags;            /* enum plasmid_open_flag */
 	uint64_t quota;            /* heap bytes this process may use; 0: unlimited. Only its first open counts */
@@ -220,13 +220,15 @@ typedef struct plasmid_span {
 } plasmid_span;
 
 enum plasmid_item_flag {
-	PLASMID_ITEM_REPLACE = 1,   /* atomically rebind the name when the object is sealed */
-	PLASMID_ITEM_PIN = 2,       /* seal the object with one pin */
-	PLASMID_ITEM_ZERO = 4,      /* fill the reserved buffers (those with address 0) with zeros */
-	PLASMID_ITEM_PIN_NAME = 8,  /* pin the object for as long as its name is bound to it */
-	PLASMID_ITEM_REMOTE = 16,   /* plasmid_create only: fulfils the promised object `ref`; takes no name */
-	PLASMID_ITEM_RAW = 32,      /* plasmid_create only: the caller writes the payload itself */
-	PLASMID_ITEM_TRANSIENT = 64 /* remove the unnamed object once nothing retains it, instead of making it evictable */
+	PLASMID_ITEM_REPLACE = 1,    /* atomically rebind the name when the object is sealed */
+	PLASMID_ITEM_PIN = 2,        /* seal the object with one pin */
+	PLASMID_ITEM_ZERO = 4,       /* fill the reserved buffers (those with address 0) with zeros */
+	PLASMID_ITEM_PIN_NAME = 8,   /* pin the object for as long as its name is bound to it */
+	PLASMID_ITEM_REMOTE = 16,    /* plasmid_create only: fulfils the promised object `ref`; takes no name */
+	PLASMID_ITEM_RAW = 32,       /* plasmid_create only: the caller writes the payload itself */
+	PLASMID_ITEM_TRANSIENT = 64, /* remove the unnamed object once nothing retains it, instead of making it evictable */
+	PLASMID_ITEM_ON_DISK =
+			128 /* with PLASMID_ITEM_REMOTE, if the store spills: use a dedicated file, whatever the size */
 };
 
 /* Describes an object to create. Addresses are in this process. */
@@ -255,7 +257,8 @@ typedef struct plasmid_item {
  * plasmid_request_collection). */
 PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
 
-/* Creates and seals `count` objects, all or none. If they are small, the lock is taken only once. */
+/* Creates and seals `count` objects, all or none. If they are small, the lock is taken only once.
+ * A batch of over 1,024 lets other threads in regularly, except while it seals objects that replace names. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
 /* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
@@ -329,6 +332,9 @@ PLASMID_API int32_t plasmid_lease_nonblocking(plasmid_store *store, uint32_t slo
  * views must not be shared between reads. Additional errors: SPILL, NO_MEMORY. */
 PLASMID_API int32_t plasmid_lease_private(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
+
+/* Limits the threads that share a large copy in this process, including the calling one. Errors: INVALID. */
+PLASMID_API int32_t plasmid_set_copy_threads(uint32_t threads);
 
 /* Frees heap space for the last allocation that failed. Objects that are retained only by this process's views are
  * moved to private memory, and the views keep their addresses. Returns the number of objects moved; 0 if moving would
@@ -421,6 +427,11 @@ PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortag
 PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t pin, uint32_t first, uint32_t second);
 
+/* Returns the milliseconds until the object's last pin with a deadline expires, or 0 if it has none. Returns INT32_MAX
+ * for a longer time, and for an exported pin with neither deadline nor owner. Errors: FREED, LOST. */
+PLASMID_API int32_t plasmid_export_time(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                        uint32_t d);
+
 /* Marks the object as most recently used without reading or retaining it. A retained object becomes most recently
  * used when its last holder releases it. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
@@ -432,8 +443,10 @@ PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t
  * Lock-free. */
 PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d);
-/* Returns the time in milliseconds on a monotonic clock shared by all processes on the machine. */
+/* Returns the time in milliseconds on a monotonic clock shared by all processes on the machine, in every time namespace. */
 PLASMID_API double plasmid_clock_ms(void);
+/* Returns the milliseconds since the machine booted, including any time for which it was suspended. */
+PLASMID_API double plasmid_uptime_ms(void);
 
 /* Deletes an object for all processes. Its bytes remain until the last lease is released. Errors: NOT_SEALED, FREED,
  * LOST. */
@@ -721,6 +734,12 @@ enum plasmid_event_kind {
 	PLASMID_KIND_DEATH = 8 /* a client died, and its leases, handles and drafts were released */
 };
 
+/* Identifies a process to the caller. The `pid_namespace` of the rows below has the same meaning. */
+typedef struct plasmid_process {
+	uint32_t pid;           /* as the process itself sees it; 0: no process */
+	uint32_t pid_namespace; /* inode number of its pid namespace, or 0 if that is the caller's */
+} plasmid_process;
+
 typedef struct plasmid_event_row {
 	uint64_t number; /* sequence number within the store; 0 for existing objects and gaps */
 	uint64_t at_ms;  /* 8: Unix time in ms; for an existing object, its creation time */
@@ -730,6 +749,7 @@ typedef struct plasmid_event_row {
 	uint32_t kind;   /* 48: enum plasmid_event_kind */
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES]; /* 56: the object's name, if it has one */
+	uint32_t pid_namespace;
 } plasmid_event_row;
 
 /* Subscribes to the events whose bits (1 << kind) are set in `kinds`. If `existing` is not 0, all sealed objects are
@@ -814,6 +834,7 @@ typedef struct plasmid_object_row {
 	uint32_t name_bytes;
 	uint32_t mine;                    /* bits of enum plasmid_mine */
 	uint8_t name[PLASMID_NAME_BYTES]; /* 80: the object's name, if it has one */
+	uint32_t creator_namespace;       /* 592: the pid namespace of `creator` */
 } plasmid_object_row;
 
 /* How this process relates to an object, and how the object is pinned. */
@@ -856,6 +877,7 @@ typedef struct plasmid_holder_row {
 	plasmid_hold_sum leased;  /* 8: leased objects; in row 0: pinned objects */
 	plasmid_hold_sum handled; /* 24: objects with handles; in row 0: contained objects */
 	plasmid_hold_sum draft;   /* 40: drafts; in row 0: evictable objects */
+	uint32_t pid_namespace;
 } plasmid_holder_row;
 
 /* Reports how much each process retains, in one row per live client. These follow row 0, which has the totals of
@@ -880,6 +902,7 @@ typedef struct plasmid_hold_row {
 	uint32_t pid;
 	uint32_t kind;  /* enum plasmid_hold_kind */
 	uint32_t count; /* number of holds of this kind; always 1 for another process's leases or handles */
+	uint32_t pid_namespace;
 } plasmid_hold_row;
 
 /* Writes up to `limit` rows for the processes, pins and containers that retain an object in any state. Returns the
@@ -901,6 +924,7 @@ enum plasmid_wait_kind {
 typedef struct plasmid_wait_row {
 	uint32_t pid;
 	uint32_t waits; /* bits of enum plasmid_wait_kind */
+	uint32_t pid_namespace;
 } plasmid_wait_row;
 
 /* Writes a row for each process that waits. Returns the number of rows. */
@@ -914,8 +938,12 @@ enum plasmid_server_change {
 	PLASMID_SERVER_LEAVE = 4 /* stop serving and leave the cluster; no-op if another process is the server */
 };
 
-/* Applies an enum plasmid_server_change. Returns the pid of the previous server, or 0. */
+/* Applies an enum plasmid_server_change. Returns the pid of the previous server, or 0. CLAIM also writes that server to the start of the exchange, as a plasmid_process. */
 PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change);
+
+/* Resigns as a node's server, and announces a successor: for `grace_ms`, rounded up to a second, calls that need a
+ * remote object wait for it instead of failing with NODE_UNAVAILABLE. Returns 1, or 0 without a change if this process has not joined or the store is about to end with it (PLASMID_OPEN_LAST_CLOSE). */
+PLASMID_API int32_t plasmid_server_restart(plasmid_store *store, uint32_t grace_ms);
 
 /* ---- promised objects ---------------------------------------------------------------------------
  * A PROMISED object has an id but no bytes in this store yet. Either it lives on another node (its home), from which
@@ -936,8 +964,13 @@ typedef struct plasmid_remote {
 	uint32_t token;    /* 40: out (plasmid_promise): token of the acquired handle; 0 on error */
 	int32_t status;    /* 44: out (plasmid_promise): 0 or an error */
 	uint32_t priority; /* 48: out: fetch priority; 2 = awaited, 1 = prefetch, 0 = not requested */
-	uint32_t kept;     /* 52: out: 1 if a local handle, lease, pin or container retains it */
+	uint32_t kept;     /* 52: out: bits of enum plasmid_kept */
 } plasmid_remote;
+
+enum plasmid_kept {
+	PLASMID_KEPT_LOCALLY = 1,  /* a local handle, lease, pin or container retains it */
+	PLASMID_KEPT_FOR_PEERS = 2 /* only from plasmid_changes: it has a peer pin; see plasmid_track */
+};
 
 /* Returns 1 if the store is a cluster node, else 0. Always sets *node to its node number. Lock-free. */
 PLASMID_API int32_t plasmid_node(plasmid_store *store, uint64_t *node);
@@ -990,11 +1023,21 @@ PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store);
 PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                  int32_t code);
 
+/* Like plasmid_fail with LOST, but always temporary: the object's refs work again if its node comes back. */
+PLASMID_API int32_t plasmid_missing(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                    uint32_t d);
+
 /* Points an unfulfilled promise at `home`, the node that created the object on the caller's behalf. If home->node is 0,
  * the caller becomes responsible for creating it. Errors: INVALID: the object was not promised; ALREADY_SEALED: it is
  * already local or being received; FREED, LOST. */
 PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d, const plasmid_home *home);
+
+/* Records that a remote object has moved to `home`, whether or not this store has a copy. If home->node is 0, the copy
+ * becomes an object of this store, which can be spilled and is not dropped while retained. Errors: INVALID: the object
+ * is not remote; NOT_SEALED: home->node is 0, and there is no copy; FREED, LOST. */
+PLASMID_API int32_t plasmid_rehome(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                   const plasmid_home *home);
 
 /* Writes rows for up to `limit` objects in any state whose home is another node, starting at slot `cursor` (1 for
  * the first call). Returns the row count and sets *next to the next cursor, or to 0 at the end. */
@@ -1002,8 +1045,30 @@ PLASMID_API int32_t plasmid_remotes(plasmid_store *store, uint32_t cursor, plasm
                                     uint32_t *next);
 
 /* Returns a counter that changes when an object with a remote home is promised, removed or freed, or starts or stops
- * being retained. Lock-free. */
+ * being retained, and when a tracked object is removed. Lock-free. */
 PLASMID_API int32_t plasmid_remote_changes(plasmid_store *store);
+
+/* For the server: writes rows for the slots that had one of those changes since they were last reported, and for some
+ * of their neighbors. After PLASMID_SERVER_JOIN or a recovery, it reports every slot. A row has only ref.slot, unless
+ * its slot holds an object with a remote home or a peer pin. `cursor` has two words. Start with zeros, and call again until it
+ * is all zeros. Returns the row count, at most `limit`, which must be 16 or more. */
+PLASMID_API int32_t plasmid_changes(plasmid_store *store, uint32_t *cursor, plasmid_remote *rows, uint32_t limit);
+
+enum plasmid_peer_pin {
+	PLASMID_PEER_PIN_UNCHANGED = 0,
+	PLASMID_PEER_PIN_SET = 1,
+	PLASMID_PEER_PIN_CLEAR = 2
+};
+
+/* For the server: makes plasmid_changes report the removal of an object, and sets or clears its peer pin, which retains
+ * it for other nodes. A peer pin needs no space, and plasmid_unpin does not remove it. Returns the object's slot.
+ * Errors: FREED, LOST. */
+PLASMID_API int32_t plasmid_track(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                  uint32_t pin);
+
+/* For the server: peer pins last while the store has a server that has joined, and at least `ttl_ms` from now. Call it
+ * before the first pin, and then regularly. Lock-free. */
+PLASMID_API int32_t plasmid_renew_peer_pins(plasmid_store *store, uint32_t ttl_ms);
 
 /* ---- shared structures --------------------------------------------------------------------------
  * A structure is an object that all processes modify in place, such as the state of a lock, channel or cache. Its
@@ -1056,6 +1121,7 @@ typedef struct plasmid_claimed {
 	uint64_t token; /* 0: the owner's fencing token, greater than that of every earlier owner */
 	uint32_t row;   /* 8: the claim's row; 0: none */
 	uint32_t pid;   /* 12: the process that holds the key's permits, or else its longest waiter */
+	uint32_t pid_namespace;
 } plasmid_claimed;
 
 enum plasmid_claim_flag {
@@ -1088,6 +1154,7 @@ typedef struct plasmid_claim_row {
 	uint32_t permits; /* 20: number of permits held or requested */
 	uint32_t owns;    /* 24: 1: holds the permits; 0: waiting */
 	uint32_t ms;      /* 28: time spent holding or waiting */
+	uint32_t pid_namespace;
 } plasmid_claim_row;
 
 /* Writes rows for up to `limit` of a structure's claims. Returns the row count. */
@@ -1111,10 +1178,18 @@ PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint
                                   uint32_t limit, uint32_t window_ms);
 
 /* Like plasmid_limit, for tests with a fake clock. `now_ms` replaces the limiter's clock, which is plasmid_clock_ms
- * plus the 32-bit offset stored at byte PLASMID_LIMIT_LEAD_AT of the structure. */
+ * plus the 32-bit offset stored at byte PLASMID_LIMIT_LEAD_AT of the structure. 0 selects the real clock. */
 #define PLASMID_LIMIT_LEAD_AT 4u
 PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                      uint32_t limit, uint32_t window_ms, double now_ms);
+
+/* Like plasmid_limit_at, but records nothing, so `remaining` does not deduct `uses`. */
+PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                       uint32_t limit, uint32_t window_ms, double now_ms);
+
+/* Forgets the uses of the key exchange.name, and returns 1. Arguments and errors are as for plasmid_limit_at. */
+PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
+                                        uint32_t window_ms, double now_ms);
 
 /* ---- channels -----------------------------------------------------------------------------------
  * A channel is a structure of PLASMID_CHANNEL_BYTES(capacity) bytes with `capacity` references, starting with a
@@ -1126,6 +1201,8 @@ PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, u
 #define PLASMID_CHANNEL_ROW_BYTES 40u
 #define PLASMID_CHANNEL_BYTES(capacity) (PLASMID_CHANNEL_FIXED + (capacity)*PLASMID_CHANNEL_ROW_BYTES)
 #define PLASMID_CHANNEL_PARTIES 64u /* maximum number of receivers, and of waiting senders */
+/* Offset of a 32-bit word that tests with a fake clock raise to advance the channel's delays and leases, in ms. */
+#define PLASMID_CHANNEL_LEAD_AT 19584u
 
 enum plasmid_channel_mode {
 	PLASMID_CHANNEL_QUEUE = 0, /* each message goes to one receiver */
@@ -1173,9 +1250,17 @@ typedef struct plasmid_message {
 /* The result of a send or receive that cannot proceed because plasmid_channel_end has closed the channel. */
 #define PLASMID_CHANNEL_ENDED INT32_MAX
 
-/* Registers this thread as a receiver or, with `sends`, as a waiting sender. Returns its row. Errors: TABLE_FULL:
- * all PLASMID_CHANNEL_PARTIES rows are in use. */
-PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t sends);
+enum plasmid_channel_role {
+	PLASMID_CHANNEL_RECEIVER = 0,
+	PLASMID_CHANNEL_SENDER = 1, /* a sender that waits for room */
+	/* A receiver that limits attempts. If its process fails while holding several messages of a queue, that attempt
+	 * does not count, and such receivers then get each of these messages alone. */
+	PLASMID_CHANNEL_ISOLATING_RECEIVER = 2
+};
+
+/* Registers this thread in an enum plasmid_channel_role. Returns its row. Errors: TABLE_FULL: all
+ * PLASMID_CHANNEL_PARTIES rows are in use. */
+PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t role);
 
 /* Undoes plasmid_channel_join. Messages that a receiver has not taken go to other receivers. */
 PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t sends);
@@ -1191,9 +1276,18 @@ PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structur
 PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
                                                 uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
+/* Like plasmid_channel_send and plasmid_channel_send_object, but receivers get the messages only after `delay_ms`.
+ * Errors: INVALID: a delay in a fan-out channel. */
+PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
+                                               uint32_t count, double delay_ms);
+PLASMID_API int32_t plasmid_channel_send_object_after(plasmid_store *store, uint32_t structure, uint32_t sender,
+                                                      uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                                      double delay_ms);
+
 /* Receives up to `limit` messages. Returns the count, or ENDED if no more will arrive. Untaken messages from the
  * receiver's previous batch are redelivered. If there are no messages and `waits` is set, the event loop is woken
- * when one may be available. */
+ * when one may be available. It is not woken when a delay or lease expires: if the count is 0, exchange.data starts
+ * with a uint32_t of the milliseconds until then, which is 0 if nothing can expire. */
 PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t limit,
                                             uint32_t waits);
 
@@ -1203,13 +1297,33 @@ PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t struc
 PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t again);
 
+/* Like plasmid_channel_settle with `again`, but receivers get the message only after `delay_ms`. */
+PLASMID_API int32_t plasmid_channel_retry_after(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double delay_ms);
+
+/* Limits the lease of the received message in `row` of a queue to `ms` from now. After that, the receiver no longer
+ * holds the message, and it is redelivered. Returns 1, or 0 if the receiver does not hold the message. */
+PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double ms);
+
+/* The result of plasmid_channel_reject if the target has no room. */
+#define PLASMID_CHANNEL_FULL 2
+
+/* Moves the received message in `row` of a queue to the queue `target`, or drops it if `target` is 0. The move is
+ * atomic, even if the process dies. Returns 1, or 0 if the receiver does not hold the message. With FULL or ENDED, which
+ * describe the target, the receiver still holds it. Errors: INVALID: the target is not another queue. */
+PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                           uint32_t target);
+
 /* Ends the channel, so that no more messages can be sent. */
 PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure);
 
 typedef struct plasmid_channel_state {
-	uint64_t dropped;   /* 0: messages dropped because the channel was full */
+	uint64_t dropped;   /* 0: messages dropped because the channel was full, or rejected without a target */
 	uint32_t length;    /* 8: messages not yet taken or acknowledged */
 	uint32_t receivers; /* 12: number of registered receivers */
+	uint32_t delayed;   /* 16: messages whose delay has not expired; `length` includes them */
+	uint32_t unused;
 } plasmid_channel_state;
 
 /* Writes a plasmid_channel_state to exchange.data. */
@@ -1220,10 +1334,16 @@ PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structur
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text);
 
 /* Verifies the whole segment under the lock, recomputing all derived data. Errors: CORRUPT: the detail describes the
- * first inconsistency, and the next call rebuilds the derived tables. */
+ * first inconsistency, and the next call rebuilds the derived tables.
+ *
+ * In a store of over 16,384 slots, the check gives way to threads that wait for the lock. If it is interrupted several
+ * times, it checks the slots and their links in short sections, and skips the totals, which change in between. */
 PLASMID_API int32_t plasmid_check(plasmid_store *store);
 
-/* Like plasmid_check, but does not trigger a rebuild. */
+/* Like plasmid_check, but always checks everything, in one critical section. */
+PLASMID_API int32_t plasmid_check_at_once(plasmid_store *store);
+
+/* Like plasmid_check_at_once, but does not trigger a rebuild. */
 PLASMID_API int32_t plasmid_verify(plasmid_store *store);
 
 /* Progress of plasmid_check_payloads. Zero it before the first call. */
@@ -1254,9 +1374,11 @@ PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store);
  * slot that it reuses. */
 PLASMID_API int32_t plasmid_reap(plasmid_store *store);
 
-/* Returns 1 if the client with this pid is in another pid namespace (such as a container), so that the pid does not
- * identify it here; else 0. */
-PLASMID_API int32_t plasmid_is_elsewhere(plasmid_store *store, uint32_t pid);
+/* Returns a positive number that identifies this process among the store's clients, in every pid namespace. */
+PLASMID_API int32_t plasmid_client_id(plasmid_store *store);
+
+/* Writes the process that has this plasmid_client_id, or pid 0 if it has closed the store or died. */
+PLASMID_API int32_t plasmid_client_process(plasmid_store *store, uint32_t id, plasmid_process *process);
 
 /* ---- for tests ---------------------------------------------------------------------------------- */
 

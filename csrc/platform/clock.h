@@ -9,10 +9,33 @@
 #else
 #include <time.h>
 
-static inline uint64_t pm_monotonic_ns(void) {
+typedef struct pm_clock_offsets {
+	int64_t monotonic_ns;
+	int64_t boot_ns;
+} pm_clock_offsets;
+
+/* How far the clocks of this process's time namespace are ahead of the machine's. Processes store times in a segment
+ * for each other, so every reading subtracts these offsets. */
+extern pm_clock_offsets pm_time_namespace;
+
+static inline uint64_t pm_namespace_clock_ns(clockid_t clock) {
 	struct timespec t;
-	clock_gettime(CLOCK_MONOTONIC, &t);
+	clock_gettime(clock, &t);
 	return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
+}
+
+static inline uint64_t pm_monotonic_ns(void) {
+	return pm_namespace_clock_ns(CLOCK_MONOTONIC) - (uint64_t)pm_time_namespace.monotonic_ns;
+}
+
+/* The monotonic time as other programs in this time namespace read it. */
+static inline uint64_t pm_local_monotonic_ns(void) {
+	return pm_namespace_clock_ns(CLOCK_MONOTONIC);
+}
+
+/* Unlike the monotonic time, this includes the time for which the machine was suspended. */
+static inline uint64_t pm_uptime_ns(void) {
+	return pm_namespace_clock_ns(CLOCK_BOOTTIME) - (uint64_t)pm_time_namespace.boot_ns;
 }
 
 static inline uint64_t pm_unix_ms(void) {

@@ -378,3 +378,13 @@ int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *su
 	}
 	return pm_file_write(fd, (const unsigned char *)suffix + (done - count), count + suffix_bytes - done, at + done);
 }
+
+char *pm_file_read_text(const char *path, char *text, size_t capacity) {
+	int fd = pm_file_open(PM_WORKING_DIRECTORY, path, 0);
+	memset(text, 0, capacity);
+	if (fd >= 0) {
+		pm_file_read(fd, text, capacity - 1, 0); /* fails at the end of the file */
+		pm_fd_close(fd);
+	}
+	return text;
+}

@@ -138,4 +138,7 @@ int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *su
 /* Writes exactly `count` bytes. Returns 0 or -1. */
 int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at);
 
+/* Reads the start of a file into `text` and returns it as a string, which is empty if that fails. */
+char *pm_file_read_text(const char *path, char *text, size_t capacity);
+
 #endif

@@ -7,8 +7,10 @@
 
 #ifndef MADV_POPULATE_READ
 #define MADV_POPULATE_READ 22 /* Linux 5.14 */
+#define MADV_POPULATE_WRITE 23
 #endif
 
+#define SAMPLED_PAGES 8u
 #define PREFAULT_STEP (1u << 20)
 #define FAULT_WINDOW 65536u /* bytes that the kernel maps per read fault (fault-around) */
 
@@ -71,6 +73,32 @@ static long fault_count(void) {
 	struct rusage usage = {.ru_minflt = 0};
 	getrusage(RUSAGE_THREAD, &usage);
 	return usage.ru_minflt + usage.ru_majflt;
+}
+
+int pm_memory_populate(void *at, uint64_t bytes) {
+	uintptr_t before = (uintptr_t)at % pm_page_bytes();
+	return madvise((uint8_t *)at - before, before + bytes, MADV_POPULATE_WRITE);
+}
+
+void pm_memory_advise_huge(void *at, uint64_t bytes) {
+	madvise(at, bytes, MADV_HUGEPAGE);
+}
+
+bool pm_memory_faults_huge(void *at) {
+	long before = fault_count();
+	return pm_memory_populate(at, 1) == 0 && pm_memory_populate((uint8_t *)at + PM_HUGE_PAGE_BYTES - 1, 1) == 0 &&
+	       fault_count() == before + 1;
+}
+
+bool pm_memory_seems_mapped(const void *at, uint64_t bytes) {
+	uint64_t page = pm_page_bytes();
+	long before = fault_count();
+	for (uint32_t i = 1; i <= SAMPLED_PAGES; i++) {
+		uintptr_t sample = ((uintptr_t)at + (bytes - 1) / SAMPLED_PAGES * i) / page * page;
+		if (madvise((void *)sample, page, MADV_POPULATE_READ) != 0 || fault_count() != before)
+			return false;
+	}
+	return true;
 }
 
 /* Prefaults a range by populating one page per FAULT_WINDOW; the kernel maps the rest of each window by itself. This is

@@ -4,6 +4,8 @@
 
 #include "platform/platform.h"
 
+#define PM_HUGE_PAGE_BYTES (2u << 20)
+
 /* Page protection. */
 enum pm_access {
 	PM_ACCESS_NONE,
@@ -42,6 +44,19 @@ int pm_memory_protect(void *at, uint64_t bytes, enum pm_access access);
 
 /* Discards all writes to private pages, which revert to the file's contents or to zeros. */
 int pm_memory_discard(void *at, uint64_t bytes);
+
+/* Allocates the pages that contain this range and maps them for writing, without changing their contents. Fails instead
+ * of raising SIGBUS, and before Linux 5.14. */
+int pm_memory_populate(void *at, uint64_t bytes);
+
+/* Asks for huge pages in a mapping. Only has an effect if the file system is mounted with huge=advise. */
+void pm_memory_advise_huge(void *at, uint64_t bytes);
+
+/* Populates the first and the last page of PM_HUGE_PAGE_BYTES. Returns true if a single fault mapped both. */
+bool pm_memory_faults_huge(void *at);
+
+/* Prefaults a fixed number of pages spread over the range, and returns true if all were mapped already. */
+bool pm_memory_seems_mapped(const void *at, uint64_t bytes);
 
 /* Best-effort prefault, to avoid page faults on first use. `at` must be page-aligned. Ranges that are already partly
  * mapped may be skipped. Callers may ignore a failure. */

@@ -10,7 +10,12 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#define STARTED_FIELD 22 /* index of starttime in /proc/PID/stat, 1-based */
+#include "platform/clock.h"
+
+/* 1-based indexes of fields in /proc/PID/stat */
+#define STATE_FIELD 3
+#define STARTED_FIELD 22
+#define STAT_BYTES 1024u
 #define CHUNK 16384u
 
 uint32_t pm_user_id(void) {
@@ -91,26 +96,47 @@ static uint32_t pid_namespace(void) {
 	return stat("/proc/self/ns/pid", &info) == 0 ? (uint32_t)info.st_ino : 0;
 }
 
-static uint64_t started(uint32_t pid) {
-	char path[32], text[1024];
-	snprintf(path, sizeof path, "/proc/%u/stat", pid);
-	int fd = pm_file_open(PM_WORKING_DIRECTORY, path, 0);
-	if (fd < 0)
-		return 0;
-	ssize_t length = read(fd, text, sizeof text - 1);
-	close(fd);
-	text[length > 0 ? length : 0] = 0;
+/* Returns whether /proc/PID describes this process. It does not for a process in another pid namespace, nor if /proc
+ * was mounted for a parent namespace, as after `unshare --pid` alone. */
+static bool is_in_proc(const pm_process *process) {
+	char self[16] = "";
+	return process->space != 0 && process->space == pid_namespace() &&
+	       readlink("/proc/self", self, sizeof self - 1) > 0 && atoi(self) == getpid();
+}
+
+/* Reads /proc/PID/stat into `text`; pid 0 means this process. Returns the start of a field, or "" if there is none. */
+static const char *stat_field(uint32_t pid, int index, char text[STAT_BYTES]) {
+	char path[32] = "/proc/self/stat";
+	if (pid != 0)
+		snprintf(path, sizeof path, "/proc/%u/stat", pid);
+	pm_file_read_text(path, text, STAT_BYTES);
 	/* Skip to the end of the second field, the command name in parentheses, because the name may contain spaces or
 	 * ')'. */
 	const char *at = strrchr(text, ')');
-	for (int field = 2; at != NULL && field < STARTED_FIELD; field++)
+	for (int field = 2; at != NULL && field < index; field++)
 		at = strchr(at + 1, ' ');
-	return at == NULL ? 0 : strtoull(at, NULL, 10);
+	return at == NULL ? "" : at + 1;
+}
+
+static uint64_t started(uint32_t pid) {
+	char text[STAT_BYTES];
+	uint64_t ticks = strtoull(stat_field(pid, STARTED_FIELD, text), NULL, 10);
+	/* The kernel adds the offset of the reader's time namespace. */
+	return ticks == 0 ? 0 : ticks - (uint64_t)(pm_time_namespace.boot_ns / (1000000000 / sysconf(_SC_CLK_TCK)));
+}
+
+/* Allows a difference of one tick, because the offset of a time namespace need not be a whole number of ticks. */
+static bool has_same_start(const pm_process *process) {
+	return process->started != 0 && started(process->pid) - process->started + 1 <= 2;
+}
+
+bool pm_process_is_stopped(const pm_process *process) {
+	char text[STAT_BYTES];
+	return is_in_proc(process) && *stat_field(process->pid, STATE_FIELD, text) == 'T';
 }
 
 void pm_process_self(pm_process *process) {
-	uint32_t pid = (uint32_t)getpid();
-	*process = (pm_process){.started = started(pid), .pid = pid, .space = pid_namespace()};
+	*process = (pm_process){.started = started(0), .pid = (uint32_t)getpid(), .space = pid_namespace()};
 }
 
 /* Returns whether /proc/PID/maps lists the file. It does not once the process has exited or called exec. */
@@ -135,6 +161,5 @@ static bool maps_file(uint32_t pid, pm_file_id file) {
 }
 
 bool pm_process_maps(const pm_process *process, pm_file_id file) {
-	return process->started != 0 && process->space != 0 && process->space == pid_namespace() &&
-	       process->started == started(process->pid) && maps_file(process->pid, file);
+	return is_in_proc(process) && has_same_start(process) && maps_file(process->pid, file);
 }

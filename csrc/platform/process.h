@@ -35,6 +35,9 @@ void pm_process_at_exit(void (*callback)(void));
 /* Describes this process. A field that the system does not report is 0. */
 void pm_process_self(pm_process *process);
 
+/* Returns whether a signal has stopped the process. Returns false if that cannot be determined. */
+bool pm_process_is_stopped(const pm_process *process);
+
 /* Returns whether the process is alive and has the file mapped. Also returns false if that cannot be determined,
  * because the process is in another pid namespace or /proc is missing. */
 bool pm_process_maps(const pm_process *process, pm_file_id file);

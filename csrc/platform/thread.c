@@ -45,7 +45,7 @@ void pm_condition_init(pm_condition *condition) {
 	pthread_condattr_destroy(&attributes);
 }
 
-void pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns) {
+bool pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns) {
 	const struct timespec until = time_after(CLOCK_MONOTONIC, timeout_ns);
-	pthread_cond_timedwait(condition, mutex, &until);
+	return pthread_cond_timedwait(condition, mutex, &until) == 0;
 }

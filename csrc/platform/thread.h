@@ -110,8 +110,8 @@ static inline void pm_condition_wait(pm_condition *condition, pm_mutex *mutex) {
 	pthread_cond_wait(condition, mutex);
 }
 
-/* Like pm_condition_wait, for at most `timeout_ns`. */
-void pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns);
+/* Like pm_condition_wait, for at most `timeout_ns`. Returns false on timeout. */
+bool pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns);
 
 static inline void pm_condition_signal(pm_condition *condition) {
 	pthread_cond_signal(condition);

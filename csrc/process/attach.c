@@ -82,10 +82,14 @@ static bool ever_had_clients(const pm_client *client) {
 	return false;
 }
 
+bool pm_last_close_due(const pm_client *client) {
+	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && !others_active(client);
+}
+
 /* Returns whether the store should have been destroyed when its last client closed it, but that client was killed
  * first. */
 static bool is_abandoned(const pm_client *client) {
-	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && ever_had_clients(client) && !others_active(client);
+	return pm_last_close_due(client) && ever_had_clients(client);
 }
 
 /* Fills in this client's record in shared memory and marks it active. Holding the lock prevents two races. First, a
@@ -120,8 +124,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
-		record->fills_holes = client->epoch;
-		record->mapped = (uint32_t)(client->size.heap_mapped / PM_GRANULE);
+		record->mapped = pm_to_granules(client, client->size.heap_mapped);
 		pm_store_relaxed(&record->preallocated, 0);
 		pm_store_relaxed(&record->notifying, 0);
 		pm_store(&record->awaited_groups, 0);

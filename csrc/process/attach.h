@@ -12,6 +12,9 @@ int32_t pm_attach(pm_client *client);
 /* Releases the client slot. The caller must already have released all of the client's leases and handles. */
 void pm_detach(pm_client *client);
 
+/* Returns true if the store would be destroyed if this client closed it now. Requires the lock. */
+bool pm_last_close_due(const pm_client *client);
+
 /* Destroys the store if it was created with PLASMID_OPEN_LAST_CLOSE and no other client is active. A client that has
  * closed the store but still has views of its objects does not count as active. */
 void pm_last_close_end(pm_client *client);

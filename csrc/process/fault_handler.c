@@ -77,7 +77,8 @@ static uint64_t page_in_file(const pm_mapping *mapping, uintptr_t address) {
 
 static uint32_t written_slot(const pm_mapping *mapping, uintptr_t address) {
 	uint64_t offset = address - mapping->address;
-	return mapping->kind == PM_MAPPING_HEAP ? leased_at(mapping->client, (uint32_t)(offset / PM_GRANULE)) : mapping->slot;
+	return mapping->kind == PM_MAPPING_HEAP ? leased_at(mapping->client, pm_to_granules(mapping->client, offset))
+	                                        : mapping->slot;
 }
 
 /* Handles a write to a read-only view. Returns true if the instruction can be retried or the process is about to

@@ -15,4 +15,8 @@ int32_t pm_housekeeping(pm_client *client);
 /* Calls pm_housekeeping, unless this process attached or any process called it within the last interval. */
 void pm_housekeeping_when_due(pm_client *client);
 
+/* Settles this process's lane and revokes its preallocated entries. pm_housekeeping_when_due does this once the lane has
+ * been idle for 200 ms. Returns 0 or an error. */
+int32_t pm_lane_return(pm_client *client);
+
 #endif

@@ -14,6 +14,7 @@
 #include "platform/thread.h"
 #include "recovery/reap.h"
 #include "segment/registry.h"
+#include "segment/restart.h"
 #include "object/space/free_pages.h"
 #include "process/housekeeping.h"
 #include "spill/io_thread.h"
@@ -23,6 +24,7 @@
 
 #define IDLE_NS 250000000ull /* how often an idle notifier thread checks the store's file and the signal handlers */
 #define PREFAULT_STEP (16u << 20)
+#define RESTART_LOCK_NS 10000000ull /* closing the store waits for this thread, so it must not wait long for the lock */
 #define LINGER_NS 500000000ull
 #define COMPACT_DELAY_NS 500000000ull /* compaction waits this long, so that dead spill files can be reused first */
 
@@ -53,7 +55,7 @@ static bool seems_idle(const pm_client *client) {
 
 /* Returns PLASMID_EVENT_COLLECTABLE if this process may hold new collectable objects, else 0. */
 static uint32_t collectable_event(pm_client *client) {
-	uint32_t changes = pm_load(&pm_annex_of(client)->collectable_changes);
+	uint32_t changes = pm_load(&client->super->collectable_changes);
 	if (changes == client->notifier.collectable_changes || pm_load_relaxed(&client->tokens.live) == 0)
 		return 0;
 	client->notifier.collectable_changes = changes;
@@ -146,36 +148,37 @@ static bool compact(pm_client *client, uint64_t *since) {
 /* The part of a large object that remains to be prefaulted, as heap offsets [from, to). */
 typedef struct range {
 	uint64_t from, to;
-	const uint8_t *heap; /* base address of the mapping */
 } range;
 
 /* Prefaults at most PREFAULT_STEP bytes of the range, so that notifications and other threads' mmap calls are not
  * delayed. Returns true if more remains. Stops at the end of the committed heap: the heap may shrink at any time, and
  * touching the freed pages would allocate them again. */
 static bool prefault_step(pm_client *client, range *ahead) {
-	if (ahead->from >= ahead->to) {
+	uint64_t committed_bytes = pm_to_bytes(client, pm_load(&client->super->committed));
+	bool is_new = ahead->from >= ahead->to;
+	if (is_new) {
 		uint64_t bytes = pm_exchange(&client->prefault.bytes, 0);
 		ahead->from = pm_load(&client->prefault.at) & ~(pm_page_bytes() - 1);
 		ahead->to = ahead->from + bytes;
-		ahead->heap = pm_load(&client->prefault.mapping) == PM_AHEAD_WRITE ? client->heap_writable : client->heap;
 		if (bytes == 0)
 			return false;
 	}
-	uint64_t committed_bytes = (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
 	uint64_t from = ahead->from, to = ahead->to < committed_bytes ? ahead->to : committed_bytes;
+	/* Without this shortcut, each get of an object that is mapped already would cost time in proportion to its size. */
+	if (is_new && from < to && pm_memory_seems_mapped(client->heap + from, to - from))
+		from = to;
 	to = from < to && to - from > PREFAULT_STEP ? from + PREFAULT_STEP : to;
 	ahead->from = to;
-	if (from >= to || pm_memory_prefault(ahead->heap + from, to - from) != 0) {
+	if (from >= to || pm_memory_prefault(client->heap + from, to - from) != 0) {
 		ahead->to = 0; /* give up (pages freed, old kernel or no memory); the rest faults in on first use */
 		return false;
 	}
-	if (pm_load(&client->super->committed) < to / PM_GRANULE)
+	if (pm_load(&client->super->committed) < pm_to_granules(client, to))
 		pm_free_pages_punch(client, from, to);
 	return ahead->from < ahead->to;
 }
 
-void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes) {
-	pm_store(&client->prefault.mapping, mapping);
+void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes) {
 	pm_store(&client->prefault.at, at);
 	pm_store(&client->prefault.bytes, bytes);
 	pm_notifier_wake(client);
@@ -189,6 +192,11 @@ static uint64_t check_other_clients(pm_client *client) {
 	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
 	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
 		notify_stores(client, true);
+	if (pm_restart_overdue(client) && pm_lock_within(client, RESTART_LOCK_NS) == 0) {
+		if (pm_restart_overdue(client))
+			pm_restart_end(client);
+		pm_unlock(client);
+	}
 	return due;
 }
 

@@ -11,15 +11,9 @@
 /* Starts the notifier thread. Returns 0 or SYSTEM. The caller holds the registry mutex. */
 int32_t pm_notifier_start(pm_client *client);
 
-/* Selects which heap mapping to prefault. */
-enum pm_ahead {
-	PM_AHEAD_READ, /* the read-only mapping used by views */
-	PM_AHEAD_WRITE /* the writable mapping used by the core */
-};
-
-/* Asks the notifier thread to prefault a large object's pages while the caller starts reading or writing it. Without
- * prefaulting, reads take 1.5 times as long and writes twice as long. Returns without waiting. */
-void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes);
+/* Asks the notifier thread to prefault a large object's pages while the caller starts reading it. Without prefaulting,
+ * reads take 1.5 times as long. Returns without waiting. */
+void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes);
 
 /* Recomputes `stores.only_socket`: the wake socket that all of this client's stores share, or 0 if they differ. Call
  * after adding or removing a store or its wake socket. The caller holds the registry mutex. */

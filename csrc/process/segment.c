@@ -14,7 +14,6 @@
 #include "platform/bytelock.h"
 #include "platform/file.h"
 #include "platform/memory.h"
-#include "platform/page.h"
 #include "platform/process.h"
 #include "platform/random.h"
 #include "process/migrate/migrate.h"
@@ -37,6 +36,7 @@
 static void bind_pointers(pm_client *client) {
 	const pm_plan *plan = &client->plan;
 	client->records = (pm_client_record *)(client->base + plan->clients_at);
+	client->lanes = (pm_lane *)(client->base + plan->lanes_at);
 	client->waits = (uint64_t *)(client->base + plan->waits_at);
 	client->names = (uint32_t *)(client->base + plan->names_at);
 	client->entries = (pm_entry *)(client->base + plan->entries_at);
@@ -170,8 +170,8 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	super->entries_reserved = entries;
 	super->nodes_reserved = nodes;
 	super->event_next = 1;
-	super->capacity = pm_capacity_word(plan->capacity);
-	pm_heap_init(&super->heap, client->nodes, nodes, 0, (uint32_t)(plan->capacity / PM_GRANULE));
+	super->capacity = pm_capacity_word(plan, plan->capacity);
+	pm_heap_init(&super->heap, client->nodes, nodes, 0, pm_to_granules(client, plan->capacity));
 	pm_index_clear(client);
 	return 0;
 }
@@ -273,8 +273,6 @@ static int open_named(int dir_fd, const pm_client *client) {
  * close its file and wait for that lock. Sets *retry on success. */
 static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
 	pm_store_directory locked;
-	if (pm_page_bytes() > PM_PAGE)
-		return pm_pages_too_large(PM_PAGE);
 	pm_fd_close(client->file.fd);
 	client->file.fd = -1;
 	int32_t r = pm_store_directory_lock(client, &locked);
@@ -428,7 +426,7 @@ static void destroy_old_layout(pm_client *client, int dir_fd) {
 	int file = pm_file_open(dir_fd, pm_store_file_name(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (file < 0)
 		return;
-	if (pm_migrate_destroy(file, &client->plan, &client->spill_settings)) {
+	if (pm_migrate_destroy(file, client->file.path, &client->plan, &client->spill_settings)) {
 		client->spill = &client->spill_settings;
 		pm_directories_remove(client);
 		client->spill = NULL;

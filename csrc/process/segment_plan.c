@@ -7,6 +7,7 @@
 #include "platform/file.h"
 #include "platform/page.h"
 #include "platform/process.h"
+#include "platform/processor.h"
 #include "platform/random.h"
 #include "segment/capacity.h"
 #include "segment/fingerprint.h"
@@ -14,6 +15,7 @@
 #include "spill/directories.h"
 
 #define MAX_OBJECTS (1u << 30)
+#define CLIENTS_PER_PROCESSOR 4u
 
 /* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. A process
  * reserves that much address space three times per store. With a limit of 8 GiB, 1,365 open stores use a quarter of a
@@ -30,11 +32,36 @@ int32_t pm_pages_too_large(uint32_t page) {
 			page >> 10, (unsigned)(pm_page_bytes() >> 10));
 }
 
-static uint64_t capacity_limit(uint64_t capacity) {
+int32_t pm_unreleased_layout(uint32_t version) {
+	return pm_fail(PLASMID_E_VERSION,
+	               "the store has layout %u from an unreleased build: only that build can read it, but Store.destroy() "
+	               "can remove it",
+	               version);
+}
+
+static uint64_t largest_heap(uint32_t granule_shift) {
+	return (uint64_t)PM_MAX_GRANULES << granule_shift;
+}
+
+/* Returns the smallest granule with which the store can at least double in size. */
+static uint32_t granule_shift(uint64_t capacity) {
+	uint32_t shift = PM_MIN_GRANULE_SHIFT;
+	while (shift < PM_MAX_GRANULE_SHIFT && largest_heap(shift) < 2 * capacity)
+		shift++;
+	return shift;
+}
+
+static uint64_t capacity_limit(const pm_plan *plan) {
 	if (sizeof(void *) < 8)
-		return capacity; /* too little address space to reserve any for growth */
-	uint64_t limit = capacity * GROWTH < MIN_CAPACITY_LIMIT ? MIN_CAPACITY_LIMIT : capacity * GROWTH;
-	return limit < PM_MAX_CAPACITY ? limit : PM_MAX_CAPACITY;
+		return plan->capacity; /* too little address space to reserve any for growth */
+	uint64_t limit = plan->capacity * GROWTH < MIN_CAPACITY_LIMIT ? MIN_CAPACITY_LIMIT : plan->capacity * GROWTH;
+	return limit < largest_heap(plan->granule_shift) ? limit : largest_heap(plan->granule_shift);
+}
+
+/* Each slot has a word of holder bits for every 64 clients, so the default is a multiple of that. */
+static uint32_t default_clients(void) {
+	uint64_t clients = pm_align((uint64_t)pm_processor_count() * CLIENTS_PER_PROCESSOR, 64);
+	return clients < PM_MAX_CLIENTS ? (uint32_t)clients : PM_MAX_CLIENTS;
 }
 
 uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects) {
@@ -43,16 +70,15 @@ uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects) {
 	return (uint32_t)(slots < MAX_OBJECTS ? slots : MAX_OBJECTS);
 }
 
-void pm_plan_fit_limit(pm_plan *plan) {
+/* Computes the offsets, within this process's file size limit if possible. */
+static void fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
 	if (plan->file_bytes <= pm_file_max_bytes())
 		return;
 	/* The file would exceed the file size limit, so make the store non-growable. This also shrinks the tables, which are
 	 * sized for growth and can be larger than the heap. */
-	bool converted = !pm_heap_is_last(plan);
 	plan->capacity_limit = plan->capacity;
 	plan->max_objects = plan->first_objects;
-	plan->tables_at = converted ? pm_align(plan->heap_at + plan->capacity, PM_PAGE) : 0;
 	pm_plan_compute_offsets(plan);
 }
 
@@ -60,14 +86,14 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	memset(plan, 0, sizeof *plan);
 	uint64_t capacity = pm_align(options->capacity, PM_PAGE);
 	if (options->capacity < PM_MIN_CAPACITY || options->capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 128 GiB, not %llu bytes",
+		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 8 TiB, not %llu bytes",
 		               (unsigned long long)options->capacity);
 	uint64_t objects = options->max_objects != 0 ? options->max_objects : capacity / 256 < 4096 ? 4096 : capacity / 256;
 	if (options->max_objects == 0 && objects > (1u << 26))
 		objects = 1u << 26;
 	if (objects > MAX_OBJECTS || objects < 16)
 		return pm_fail(PLASMID_E_INVALID, "maxObjects must be between 16 and 2^30, not %llu", (unsigned long long)objects);
-	uint32_t clients = options->max_clients != 0 ? options->max_clients : 64;
+	uint32_t clients = options->max_clients != 0 ? options->max_clients : default_clients();
 	if (clients > PM_MAX_CLIENTS)
 		return pm_fail(PLASMID_E_INVALID, "maxClients must be at most %u, not %u", PM_MAX_CLIENTS, clients);
 	if (pm_page_bytes() > PM_HEAP_ALIGNMENT)
@@ -77,7 +103,8 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	plan->page = pm_page_bytes() > PM_PAGE ? (uint32_t)pm_page_bytes() : PM_PAGE;
 	plan->fingerprint = pm_fingerprint();
 	plan->capacity = capacity;
-	plan->capacity_limit = capacity_limit(capacity);
+	plan->granule_shift = granule_shift(capacity);
+	plan->capacity_limit = capacity_limit(plan);
 	plan->first_objects = (uint32_t)objects;
 	plan->max_objects = pm_plan_slots(plan, objects);
 	plan->max_clients = clients;
@@ -89,7 +116,7 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 		return r;
 	plan->spill_directories = options->spill_count;
 	plan->spill_sum = options->spill_count > 0 ? pm_directories_checksum(&spill) : 0;
-	pm_plan_fit_limit(plan);
+	fit_limit(plan);
 	if (pm_random(&plan->generation, sizeof plan->generation) != 0)
 		return pm_fail_errno("reading random bytes");
 	plan->seal = pm_plan_checksum(plan);
@@ -105,11 +132,12 @@ static bool counts_in_bounds(const pm_superblock *super) {
 	       plan->max_clients <= PM_MAX_CLIENTS && plan->holder_words == (plan->max_clients + 63) / 64 &&
 	       plan->max_objects >= 16 && plan->max_objects <= MAX_OBJECTS && plan->first_objects >= 16 &&
 	       plan->first_objects <= plan->max_objects && plan->capacity >= PM_PAGE &&
-	       plan->capacity <= plan->capacity_limit && plan->capacity_limit <= PM_MAX_CAPACITY &&
+	       plan->capacity <= plan->capacity_limit && plan->granule_shift >= PM_MIN_GRANULE_SHIFT &&
+	       plan->granule_shift <= PM_MAX_GRANULE_SHIFT && plan->capacity_limit <= largest_heap(plan->granule_shift) &&
 	       super->entries_reserved <= plan->max_objects && super->entries_used <= plan->max_objects &&
 	       super->name_buckets >= 1 && super->name_buckets <= plan->max_objects &&
 	       super->nodes_reserved <= pm_max_nodes(plan->max_objects) &&
-	       (uint64_t)super->committed * PM_GRANULE <= plan->capacity_limit;
+	       (uint64_t)super->committed << plan->granule_shift <= plan->capacity_limit;
 }
 
 /* Returns the expected length of the file. */
@@ -141,11 +169,9 @@ int32_t pm_superblock_read(int fd, pm_superblock *super) {
 	if (plan->version > PM_LAYOUT_VERSION)
 		return pm_fail(PLASMID_E_VERSION, "the store has layout %u of a newer version; this one knows layouts up to %u",
 		               plan->version, PM_LAYOUT_VERSION);
-	if (plan->version != PM_LAYOUT_VERSION || plan->fingerprint != pm_fingerprint() || plan->page < PM_PAGE)
-		return pm_fail(PLASMID_E_VERSION,
-		               "the store has layout %u from an unreleased build: only that build can read it, but Store.destroy() "
-		               "can remove it",
-		               plan->version);
+	if (plan->version != PM_LAYOUT_VERSION || plan->fingerprint != pm_fingerprint() || plan->page < PM_PAGE ||
+	    plan->page % PM_PAGE != 0)
+		return pm_unreleased_layout(plan->version);
 	if (plan->seal != pm_plan_checksum(plan))
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the superblock's checksum is wrong");
 	if (plan->page < pm_page_bytes())

@@ -9,10 +9,6 @@
  * SYSTEM. */
 int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan);
 
-/* Computes the offsets in `plan`. If the file would exceed this process's file size limit (`ulimit -f`), makes the
- * store non-growable so that the file is smaller. */
-void pm_plan_fit_limit(pm_plan *plan);
-
 /* Returns the number of table slots for a store whose initial object limit is `objects`. The result includes slots for
  * growth, which use no memory until they are needed. */
 uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects);
@@ -23,5 +19,8 @@ int32_t pm_superblock_read(int fd, pm_superblock *super);
 
 /* Returns the PLATFORM error for a store whose page size (`page` bytes) is smaller than this system's. */
 int32_t pm_pages_too_large(uint32_t page);
+
+/* Returns the VERSION error for a store whose layout no release has. */
+int32_t pm_unreleased_layout(uint32_t version);
 
 #endif

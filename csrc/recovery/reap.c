@@ -6,6 +6,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
 #include "segment/lock.h"
+#include "object/holders/peer_pins.h"
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "object/table/spill_location.h"
@@ -93,7 +94,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			pm_store(&dead->preallocated, 0);                /* the count may be wrong if the client died while updating it */
 			pm_queue_drop(client, record);
 			pm_store(&dead->awaited_groups, 0);
-			super->servers += dead->serves != 0;
+			pm_store_relaxed(&super->servers, super->servers + (dead->serves != 0));
 			pm_store_relaxed(&dead->serves, 0);
 			pm_store(&dead->state, PM_CLIENT_FREE);
 			/* Wake threads that wait for space, or for an object that the dead client had not finished writing. */
@@ -134,6 +135,27 @@ static int32_t release_expired_pins(pm_client *client) {
 	return 0;
 }
 
+/* Releases the pins that a former server held for other nodes, unless a new server takes them over meanwhile. */
+static int32_t release_peer_pins(pm_client *client) {
+	for (uint32_t from = 1; pm_peer_pins_expired(client); from += SLOTS_PER_SECTION) {
+		if (from > 1)
+			pm_lock_await_handoff(client);
+		int32_t r = pm_lock(client);
+		if (r != 0)
+			return r;
+		if (pm_peer_pins_expired(client)) {
+			uint32_t used = pm_slots_used(client), slot = from;
+			for (; slot < from + SLOTS_PER_SECTION && slot <= used; slot++)
+				if (pm_entry_takes_peer_pin(pm_entry_at(client, slot)))
+					pm_peer_pin_set(client, slot, false);
+			if (slot > used)
+				pm_peer_pins_renew(client, 0);
+		}
+		pm_unlock(client);
+	}
+	return 0;
+}
+
 int32_t pm_reap_dead(pm_client *client) {
 	int32_t reaped = 0;
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
@@ -146,6 +168,8 @@ int32_t pm_reap_dead(pm_client *client) {
 		reaped++;
 	}
 	int32_t r = release_expired_pins(client);
+	if (r == 0)
+		r = release_peer_pins(client);
 	return r != 0 ? r : reaped;
 }
 

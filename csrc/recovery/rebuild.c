@@ -7,6 +7,8 @@
 #include "segment/entry.h"
 #include "base/failpoint.h"
 #include "base/error.h"
+#include "object/lanes/recycle.h"
+#include "object/lifecycle/changes.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
@@ -18,6 +20,7 @@
 #include "object/table/spill_location.h"
 #include "platform/atomic.h"
 #include "object/space/quota.h"
+#include "object/structures/channel_rows.h"
 #include "object/table/object_table.h"
 #include "segment/waiters.h"
 
@@ -160,6 +163,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	uint64_t word = pm_load(&entry->word);
 	uint32_t state = pm_word_state(word);
 	if (state == PM_PIN) {
+		memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t)); /* a pin has no holders */
 		rebuild_pin(client, entry, living);
 		return false;
 	}
@@ -458,7 +462,7 @@ static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64
 		bool extent = rebuild_slot(client, slot, living);
 		entry->contained = entry->node = entry->pin_records = 0;
 		pm_store_relaxed(&entry->evictable, PM_RETAINED);
-		entry->in_drop = 0;
+		entry->in_drop = 0; /* and with it the flags of lanes */
 		entry->named = entry->charged = entry->marked = 0;
 		rebuild_promise(client, slot);
 		if (extent)
@@ -503,6 +507,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 			mask[i / 64] |= 1ull << (i % 64);
 		else
 			pm_store(&client->records[i].preallocated, 0);
+	pm_lanes_clear(client);
 	clear_derived(super);
 	pm_eviction_clear(client);
 	clear_charges(client);
@@ -519,6 +524,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	list_free_slots(client);
 	PM_FAILPOINT("rebuild:indexed");
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
+		pm_channel_finish_move(client, slot);
 		count_references(client, slot);
 		bind_name(client, slot);
 		if (pm_entry_at(client, slot)->promised)
@@ -533,6 +539,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED || (state == PLASMID_SEALED && pm_entry_transient(entry)))
 			pm_update_retention(client, slot);
 	}
+	pm_changes_mark_all(client);
 	PM_FAILPOINT("rebuild:done");
 	return 0;
 }

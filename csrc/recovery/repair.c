@@ -46,7 +46,7 @@ static uint32_t end_of_objects(const pm_client *client) {
 
 static int32_t raise_heap(pm_client *client) {
 	pm_superblock *super = client->super;
-	uint32_t end = (uint32_t)pm_align(end_of_objects(client), PM_PAGE_GRANULES);
+	uint32_t end = (uint32_t)pm_align(end_of_objects(client), pm_to_granules(client, PM_PAGE));
 	if (end <= super->committed)
 		return 0;
 	int32_t r = pm_space_commit(client, super->committed, end);

@@ -48,7 +48,7 @@ static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_store(&client->truncation.hole_seen, 1);
 	pm_add(&client->truncation.hole_faults, 1);
 	pm_fence_after_update();
-	bool hole = pm_granule_missing(client, (uint32_t)((at - mapping->at) / PM_GRANULE));
+	bool hole = pm_granule_missing(client, pm_to_granules(client, at - mapping->at));
 	uintptr_t page = (mapping->address + (at - mapping->at)) & ~(uintptr_t)(pm_page_bytes() - 1);
 	if (hole)
 		hole = pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_READ) == 0;

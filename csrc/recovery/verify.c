@@ -5,6 +5,8 @@
 
 #include "segment/entry.h"
 #include "base/error.h"
+#include "base/interrupt.h"
+#include "object/lanes/recycle.h"
 #include "object/lifecycle/event_log.h"
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
@@ -15,6 +17,7 @@
 #include "object/table/spill_location.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
+#include "segment/lock.h"
 
 #define FAULT(...) return pm_fail(PLASMID_E_CORRUPT, __VA_ARGS__)
 
@@ -24,22 +27,28 @@
 typedef struct totals {
 	uint32_t objects, extents, evictable, names, free_slots, dropping;
 	uint64_t granules;
-	uint32_t *contained; /* per slot: number of references to it from other objects */
+	uint32_t *contained; /* per slot: number of references to it from other objects; NULL: not counted */
 	uint32_t *charged;   /* per client: granules that count against its quota */
 	uint32_t spilled;
 	uint32_t *live; /* per spill file: number of objects in it */
 	uint64_t spilled_bytes;
 	uint32_t pins, linked_pins, timed_pins;
 	uint32_t promised;
+	const uint32_t *interrupt;
 } totals;
+
+#define STOP_IF_INTERRUPTED(sums)        \
+	if (pm_interrupted((sums)->interrupt)) \
+	return PM_VERIFY_INTERRUPTED
 
 static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t state, totals *sums) {
 	const pm_superblock *super = client->super;
 	const pm_entry *entry = pm_entry_at(client, slot);
 	bool oversize = pm_oversize(client, entry), leased = !oversize && pm_leased(client, slot);
-	bool needed = state == PLASMID_CREATED || state == PLASMID_SEALED || entry->in_drop ||
-	              (state == PLASMID_FREED && leased && entry->granules != 0) || (state == PLASMID_SPILLED && oversize) ||
-	              (state == PLASMID_SPILLED && pm_trailer_granules(entry) > 0 && client->locations[slot].trailer != 0);
+	bool needed =
+			state == PLASMID_CREATED || state == PLASMID_SEALED || entry->in_drop ||
+			(state == PLASMID_FREED && leased && entry->granules != 0) || (state == PLASMID_SPILLED && oversize) ||
+			(state == PLASMID_SPILLED && pm_trailer_granules(client, entry) > 0 && client->locations[slot].trailer != 0);
 	/* An object that was aborted before sealing keeps its extent while a client still has a view of it. An object that
 	 * was discarded as damaged has no extent even then. */
 	bool allowed = needed || ((state == PLASMID_GONE || state == PLASMID_PROMISED) && leased);
@@ -67,8 +76,8 @@ static int32_t check_pin(const pm_client *client, uint32_t slot) {
 	const pm_entry *record = pm_entry_at(client, slot);
 	if (!pm_pin_intact(record) || pm_word_creator(pm_load(&record->word)) > client->plan.max_clients)
 		FAULT("slot %u: invalid pin checksum or owner", slot);
-	if (!pm_pin_bare(record))
-		FAULT("slot %u: a pin with an extent, or in a list of objects", slot);
+	if (!pm_pin_bare(record) || pm_leased_or_handled(client, slot))
+		FAULT("slot %u: a pin with an extent or a holder, or in a list of objects", slot);
 	if (!pm_pin_holds(client, record))
 		FAULT("slot %u pins an object that is gone", slot);
 	return 0;
@@ -97,6 +106,8 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 	if ((state > (spills ? PLASMID_SPILLED : PLASMID_GONE) && state != PLASMID_PROMISED) ||
 	    pm_word_creator(word) > client->plan.max_clients || (preallocated && state != PLASMID_CREATED))
 		FAULT("slot %u: invalid state word %llx", slot, (unsigned long long)word);
+	if ((entry->latch & (PM_LATCHED | PM_DEFERRED)) != 0)
+		FAULT("slot %u is still deferred or latched by a lane", slot);
 	if (state == PLASMID_SEALED && entry->check != pm_entry_checksum(entry))
 		FAULT("slot %u: wrong checksum", slot);
 	if (state != PLASMID_ABSENT && check_promise(client, slot, state) != 0)
@@ -110,7 +121,7 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 		FAULT("slot %u: its parts do not fit into %u granules", slot, entry->granules);
 	if (entry->charged && pm_word_creator(word) == 0)
 		FAULT("slot %u is charged but has no creator", slot);
-	if (on_disk && (!pm_entry_fits(entry) || !pm_trailer_in_heap(client, slot)))
+	if (on_disk && (!pm_entry_fits(client, entry) || !pm_trailer_in_heap(client, slot)))
 		FAULT("slot %u: its parts do not fit, or its references and name are outside of the heap", slot);
 	if ((preallocated || (!extent && !on_disk)) && entry->linked != 0)
 		FAULT("slot %u: %u refs linked, but no object", slot, entry->linked);
@@ -196,6 +207,7 @@ static int32_t check_pin_records(const pm_client *client, uint32_t slot, totals 
 
 static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) {
 	const uint32_t *contained = sums->contained;
+	STOP_IF_INTERRUPTED(sums);
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
 	bool leased = pm_leased(client, slot), handled = pm_handled(client, slot);
@@ -220,7 +232,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	if ((state == PLASMID_FREED || state == PLASMID_GONE) && !leased && !handled && !entry->in_drop &&
 	    !pm_disk_location_restoring(client, slot))
 		FAULT("slot %u: the object is gone and has no lease or handle, but its slot is not free", slot);
-	if (pm_entry_retainable(entry) && entry->contained != contained[slot])
+	if (contained != NULL && pm_entry_retainable(entry) && entry->contained != contained[slot])
 		FAULT("slot %u: contained %u times, counted %u", slot, contained[slot], entry->contained);
 	if (state == PLASMID_PROMISED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0 &&
 	    !entry->in_drop)
@@ -244,16 +256,17 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	return check_extent(client, slot, state, sums);
 }
 
-/* Sets contained[slot] to the number of references to that slot from other objects. */
-static int32_t count_contained(const pm_client *client, uint32_t *contained) {
+/* Sets sums->contained[slot] to the number of references to that slot from other objects. */
+static int32_t count_contained(const pm_client *client, totals *sums) {
 	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++) {
+		STOP_IF_INTERRUPTED(sums);
 		const pm_entry *entry = pm_entry_at(client, slot);
 		if (entry->linked == 0 || pm_state_of(entry) == PLASMID_ABSENT)
 			continue;
 		const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
 		for (uint32_t i = 0; i < entry->linked; i++)
 			/* Index 0 collects references to objects that no longer exist. */
-			contained[pm_reference_slot(client, &references[i])]++;
+			sums->contained[pm_reference_slot(client, &references[i])]++;
 	}
 	return 0;
 }
@@ -262,6 +275,7 @@ static int32_t check_drops(const pm_client *client, const totals *sums) {
 	const pm_superblock *super = client->super;
 	uint32_t steps = 0, last = 0;
 	for (uint32_t slot = super->drop_head; slot != 0; last = slot, slot = pm_entry_at(client, slot)->list_next) {
+		STOP_IF_INTERRUPTED(sums);
 		if (slot > super->entries_used || ++steps > sums->dropping)
 			FAULT("the drop queue is broken at slot %u", slot);
 		const pm_entry *entry = pm_entry_at(client, slot);
@@ -278,6 +292,7 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 	const pm_superblock *super = client->super;
 	uint32_t steps = 0, last = 0;
 	for (uint32_t slot = super->newest; slot != 0; last = slot, slot = pm_entry_at(client, slot)->list_next) {
+		STOP_IF_INTERRUPTED(sums);
 		if (slot > super->entries_used)
 			FAULT("the list of evictable objects has an out-of-range link to slot %u", slot);
 		const pm_entry *entry = pm_entry_at(client, slot);
@@ -291,6 +306,7 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 	if (super->hand != 0 && (super->hand > super->entries_used || !pm_evictable(pm_entry_at(client, super->hand))))
 		FAULT("the eviction hand is at slot %u, which is not evictable", super->hand);
 	for (uint32_t slot = super->free_slot; slot != 0; slot = pm_entry_at(client, slot)->free_next) {
+		STOP_IF_INTERRUPTED(sums);
 		if (slot > super->entries_used || pm_state_of(pm_entry_at(client, slot)) != PLASMID_ABSENT)
 			FAULT("slot %u in the free list is not free", slot);
 		if (++sums->free_slots > super->entries_used)
@@ -309,6 +325,7 @@ static int32_t check_oldest(const pm_client *client, totals *sums) {
 		passed[i] = client->records[i].oldest == 0;
 	}
 	for (uint32_t slot = client->super->oldest; slot != 0; slot = pm_entry_at(client, slot)->list_prev) {
+		STOP_IF_INTERRUPTED(sums);
 		const pm_entry *entry = pm_entry_at(client, slot);
 		for (uint32_t i = 0; entry->marked && i < client->plan.max_clients; i++)
 			passed[i] |= client->records[i].oldest == slot;
@@ -354,62 +371,118 @@ static int32_t check_records(const pm_client *client) {
 	return 0;
 }
 
-static int32_t check_with(const pm_client *client, uint32_t *contained, uint32_t *charged, uint32_t *live) {
+static int32_t check_superblock(const pm_client *client) {
 	const pm_superblock *super = client->super;
-	totals sums = {.contained = contained, .charged = charged, .live = live};
 	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_max_objects(client))
 		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_max_objects(client));
 	if ((super->promises != 0 && super->promises != PM_PROMISES) || (super->node != 0 && super->node != PM_NODE))
 		FAULT("invalid magic words for promises and nodes: %x and %x", super->promises, super->node);
 	if (super->sums != 0 && super->sums != PM_SUMS)
 		FAULT("invalid magic word for checksums: %x", super->sums);
-	int32_t r = 0;
+	if (!pm_lanes_settled(client))
+		FAULT("a lane was not settled");
+	return 0;
+}
+
+static int32_t check_all(const pm_client *client, totals *sums) {
+	const pm_superblock *super = client->super;
+	int32_t r = check_superblock(client);
 	for (uint32_t slot = 1; r == 0 && slot <= super->entries_used; slot++)
-		r = check_entry(client, slot);
+		r = pm_interrupted(sums->interrupt) ? PM_VERIFY_INTERRUPTED : check_entry(client, slot);
 	if (r == 0)
-		r = count_contained(client, contained);
-	if (r == 0 && !pm_index_consistent(client))
+		r = count_contained(client, sums);
+	if (r == 0 && !pm_index_consistent(client, sums->interrupt))
 		FAULT("the name index does not hold the expected %u names", super->names);
 	for (uint32_t slot = 1; r == 0 && slot <= super->entries_used; slot++)
-		r = check_slot(client, slot, &sums);
+		r = check_slot(client, slot, sums);
 	if (r == 0)
-		r = check_lists(client, &sums);
+		r = check_lists(client, sums);
 	if (r == 0 && client->spill != NULL)
-		r = check_files(client, &sums);
+		r = check_files(client, sums);
 	if (r == 0)
-		r = check_pins(client, &sums);
+		r = check_pins(client, sums);
 	if (r == 0)
-		r = check_sums(client, &sums);
+		r = check_sums(client, sums);
 	if (r == 0)
-		r = check_oldest(client, &sums);
+		r = check_oldest(client, sums);
 	if (r == 0)
 		r = check_records(client);
 	if (r != 0)
 		return r;
-	const char *promise_fault = pm_promises_check(client, sums.promised);
+	const char *promise_fault = pm_promises_check(client, sums->promised, sums->interrupt);
 	if (promise_fault != NULL)
 		FAULT("%s", promise_fault);
 	const char *event_fault = pm_events_check(client);
 	if (event_fault != NULL)
 		FAULT("%s", event_fault);
 	uint32_t node;
-	const char *fault = pm_heap_check(&super->heap, client->nodes, super->nodes_reserved, &node);
+	const char *fault = pm_heap_check(&super->heap, client->nodes, super->nodes_reserved, sums->interrupt, &node);
 	return fault == NULL ? 0 : pm_fail(PLASMID_E_CORRUPT, "heap node %u: %s", node, fault);
 }
 
-int32_t pm_verify(const pm_client *client) {
+/* Checks that a slot's neighbours in the eviction list and in the heap link back to it. */
+static int32_t check_neighbours(const pm_client *client, uint32_t slot) {
+	const pm_superblock *super = client->super;
+	const pm_entry *entry = pm_entry_at(client, slot);
+	if (!pm_slot_is_object(pm_load(&entry->word)))
+		return 0;
+	uint32_t prev = entry->list_prev, next = entry->list_next;
+	if (pm_evictable(entry) && (prev > super->entries_used || next > super->entries_used ||
+	                            (prev == 0 ? super->newest : pm_entry_at(client, prev)->list_next) != slot ||
+	                            (next == 0 ? super->oldest : pm_entry_at(client, next)->list_prev) != slot))
+		FAULT("the list of evictable objects is broken at slot %u", slot);
+	if (entry->node == 0)
+		return 0;
+	const pm_extent *nodes = client->nodes, *extent = &nodes[entry->node];
+	if (extent->prev >= super->nodes_reserved || extent->next >= super->nodes_reserved ||
+	    nodes[extent->prev].next != entry->node || nodes[extent->next].prev != entry->node ||
+	    nodes[extent->next].start != extent->start + extent->size)
+		FAULT("heap node %u does not match its neighbours", entry->node);
+	return 0;
+}
+
+static int32_t check_range(const pm_client *client, uint32_t from, uint32_t to, totals *sums) {
+	int32_t r = check_superblock(client);
+	for (uint32_t slot = from; r == 0 && slot < to && slot <= client->super->entries_used; slot++) {
+		r = check_entry(client, slot);
+		if (r == 0)
+			r = check_slot(client, slot, sums);
+		if (r == 0)
+			r = check_neighbours(client, slot);
+	}
+	return r;
+}
+
+/* Checks the slots [from, to), or everything if `to` is 0. */
+static int32_t verify(const pm_client *client, uint32_t from, uint32_t to, const uint32_t *interrupt) {
 	if (client->super->entries_used > client->plan.max_objects)
 		FAULT("%u entries used, of %u", client->super->entries_used, client->plan.max_objects);
-	uint32_t *contained = calloc((uint64_t)client->super->entries_used + 1, sizeof *contained);
-	uint32_t *charged = calloc(client->plan.max_clients, sizeof *charged);
-	uint32_t *live = calloc(PM_SPILL_FILES, sizeof *live);
+	totals sums = {.contained = to == 0 ? calloc((uint64_t)client->super->entries_used + 1, sizeof(uint32_t)) : NULL,
+	               .charged = calloc(client->plan.max_clients, sizeof(uint32_t)),
+	               .live = calloc(PM_SPILL_FILES, sizeof(uint32_t)),
+	               .interrupt = interrupt};
 	int32_t r = PLASMID_E_NO_MEMORY;
-	if (contained == NULL || charged == NULL || live == NULL)
+	if ((to == 0 && sums.contained == NULL) || sums.charged == NULL || sums.live == NULL)
 		pm_fail(r, "out of memory while checking the store");
 	else
-		r = check_with(client, contained, charged, live);
-	free(contained);
-	free(charged);
-	free(live);
+		r = to == 0 ? check_all(client, &sums) : check_range(client, from, to, &sums);
+	free(sums.contained);
+	free(sums.charged);
+	free(sums.live);
 	return r;
+}
+
+int32_t pm_verify(const pm_client *client) {
+	return verify(client, 0, 0, NULL);
+}
+
+int32_t pm_verify_unless_awaited(const pm_client *client) {
+	_Static_assert(PM_LOCK_WAITERS == PM_INTERRUPT_BIT, "a waiter interrupts the check");
+	int32_t r = verify(client, 0, 0, &client->super->lock);
+	/* The checks of other modules report an interruption as a fault. The bit stays set until the lock is released. */
+	return r == PLASMID_E_CORRUPT && pm_interrupted(&client->super->lock) ? PM_VERIFY_INTERRUPTED : r;
+}
+
+int32_t pm_verify_slots(const pm_client *client, uint32_t from, uint32_t to) {
+	return verify(client, from, to, NULL);
 }

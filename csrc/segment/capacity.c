@@ -5,31 +5,24 @@
 #include "segment/table_offsets.h"
 
 uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word) {
-	uint64_t bytes = (word & UINT32_MAX) * PM_GRANULE;
+	uint64_t bytes = (word & UINT32_MAX) << plan->granule_shift;
 	bool possible = bytes % PM_PAGE == 0 && bytes >= plan->capacity && bytes <= plan->capacity_limit;
-	return possible && word == pm_capacity_word(bytes) ? bytes : 0;
-}
-
-/* Returns the object limit for a heap of `capacity` bytes. The limit grows in proportion to the capacity, up to the
- * size of the table. */
-static uint32_t objects_for(const pm_plan *plan, uint64_t capacity) {
-	uint64_t objects = plan->first_objects * (capacity / PM_PAGE) / (plan->capacity / PM_PAGE);
-	return objects < plan->max_objects ? (uint32_t)objects : plan->max_objects;
+	return possible && word == pm_capacity_word(plan, bytes) ? bytes : 0;
 }
 
 void pm_capacity_set(pm_client *client, uint64_t bytes) {
-	pm_store_relaxed(&client->size.max_objects, objects_for(&client->plan, bytes));
+	pm_store_relaxed(&client->size.max_objects, pm_plan_objects(&client->plan, bytes));
 	pm_store_relaxed(&client->size.capacity, bytes);
-	pm_store_relaxed(&client->size.capacity_word, pm_capacity_word(bytes));
+	pm_store_relaxed(&client->size.capacity_word, pm_capacity_word(&client->plan, bytes));
 }
 
 int32_t pm_capacity_update(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint64_t known = pm_capacity(client), bytes = pm_capacity_of(&client->plan, pm_load_relaxed(&super->capacity));
 	if (bytes < known) {
-		bytes = pm_capacity_of(&client->plan, pm_capacity_word((uint64_t)super->heap.maximum * PM_GRANULE));
+		bytes = pm_capacity_of(&client->plan, pm_capacity_word(&client->plan, pm_to_bytes(client, super->heap.maximum)));
 		bytes = bytes > known ? bytes : known;
-		pm_store(&super->capacity, pm_capacity_word(bytes));
+		pm_store(&super->capacity, pm_capacity_word(&client->plan, bytes));
 	}
 	if (bytes > client->size.heap_mapped)
 		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was being opened", client->file.path);

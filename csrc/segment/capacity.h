@@ -16,8 +16,8 @@
 #include "segment/client.h"
 
 /* Encodes a size in bytes as the superblock's capacity word. */
-static inline uint64_t pm_capacity_word(uint64_t bytes) {
-	uint32_t granules = (uint32_t)(bytes / PM_GRANULE);
+static inline uint64_t pm_capacity_word(const pm_plan *plan, uint64_t bytes) {
+	uint32_t granules = (uint32_t)(bytes >> plan->granule_shift);
 	return (uint64_t)~granules << 32 | granules;
 }
 

@@ -1,14 +1,13 @@
 /* chunk_map.h - records which parts of the heap are idle, and which have been returned to the system.
  *
- * The heap is divided into chunks. They are 256 KiB long in the first 128 MiB, and double in size each time the offset
+ * The heap is divided into chunks. The first 512 have 4,096 granules (as a rule 256 KiB), and the later ones double in size each time the offset
  * doubles, so that a map of fixed size covers every capacity. A chunk has two bits:
  *
  *   idle   It was free at the last sweep, and nothing has been allocated in it since. Only a hint.
  *   hole   Its pages may have been returned to the system, so they must be reserved before they are written.
  *
  * The hole bit is set before the pages are returned and cleared after they are reserved again. So after a crash, every
- * missing page below superblock.committed is still in a hole, and a rebuild leaves the map alone. Release c123aaf0
- * ignores the map. No holes are made while it is attached, but it writes to earlier ones, so a hole may contain objects.
+ * missing page below superblock.committed is still in a hole, and a rebuild leaves the map alone.
  *
  * Changes require the lock. See object/space/free_pages.h for the policy. */
 #ifndef PM_SEGMENT_CHUNK_MAP_H

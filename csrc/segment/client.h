@@ -30,7 +30,8 @@ enum pm_token_kind {
 	PM_TOKEN_DRAFT,
 	PM_TOKEN_PREALLOCATION,
 	PM_TOKEN_COPY,
-	PM_TOKEN_SUBSCRIPTION
+	PM_TOKEN_SUBSCRIPTION,
+	PM_TOKEN_UNDO /* the handle of an object whose batch failed after it was sealed; ending it frees the object */
 };
 
 #define PM_TOKEN_WRITABLE 0x80u /* token flag: the draft's view is currently mapped writable */
@@ -67,6 +68,13 @@ enum pm_refusal {
 	PM_REFUSED_FORKED = 1,
 	PM_REFUSED_TRUNCATED, /* the store's file was truncated; see recovery/truncation.h */
 	PM_REFUSED_REAPED     /* this client lost the file lock that shows it is alive, so others cleaned it up as dead */
+};
+
+/* Whether this process competes with others for the lock, and so uses its lane; see object/lanes/lane.h. */
+enum pm_contention {
+	PM_UNCONTENDED = 0,
+	PM_CONTENDED,
+	PM_CONTENDED_BEFORE /* no contention and no use of the lane since the notifier thread last checked */
 };
 
 #define PM_WRITE_FAULTS 16u
@@ -183,7 +191,6 @@ typedef struct pm_client_stores {
 /* The range that the notifier thread should prefault; see pm_prefault. */
 typedef struct pm_client_prefault {
 	uint64_t at, bytes;
-	uint32_t mapping; /* enum pm_ahead */
 } pm_client_prefault;
 
 /* State of the notifier thread, which wakes this process's event loops. plasmid_open sets the callbacks. */
@@ -195,7 +202,8 @@ typedef struct pm_client_notifier {
 	void (*end_late)(struct pm_client *client);
 	uint32_t compaction_requested; /* the thread should check whether spill files need compacting */
 	uint32_t stop;
-	uint32_t collectable_changes; /* the value of annex.collectable_changes that the event loops were last told of */
+	uint32_t collectable_changes; /* the value of superblock.collectable_changes that the event loops were last told of */
+	uint64_t idle_check_ms;       /* monotonic time of the next check whether the lane is idle */
 	uint64_t first_sweep_ms;      /* monotonic time before which the thread does no housekeeping */
 	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
 } pm_client_notifier;
@@ -206,6 +214,13 @@ typedef struct pm_client_registration {
 	uint32_t refs;   /* number of plasmid_stores, open or closed, that refer to the client */
 	uint32_t hidden; /* if set, registry lookups skip this client */
 } pm_client_registration;
+
+/* Keeps a server's event loop from waiting for a stopped lock owner; see segment/lock.h. */
+typedef struct pm_client_stuck_lock {
+	pm_thread thread;            /* the event loop's thread, or 0; no other thread uses the remaining fields */
+	uint32_t owner;              /* lock word of the owner that was last found stuck */
+	uint64_t since_ns, until_ns; /* when the wait for that owner began, and how long the finding stays valid */
+} pm_client_stuck_lock;
 
 typedef struct pm_client {
 	/* the mappings */
@@ -221,6 +236,7 @@ typedef struct pm_client {
 	/* the tables, at their offsets from `base` */
 	pm_client_record *records;
 	uint64_t *waits;
+	pm_lane *lanes;
 	uint32_t *names;
 	pm_entry *entries;
 	uint64_t *holder_bits;
@@ -242,19 +258,24 @@ typedef struct pm_client {
 	pm_process process;
 	uint32_t slot, epoch, lock_word;
 	uint64_t lock_timeout_ns;
-	pm_thread lock_thread;              /* the thread of this process that holds the lock, or 0 */
-	pm_pending_wakeups pending_wakeups; /* wake-ups to deliver on unlock; guarded by the store's lock */
-	uint32_t quota;                     /* heap granules that this client's objects may use; 0: no limit */
-	uint32_t index;                     /* position in this process's registry of clients */
-	bool enlisted;                      /* this client's record is published; true from attach to detach */
-	bool has_detached;                  /* set once any token has entered the state PM_TOKEN_DETACHED */
-	bool owns_pins;                     /* there may be pins to release when this process exits */
+	pm_client_stuck_lock stuck_lock;
+	pm_thread lock_thread;                  /* the thread of this process that holds the lock or is in the lane, or 0 */
+	pm_lane *lane;                          /* the lane, while `lock_thread` is in it; otherwise NULL */
+	uint32_t contention;                    /* enum pm_contention */
+	uint32_t tombstone_next, tombstone_end; /* the positions in the ring that this client has reserved for its lane */
+	pm_pending_wakeups pending_wakeups;     /* wake-ups to deliver on unlock; guarded by the store's lock */
+	uint32_t quota;                         /* heap granules that this client's objects may use; 0: no limit */
+	uint32_t index;                         /* position in this process's registry of clients */
+	bool enlisted;                          /* this client's record is published; true from attach to detach */
+	bool has_detached;                      /* set once any token has entered the state PM_TOKEN_DETACHED */
+	bool owns_pins;                         /* there may be pins to release when this process exits */
 	/* the file is a copy of a store that was in use; cleared once plasmid_open reports it */
 	bool copied_in_use;
 	uint32_t refused; /* enum pm_refusal: the reason why all calls fail, or 0 */
 	/* Rebuilds the derived tables after a crash or a fault under the lock. A function pointer, set by plasmid_open,
 	 * because segment/lock.c is in a lower layer than recovery/rebuild.c. */
 	int32_t (*repair)(struct pm_client *client);
+	void (*settle)(struct pm_client *client, uint64_t lanes); /* pm_lanes_settle, for the same reason */
 
 	pm_client_held held;
 	pm_client_views views;
@@ -287,8 +308,9 @@ typedef struct pm_client {
 	uint32_t notifier_wakes; /* process-private futex */
 } pm_client;
 
-#define PM_PREALLOCATION_SIZES 8u  /* objects of up to this many granules are preallocated */
-#define PM_PREALLOCATION_SLOTS 32u /* number of entries preallocated per batch */
+#define PM_PREALLOCATION_SIZES 8u     /* objects of up to this many granules are preallocated */
+#define PM_PREALLOCATION_MAX_SIZE 63u /* the same, while processes compete for the lock */
+#define PM_PREALLOCATION_SLOTS 32u    /* number of entries preallocated per batch */
 
 /* Reserved entries of one size for later puts; see object/space/reservation.h. */
 typedef struct pm_preallocation {
@@ -352,7 +374,8 @@ struct plasmid_store {
 	uint64_t rows_bytes;
 	void *reference_rows;
 	uint64_t reference_rows_bytes;
-	pm_preallocation preallocations[PM_PREALLOCATION_SIZES];
+	pm_preallocation preallocations[PM_PREALLOCATION_MAX_SIZE];
+	uint32_t lane_debt, lane_pause; /* see pm_lane_wanted */
 	pm_subscription *subscriptions; /* under the lock */
 	uint32_t subscription_count;
 	uint32_t deferred_touch_count;
@@ -368,8 +391,8 @@ struct plasmid_store {
 	pm_put_condition condition; /* applies to the next plasmid_put_many or plasmid_seal */
 };
 
-static inline pm_annex *pm_annex_of(const pm_client *client) {
-	return (pm_annex *)(client->super + 1);
+static inline bool pm_contended(const pm_client *client) {
+	return __builtin_expect(pm_load_relaxed(&client->contention) != PM_UNCONTENDED, 0);
 }
 static inline pm_entry *pm_entry_at(const pm_client *client, uint32_t slot) {
 	return &client->entries[slot];
@@ -396,6 +419,21 @@ static inline pm_client_record *pm_creator_of(const pm_client *client, uint64_t 
 	PM_VERIFY(pm_word_creator(word) - 1 < client->plan.max_clients);
 	return &client->records[pm_word_creator(word) - 1];
 }
+/* Converts a pid namespace to the form in which it is reported: 0 for this process's own. */
+static inline uint32_t pm_reported_namespace(const pm_client *client, uint32_t space) {
+	return space == client->process.space ? 0 : space;
+}
+/* Identifies the process of a client record. NULL gives pid 0. */
+static inline plasmid_process pm_process_of(const pm_client *client, const pm_client_record *record) {
+	if (record == NULL)
+		return (plasmid_process){0};
+	return (plasmid_process){pm_load_relaxed(&record->pid),
+	                         pm_reported_namespace(client, pm_load_relaxed(&record->pid_namespace))};
+}
+/* Returns what follows the process's pid in a message. */
+static inline const char *pm_pid_suffix(plasmid_process process) {
+	return process.pid_namespace == 0 ? "" : " in another pid namespace";
+}
 static inline uint64_t *pm_leases_at(const pm_client *client, uint32_t slot) {
 	return client->holder_bits + (uint64_t)slot * 2 * client->plan.holder_words;
 }
@@ -408,24 +446,41 @@ static inline pm_token *pm_token_at(const pm_client *client, uint32_t token) {
 static inline uint64_t pm_capacity(const pm_client *client) {
 	return pm_load_relaxed(&client->size.capacity);
 }
+/* Conversions between bytes and the store's granules. pm_to_granules rounds down, and pm_granules_for rounds up. */
+static inline uint64_t pm_to_bytes(const pm_client *client, uint64_t granules) {
+	return granules << client->plan.granule_shift;
+}
+static inline uint32_t pm_to_granules(const pm_client *client, uint64_t bytes) {
+	return (uint32_t)(bytes >> client->plan.granule_shift);
+}
+static inline uint32_t pm_granules_for(const pm_client *client, uint64_t bytes) {
+	return pm_to_granules(client, bytes + pm_to_bytes(client, 1) - 1);
+}
+static inline uint32_t pm_page_granules(const pm_client *client) {
+	return pm_to_granules(client, client->plan.page);
+}
+/* Returns the distance from the start of the granule that contains heap or object offset `at`. */
+static inline uint64_t pm_within_granule(const pm_client *client, uint64_t at) {
+	return at & (pm_to_bytes(client, 1) - 1);
+}
 static inline uint32_t pm_heap_granules(const pm_client *client) {
-	return (uint32_t)(pm_capacity(client) / PM_GRANULE);
+	return pm_to_granules(client, pm_capacity(client));
 }
 static inline uint32_t pm_max_objects(const pm_client *client) {
 	return pm_load_relaxed(&client->size.max_objects);
 }
-/* Returns true if the object was larger than the whole heap when it was created. Its payload is then always in a
- * dedicated file; see spill/oversize.h. */
+/* Returns true if the object was created larger than the whole heap, or with PLASMID_ITEM_ON_DISK. Its payload is then
+ * always in a dedicated file; see spill/oversize.h. */
 static inline bool pm_oversize(const pm_client *client, const pm_entry *entry) {
 	return __builtin_expect(client->locations != NULL, 0) && pm_load_relaxed(&entry->start) == PM_ON_DISK;
 }
 /* Returns an object's payload, for reading under the lock. This mapping always shows the shared bytes, even if a view
  * of the object has become copy-on-write (segment/view_mapping.h). */
 static inline const uint8_t *pm_payload(const pm_client *client, const pm_entry *entry) {
-	return client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
+	return client->heap_writable + pm_to_bytes(client, entry->start);
 }
 static inline uint8_t *pm_payload_writable(const pm_client *client, const pm_entry *entry) {
-	return client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
+	return client->heap_writable + pm_to_bytes(client, entry->start);
 }
 
 /* Verifies that a heap node belongs to the object in `slot`, and returns it. Requires the lock. */
@@ -441,8 +496,8 @@ static inline uint64_t pm_trailer_at(const pm_client *client, const pm_entry *en
 	uint64_t trailer =
 			client->locations == NULL ? 0 : pm_load_relaxed(&client->locations[entry - client->entries].trailer);
 	if (__builtin_expect(trailer != 0, 0))
-		return (uint64_t)pm_packed_extent_start(trailer) * PM_GRANULE + at % PM_GRANULE;
-	return (uint64_t)pm_load_relaxed(&entry->start) * PM_GRANULE + at;
+		return pm_to_bytes(client, pm_packed_extent_start(trailer)) + pm_within_granule(client, at);
+	return pm_to_bytes(client, pm_load_relaxed(&entry->start)) + at;
 }
 
 /* Returns the references and the name of an object, and verifies that they are inside the heap. Requires the lock. */

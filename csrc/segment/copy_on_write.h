@@ -16,8 +16,8 @@ typedef struct pm_heap_range {
  * so a damaged entry must not make them overwrite unrelated memory. */
 static inline pm_heap_range pm_heap_range_of(const pm_client *client, uint32_t slot) {
 	uint64_t extent = pm_load_relaxed(&pm_entry_at(client, slot)->extent);
-	pm_heap_range in_heap = {.at = (uint64_t)pm_packed_extent_start(extent) * PM_GRANULE,
-	                         .bytes = (uint64_t)pm_packed_extent_granules(extent) * PM_GRANULE};
+	pm_heap_range in_heap = {.at = pm_to_bytes(client, pm_packed_extent_start(extent)),
+	                         .bytes = pm_to_bytes(client, pm_packed_extent_granules(extent))};
 	return in_heap.at + in_heap.bytes <= pm_capacity(client) ? in_heap : (pm_heap_range){0, 0};
 }
 

@@ -31,15 +31,29 @@ static inline bool pm_entry_pinned_by_name(const pm_entry *entry) {
 	return entry->name_pins && entry->name_bytes != 0;
 }
 
+/* Returns the number of pins from plasmid_pin and PLASMID_ITEM_PIN. */
+static inline uint32_t pm_entry_plain_pins(const pm_entry *entry) {
+	return entry->pins & ~PM_PEER_PIN;
+}
+
+/* Returns the number of pins that have no pin record. */
+static inline uint32_t pm_entry_inline_pins(const pm_entry *entry) {
+	return pm_entry_plain_pins(entry) + ((entry->pins & PM_PEER_PIN) != 0) + pm_entry_pinned_by_name(entry);
+}
+
+/* Returns true if the object has a pin that plasmid_unpin may remove, which is any but the peer pin. */
+static inline bool pm_entry_pinned_locally(const pm_entry *entry) {
+	return pm_entry_plain_pins(entry) != 0 || entry->pin_records != 0 || pm_entry_pinned_by_name(entry);
+}
+
 static inline bool pm_entry_pinned(const pm_entry *entry) {
 	return entry->pins != 0 || entry->pin_records != 0 || pm_entry_pinned_by_name(entry);
 }
 
 /* Returns true if a sealed object is removed as soon as nothing retains it, instead of becoming evictable. That applies
- * to an object that has lost its name to another, to one that was promised locally, and to PLASMID_ITEM_TRANSIENT. The
- * mark is `name_order` rather than a flag, because release c123aaf0 resets that field when it reuses a slot. */
+ * to an object that has lost its name to another, to one that was promised locally, and to PLASMID_ITEM_TRANSIENT. */
 static inline bool pm_entry_transient(const pm_entry *entry) {
-	return entry->name_order != 0 && entry->name_bytes == 0;
+	return entry->transient && entry->name_bytes == 0;
 }
 
 /* Returns true if refs, pins and containers can retain the object. That includes promised objects whose bytes have
@@ -53,7 +67,7 @@ static inline bool pm_entry_retainable(const pm_entry *entry) {
 bool pm_entry_in_heap(const pm_client *client, const pm_entry *entry);
 
 /* Checks that the object's payload, refs and name fit in its extent. Does not check where the extent lies. */
-bool pm_entry_fits(const pm_entry *entry);
+bool pm_entry_fits(const pm_client *client, const pm_entry *entry);
 
 /* Combines pm_entry_in_heap and pm_entry_fits, and also checks that a large object occupies whole pages. */
 bool pm_entry_in_bounds(const pm_client *client, const pm_entry *entry);

@@ -13,29 +13,38 @@ typedef struct fact {
 #define BIT(field) {0, 0} /* a bit field has no offset, so only its position in the list is hashed */
 #define ALL {0, sizeof(T)}
 
-/* Lists a field that was added in former padding. Older releases ignore it, so it is left out of the fingerprint. */
-#define ADDED(field)
-
 #define T pm_plan
 static const fact of_plan[] = {
 	ALL, F(magic), F(version), F(page), F(fingerprint), F(capacity), F(max_objects), F(max_clients), F(holder_words),
 	F(flags), F(clients_at), F(waits_at), F(names_at), F(entries_at), F(holder_bits_at), F(nodes_at), F(events_at),
 	F(heap_at), F(file_bytes), F(spill_at), F(locations_at), F(files_at), F(spill_directories), F(spill_sum), F(generation),
-	F(tables_at), F(promises_at), F(promise_heads_at), F(capacity_limit), F(first_objects), F(reserved),
-	F(sums_at), F(spare), F(seal)
+	F(tables_at), F(promises_at), F(promise_heads_at), F(capacity_limit), F(first_objects), F(granule_shift),
+	F(sums_at), F(lanes_at), F(spare), F(seal)
 };
 #undef T
 
 #define T pm_superblock
 static const fact of_superblock[] = {
-	ALL, F(plan), F(lock), F(waking), F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
+	ALL, F(plan), F(lock), F(waking), F(lanes), F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
-	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(strong_pins_due_ms)
+	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms),
 	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
 	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
-	F(promise_lists), F(tombstones), F(queue)
+	F(promise_lists), F(tombstones), F(queue), F(lock_queue), F(chunks), F(collectable_changes), F(peer_lease), F(changed)
+};
+#undef T
+
+#define T pm_lock_queue
+static const fact of_lock_queue[] = {
+	ALL, F(head), F(tail), F(starving), F(cells)
+};
+#undef T
+
+#define T pm_chunk_map
+static const fact of_chunk_map[] = {
+	ALL, F(has_marks), F(swept_ms), F(idle), F(holes)
 };
 #undef T
 
@@ -69,7 +78,14 @@ static const fact of_client_record[] = {
 	ALL, F(epoch), F(state), F(pid), F(file), F(opened_ms), F(charge), F(quota), F(oldest), F(subscriptions),
 	F(waiting), F(pad), F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
-	F(mapped), F(tail), ADDED(fills_holes)
+	F(mapped), F(tail)
+};
+#undef T
+
+#define T pm_lane
+static const fact of_lane[] = {
+	ALL, F(lock), F(names), F(free_slot), F(free_count), F(sealed), F(freed), F(order), F(reserved), F(deferred_count),
+	F(deferred)
 };
 #undef T
 
@@ -78,8 +94,8 @@ static const fact of_entry[] = {
 	ALL, F(word), F(id), F(bytes), F(start), F(granules), F(extent), F(inband), F(buffers), F(parts), F(references),
 	F(linked), F(check),
 	F(creator_epoch), F(name_order), F(stamp), F(pins), F(name_bytes), F(name_capacity), F(made_s), F(contained), F(node),
-	F(free_next), F(pin_records), F(name_next), F(list_prev), F(list_next), F(evictable), F(in_drop), BIT(named), BIT(charged), BIT(marked), BIT(name_pins),
-	BIT(promised), BIT(expires),
+	F(free_next), F(pin_records), F(name_next), F(list_prev), F(list_next), F(evictable), F(in_drop), F(latch), BIT(named), BIT(charged), BIT(marked), BIT(name_pins),
+	BIT(promised), BIT(expires), BIT(watched), BIT(transient),
 	F(reserves), F(name_hash), F(cold), F(expires_at)
 };
 #undef T
@@ -98,7 +114,7 @@ static const fact of_buffer[] = {
 
 #define T pm_event
 static const fact of_event[] = {
-	ALL, F(number), F(at_ms), F(bytes), F(id), F(slot), F(pid), F(kind), F(name_bytes), F(pad)
+	ALL, F(number), F(at_ms), F(bytes), F(id), F(slot), F(pid), F(kind), F(name_bytes), F(pid_namespace), F(pad)
 };
 #undef T
 
@@ -138,7 +154,7 @@ static const fact of_disk_location[] = {
 /* clang-format on */
 
 static const uint32_t numbers[] = {
-		PM_LAYOUT_VERSION,    PM_LAYOUT_MEANING, PM_PAGE,       PM_GRANULE,         PM_LARGE_BYTES,
+		PM_LAYOUT_VERSION,    PM_LAYOUT_MEANING, PM_PAGE,       PM_ALIGNMENT,       PM_LARGE_BYTES,
 		PM_WAIT_BUCKETS,      PM_EVENT_CELLS,    PM_TOMBSTONES, PM_HEAP_SMALL_BINS, PM_HEAP_TREE_BINS,
 		PM_SPILL_DIRECTORIES, PM_SPILL_FILES,    PM_SPILL_PATH};
 
@@ -161,11 +177,14 @@ uint64_t pm_fingerprint(void) {
 		hash = pm_hash_add(hash, numbers[i]);
 	FOLD(of_plan);
 	FOLD(of_superblock);
+	FOLD(of_lock_queue);
+	FOLD(of_chunk_map);
 	FOLD(of_waiter);
 	FOLD(of_queue);
 	FOLD(of_heap);
 	FOLD(of_extent);
 	FOLD(of_client_record);
+	FOLD(of_lane);
 	FOLD(of_entry);
 	FOLD(of_reference);
 	FOLD(of_buffer);

@@ -1,9 +1,9 @@
 /* layout.h - all data of a segment except the payload.
  *
  *   0                superblock: identity of the file, the lock, shared words, the heads of all derived structures
- *                    pm_annex, in the rest of the superblock's last page
  *   clients_at       pm_client_record[max_clients]
  *   waits_at         one bit per client in each of PM_WAIT_ROWS buckets: by hash, for events, for requests
+ *   lanes_at         pm_lane[min(max_clients, PM_LANES)]: state of writers without the lock; see segment/lane_lock.h
  *   names_at         u32[max_objects]: heads of the name chains            \
  *   entries_at       pm_entry[max_objects + 1]: the table; slot 0 unused   | reserved as they are used
  *   holder_bits_at   u64[max_objects + 1][2 * words]: leases, handles      |
@@ -45,14 +45,13 @@
 #include "plasmid.h"
 
 #define PM_MAGIC 0x31644d534c50ull /* "PLSMd1" */
-#define PM_LAYOUT_VERSION 6u
+#define PM_LAYOUT_VERSION 7u
 /* Increment this when a field changes meaning but keeps its offset, because the layout fingerprint cannot detect
  * that. */
-#define PM_LAYOUT_MEANING 2u
+#define PM_LAYOUT_MEANING 1u
 #define PM_PAGE 4096u
 #define PM_HEAP_ALIGNMENT 65536u /* heap offset in the file: the largest page size of any supported system */
-#define PM_GRANULE 64u           /* bytes: the unit of the heap, and the alignment of every buffer */
-#define PM_PAGE_GRANULES 64u     /* granules in a page */
+#define PM_ALIGNMENT 64u         /* bytes: the alignment of every buffer, in memory and in spill files */
 #define PM_LARGE_BYTES 32768u    /* objects of at least this size own whole pages and are read in place */
 #define PM_WAIT_BUCKETS 64u      /* hash buckets; a collision only causes a spurious wake-up */
 #define PM_EVENT_CELLS 16384u    /* size of the event ring; must be a power of two */
@@ -60,13 +59,19 @@
 #define PM_MAX_CLIENTS 1024u
 #define PM_FIRST_SLOTS 1024u /* initial number of object entries and heap nodes, unless the store's limit is lower */
 #define PM_MIN_CAPACITY (1u << 20)
-#define PM_MAX_CAPACITY (1ull << 37) /* 2^31 granules */
-#define PM_NO_OLDEST UINT32_MAX      /* value of pm_client_record.oldest if the client has no evictable objects */
-#define PM_DESTROYED 0x64616564u     /* marks a destroyed store; no single flipped bit produces this value */
+/* The granule is the unit of the heap. Offsets and sizes in granules have 32 bits, which keeps the tables small and lets
+ * one atomic write change an extent. A store that would have too many granules gets larger ones, up to a page. */
+#define PM_MIN_GRANULE_SHIFT 6u
+#define PM_MAX_GRANULE_SHIFT 12u
+#define PM_MIN_GRANULE (1u << PM_MIN_GRANULE_SHIFT)
+#define PM_MAX_GRANULES (1u << 31)
+#define PM_MAX_CAPACITY ((uint64_t)PM_MAX_GRANULES << PM_MAX_GRANULE_SHIFT)
+#define PM_NO_OLDEST UINT32_MAX  /* value of pm_client_record.oldest if the client has no evictable objects */
+#define PM_DESTROYED 0x64616564u /* marks a destroyed store; no single flipped bit produces this value */
 #define PM_SPILL_DIRECTORIES 8u
 #define PM_SPILL_PATH 256u   /* bytes of a directory's path, including the terminator */
 #define PM_SPILL_FILES 4096u /* maximum number of spill files at a time */
-/* file offset of the bytes that clients lock to show they are alive; far past the end */
+/* file offset of the bytes that clients lock to show they are alive; the same in every layout */
 #define PM_LOCK_BYTES_AT (1ull << 40)
 /* the hash buckets, plus one row for event subscribers and one for the server */
 #define PM_WAIT_ROWS (PM_WAIT_BUCKETS + 2u)
@@ -111,10 +116,7 @@ typedef struct pm_client_record {
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
 	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the last plasmid_woken */
 	uint32_t mapped;         /* heap granules that the client has mapped; see segment/capacity.h */
-	union {
-		uint8_t tail[40];     /* zeroed; reserved for future fields */
-		uint32_t fills_holes; /* equals `epoch` unless the client is of release c123aaf0; see segment/chunk_map.h */
-	};
+	uint8_t tail[40];        /* zeroed; reserved for future fields */
 } pm_client_record;
 
 enum pm_serves {
@@ -128,6 +130,24 @@ enum pm_client_state {
 	PM_CLIENT_ACTIVE = 1,
 	PM_CLIENT_LINGERING = 2
 };
+
+/* ---- a lane (1 KiB) -------------------------------------------------------------------------------
+ * What one process has changed without the lock since the lock was last taken; see object/lanes/lane.h. Client `i` uses
+ * lane `i % PM_LANES`. All of it is derived data, and zeros are the settled state. */
+#define PM_LANES 64u
+#define PM_LANE_DEFERRED 244u
+
+typedef struct pm_lane {
+	uint32_t lock;      /* 0, or the lock word of the client that is in the lane */
+	uint32_t names;     /* to add to superblock.names, modulo 2^32 */
+	uint32_t free_slot; /* head of the list of slots that were freed in this lane, linked by free_next */
+	uint32_t free_count;
+	uint64_t sealed, freed; /* to add to superblock.sealed_total and freed_total */
+	uint64_t order;         /* the greatest pm_entry.name_order assigned in this lane */
+	uint32_t reserved;
+	uint32_t deferred_count;
+	uint32_t deferred[PM_LANE_DEFERRED]; /* slots whose place in the eviction list and retention are out of date */
+} pm_lane;
 
 /* ---- an object's entry (128 bytes) ---------------------------------------------------------------
  *
@@ -177,11 +197,9 @@ typedef struct pm_entry {
 	uint32_t linked;     /* how many of its references have been added to their targets' `contained` counts */
 	uint32_t check;      /* checksums of the immutable fields, written before SEALED: see segment/entry.h */
 	uint32_t creator_epoch;
-	/* If two SEALED objects have the same name, the greater value wins. Also set in transient objects, which have no
-	 * name; see pm_entry_transient. */
-	uint64_t name_order;
-	uint64_t stamp; /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
-	uint32_t pins;
+	uint64_t name_order;    /* if two SEALED objects have the same name, the greater value wins */
+	uint64_t stamp;         /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
+	uint32_t pins;          /* a count, and the bit PM_PEER_PIN */
 	uint16_t name_bytes;    /* length of the name, which is stored after the refs; 0: no name, or name removed */
 	uint16_t name_capacity; /* length of the name at creation; never changes */
 	uint32_t made_s;        /* creation time, in Unix seconds */
@@ -196,18 +214,25 @@ typedef struct pm_entry {
 	uint32_t list_prev,
 			list_next;     /* eviction list links; list_next also queues removed containers whose refs await release */
 	uint8_t evictable; /* enum pm_evictable_state */
-	uint8_t in_drop;
+	union {
+		uint8_t in_drop;
+		uint8_t latch; /* PM_LATCHED and PM_DEFERRED, which only lanes set and code under the lock never sees */
+	};
 	uint8_t named : 1, charged : 1, marked : 1; /* marked: some client's `oldest` hint may point to this entry */
 	uint8_t name_pins : 1;                      /* primary: the object is pinned for as long as it has its name */
 	uint8_t promised : 1;                       /* it has a row in the table of promises */
 	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
-	uint8_t reserves;                           /* primary: the object reserves its name while still a draft (CREATED) */
+	uint8_t watched : 1;   /* primary: report its removal to the server; see object/lifecycle/changes.h */
+	uint8_t transient : 1; /* primary: see pm_entry_transient */
+	uint8_t reserves;      /* primary: the object reserves its name while still a draft (CREATED) */
 	uint32_t name_hash;
 	union {
 		uint32_t cold;       /* while CREATED: number of granules at the extent's end that had never been written */
 		uint32_t expires_at; /* once SEALED: monotonic expiry time; see object/eviction/expiry.h */
 	};
 } pm_entry;
+
+#define PM_PEER_PIN 0x80000000u /* in pm_entry.pins; see object/holders/peer_pins.h */
 
 /* A contained ref, stored after the payload. */
 typedef struct pm_reference {
@@ -228,11 +253,12 @@ typedef struct pm_event {
 	uint64_t at_ms; /* Unix time */
 	uint64_t bytes; /* payload size; for a DEATH event, the client's opened_ms */
 	uint32_t id[4];
-	uint32_t slot;       /* slot of the object or, for a DEATH event, of the dead client */
-	uint32_t pid;        /* the process that caused the event, or that died */
-	uint16_t kind;       /* enum plasmid_event_kind */
-	uint16_t name_bytes; /* length of the object's name, which is stored in the ring cells after this record */
-	uint8_t pad[12];
+	uint32_t slot;          /* slot of the object or, for a DEATH event, of the dead client */
+	uint32_t pid;           /* the process that caused the event, or that died */
+	uint16_t kind;          /* enum plasmid_event_kind */
+	uint16_t name_bytes;    /* length of the object's name, which is stored in the ring cells after this record */
+	uint32_t pid_namespace; /* of `pid` */
+	uint8_t pad[8];
 } pm_event;
 
 /* ---- a promised object (40 bytes per slot) --------------------------------------------------------
@@ -348,9 +374,10 @@ typedef struct pm_plan {
 	uint64_t promises_at, promise_heads_at;
 	uint64_t capacity_limit; /* maximum size that the heap can grow to, in bytes */
 	uint32_t first_objects;  /* object limit when the store was created */
-	uint32_t reserved;
+	uint32_t granule_shift;  /* log2 of the granule's size in bytes */
 	uint64_t sums_at;
-	uint64_t spare[7]; /* zeroed; reserved for the offsets of future tables */
+	uint64_t lanes_at;
+	uint64_t spare[6]; /* zeroed; reserved for the offsets of future tables */
 	uint64_t seal;
 } pm_plan;
 
@@ -377,14 +404,34 @@ typedef struct pm_queue {
 	pm_waiter waiters[PM_QUEUE_ROWS];
 } pm_queue;
 
+#define PM_LOCK_CELLS 256u
+
+/* The threads that sleep on the lock; see segment/lock_queue.h. */
+typedef struct pm_lock_queue {
+	uint32_t head, tail; /* the oldest ticket that may have a sleeper, and the next one to be issued */
+	uint32_t starving;   /* the oldest waiter asks the next release to reserve the lock for it */
+	uint32_t cells[PM_LOCK_CELLS];
+} pm_lock_queue;
+
+#define PM_CHANGE_GROUPS 32768u /* see object/lifecycle/changes.h */
+#define PM_CHUNKS 3072u
+
+/* The idle and returned parts of the heap; see segment/chunk_map.h. A wrong bit never damages an object. */
+typedef struct pm_chunk_map {
+	uint32_t has_marks; /* 0 if no chunk is idle or a hole, so that allocations need not check */
+	uint32_t swept_ms;  /* monotonic time of the last sweep; see process/housekeeping.h */
+	uint64_t idle[PM_CHUNKS / 64], holes[PM_CHUNKS / 64];
+} pm_chunk_map;
+
 /* ---- the superblock ------------------------------------------------------------------------------
  * entries_used <= entries_reserved <= client.size.max_objects <= max_objects; heap.limit == committed granules */
 typedef struct pm_superblock {
 	pm_plan plan; /* immutable after creation */
 
-	/* The lock (segment/lock.c). These two words have a cache line to themselves, because every writer changes `lock`. */
+	/* The lock (segment/lock.c). These words have a cache line to themselves, because every writer changes `lock`. */
 	uint32_t lock __attribute__((aligned(64)));
 	uint32_t waking; /* set from when an unlock wakes a thread until that thread tries to take the lock */
+	uint64_t lanes;  /* one bit per lane that may be in use or unsettled; see segment/lane_lock.h */
 
 	uint32_t destroyed __attribute__((aligned(64))); /* PM_DESTROYED, set once, before the file is unlinked */
 	/* total subscriptions of all clients; shares a cache line with `destroyed`, which every call reads */
@@ -404,9 +451,6 @@ typedef struct pm_superblock {
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last garbage collection request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* delay before the next garbage collection request */
-	/* The earliest pin deadline, used while pins_due_ms holds the marker PM_PINS_WEAK instead of a time; see
-	 * object/holders/pin.h. A rebuild recomputes it. In release c123aaf0 these bytes were padding. */
-	uint64_t strong_pins_due_ms;
 
 	/* How much of the file is allocated. A rebuild trusts these values; they shrink only when the heap is trimmed. */
 	uint32_t entries_reserved __attribute__((aligned(64)));
@@ -446,30 +490,24 @@ typedef struct pm_superblock {
 	/* promised objects; see object/lifecycle/promise.h */
 	uint32_t promises __attribute__((aligned(64))); /* PM_PROMISES once the promise tables are allocated, else 0 */
 	uint32_t node;                                  /* PM_NODE if the store is part of a cluster, else 0 */
-	uint32_t servers;         /* incremented when a server joins or leaves, to invalidate earlier requests */
-	uint32_t promise_changes; /* counts changes to objects owned by other nodes; see plasmid_remote_changes */
+	uint32_t servers;         /* changes with the server, to invalidate earlier requests; see segment/restart.h */
+	uint32_t promise_changes; /* counts the changes in `changed`; see plasmid_remote_changes */
 	uint32_t promised;        /* number of promised objects; a rebuild recomputes this and promise_lists */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
 
 	uint32_t tombstones[PM_TOMBSTONES][4] __attribute__((aligned(64)));
 	pm_queue queue;
+	pm_lock_queue lock_queue __attribute__((aligned(64)));
+	pm_chunk_map chunks __attribute__((aligned(64)));
+	uint32_t collectable_changes; /* see object/holders/collectable.h */
+	uint64_t peer_lease;          /* duration in ms << 32 | monotonic time of renewal; see object/holders/peer_pins.h */
+	uint64_t changed[PM_CHANGE_GROUPS / 64]; /* see object/lifecycle/changes.h */
 } pm_superblock;
 
-#define PM_CHUNKS 3072u /* see segment/chunk_map.h */
-
-/* Follows the superblock. In release c123aaf0 these bytes were padding, so they are not part of the fingerprint. Zeros
- * are a valid state, and a wrong value never damages an object. */
-typedef struct pm_annex {
-	uint32_t has_marks; /* 0 if no chunk is idle or a hole, so that allocations need not check */
-	uint32_t swept_ms;  /* monotonic time of the last sweep; see process/housekeeping.h */
-	uint64_t idle[PM_CHUNKS / 64], holes[PM_CHUNKS / 64];
-	uint32_t collectable_changes; /* see object/holders/collectable.h */
-} pm_annex;
-
-_Static_assert(sizeof(pm_superblock) % PM_PAGE + sizeof(pm_annex) <= PM_PAGE, "the annex fits into the padding");
 _Static_assert(sizeof(pm_plan) == 272, "plan");
 _Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");
+_Static_assert(sizeof(pm_lane) == 1024, "lane");
 _Static_assert(sizeof(pm_entry) == 128, "entry");
 _Static_assert(sizeof(pm_reference) == 24, "reference");
 _Static_assert(sizeof(pm_event) == 64, "event");
@@ -485,6 +523,12 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 /* The value of pm_entry.start for an object that was larger than the heap when it was created. Such an object stays on
  * disk even if the heap grows. */
 #define PM_ON_DISK UINT32_MAX
+
+#define PM_LOCK_WAITERS 0x80000000u /* flag in the word of the lock or a lane: a thread sleeps on it */
+
+/* Flags in pm_entry.latch. */
+#define PM_LATCHED 2u  /* a thread in a lane is changing the object */
+#define PM_DEFERRED 4u /* the slot is in the `deferred` list of a lane */
 
 /* Flags in the word of a CREATED entry. */
 #define PM_WORD_PREALLOCATED 0x100u /* set aside for a future put; any thread that holds the lock may revoke it */
@@ -532,6 +576,15 @@ static inline uint32_t pm_promise_heads(uint32_t max_objects) {
 	while (heads < max_objects && heads < PM_PROMISE_HEADS)
 		heads *= 2;
 	return heads;
+}
+
+static inline uint32_t pm_lane_count(const pm_plan *plan) {
+	return plan->max_clients < PM_LANES ? plan->max_clients : PM_LANES;
+}
+
+/* Returns the bits of superblock.lanes whose lanes exist. */
+static inline uint64_t pm_lanes_mask(const pm_plan *plan) {
+	return UINT64_MAX >> (PM_LANES - pm_lane_count(plan));
 }
 
 /* Packs an extent's start and length into one word. */

@@ -6,7 +6,15 @@
  * waiter atomically takes over the word and runs recovery. If it dies during recovery, the next waiter does the
  * same.
  *
- * A stopped owner counts as alive. Its lock is never stolen; other threads fail with LOCK_TIMEOUT. */
+ * A running thread may take a free lock ahead of the sleepers, because waiting for one of them to wake up would make
+ * every call cost a context switch. Sleepers are woken in order of arrival (segment/lock_queue.h). If the oldest keeps
+ * losing, the next release leaves the lock *reserved*: without an owner, but only for threads that have slept. Any of
+ * those may take it, so a waiter that is killed or stopped delays the others by at most one of their sleeps.
+ *
+ * The lock also has a shared mode; see segment/lane_lock.h.
+ *
+ * A stopped owner counts as alive. Its lock is never stolen; other threads fail with LOCK_TIMEOUT. A server's
+ * event loop fails as soon as it finds the owner stopped, and from then on without waiting at all. */
 #ifndef PM_SEGMENT_LOCK_H
 #define PM_SEGMENT_LOCK_H
 
@@ -14,7 +22,7 @@
 #include "base/failpoint.h"
 #include "base/unwind.h"
 
-#define PM_LOCK_WAITERS 0x80000000u
+#define PM_LOCK_RESERVED PM_LOCK_WAITERS /* the whole word: waiters, but no owner */
 
 /* Debug builds record the stack frame that took the lock. They assert that the lock is released by that function or one
  * that it calls, because error handling jumps back to that frame. */
@@ -59,6 +67,18 @@ int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 /* Takes the lock if it is free; otherwise returns LOCK_TIMEOUT at once. */
 #define pm_lock_try(client) PM_UNWIND_POINT(client, pm_lock_try_once(client))
 int32_t pm_lock_try_once(pm_client *client);
+
+/* Returns true if this thread is the event loop of the store's server. */
+static inline bool pm_is_server_loop(const pm_client *client) {
+	pm_thread loop = pm_load_relaxed(&client->stuck_lock.thread);
+	return loop != 0 && pm_thread_equal(loop, pm_thread_self());
+}
+
+/* Call after taking the lock. The event loop then waits again for an owner that it had found stuck. */
+static inline void pm_lock_unstuck(pm_client *client) {
+	if (pm_is_server_loop(client))
+		client->stuck_lock.until_ns = 0;
+}
 
 /* Returns true if this thread holds the lock. If so, a signal handler may call pm_lock_abandon to mark the lock as not
  * held, and then jump out of the interrupted operation. */

@@ -3,6 +3,8 @@
 #include "platform/atomic.h"
 #include "platform/memory.h"
 
+#define SAMPLED_WINDOWS 32u
+
 static uint64_t windows_bytes(const pm_client *client) {
 	return pm_window_of(client, client->size.heap_mapped) + 1;
 }
@@ -25,6 +27,19 @@ static uint64_t rest_of_window(const uint8_t *from) {
 void pm_map_present(const uint8_t *from, uint64_t bytes) {
 	for (const uint8_t *end = from + bytes; from < end; from += rest_of_window(from))
 		(void)*(const volatile uint8_t *)from;
+}
+
+bool pm_seems_mapped_for_write(const pm_client *client, uint64_t at, uint64_t bytes) {
+	uint64_t step = bytes / SAMPLED_WINDOWS > PM_WINDOW_BYTES ? bytes / SAMPLED_WINDOWS : PM_WINDOW_BYTES;
+	for (uint64_t offset = 0; offset < bytes; offset += step)
+		if (!pm_is_mapped_for_write(client, at + offset))
+			return false;
+	return bytes == 0 || pm_is_mapped_for_write(client, at + bytes - 1);
+}
+
+void pm_mark_mapped(pm_client *client, uint64_t at, uint64_t bytes, uint8_t mark) {
+	for (uint64_t window = pm_window_of(client, at); window <= pm_window_of(client, at + bytes - 1); window++)
+		pm_store_relaxed(&client->mapped_windows[window], mark);
 }
 
 void pm_map_for_write(pm_client *client, uint64_t at, uint64_t bytes) {

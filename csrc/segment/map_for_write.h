@@ -18,6 +18,13 @@ void pm_map_for_write_close(pm_client *client);
 /* Prefaults [at, at + bytes) of the writable heap mapping, skipping parts that this process has already prefaulted. */
 void pm_map_for_write(pm_client *client, uint64_t at, uint64_t bytes);
 
+/* Returns true if this process has prefaulted [at, at + bytes). Takes constant time, by sampling large ranges; a
+ * wrong answer only costs page faults. */
+bool pm_seems_mapped_for_write(const pm_client *client, uint64_t at, uint64_t bytes);
+
+/* Records that [at, at + bytes) is prefaulted. `mark` is the result of pm_window_mark before the pages were mapped. */
+void pm_mark_mapped(pm_client *client, uint64_t at, uint64_t bytes, uint8_t mark);
+
 /* Returns the index of the 64 KiB window that contains heap offset `at`. Windows are aligned by virtual address rather
  * than by heap offset, because that is how the kernel maps pages on a fault. */
 static inline uint64_t pm_window_of(const pm_client *client, uint64_t at) {

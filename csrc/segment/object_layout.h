@@ -9,21 +9,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "segment/layout.h"
-#include "platform/file.h"
+#include "segment/bulk_write.h"
+#include "segment/client.h"
 
 typedef struct pm_object_layout {
 	uint64_t bytes;
 	uint32_t granules, align;
 } pm_object_layout;
 
-/* Computes the layout of an item. `page` is the store's page size in bytes. Returns 0, INVALID, or STORE_FULL if the
- * object is too large for any store. */
-int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout);
+/* Computes the layout of an item. Returns 0, INVALID, or STORE_FULL if the object is too large for the store's tables. */
+int32_t pm_object_layout_of(const pm_client *client, const plasmid_item *item, pm_object_layout *layout);
 
 /* Returns the size in granules of an object that consists only of `bytes` in-band bytes, fewer than PM_LARGE_BYTES. */
-static inline uint32_t pm_inband_granules(uint32_t bytes) {
-	return bytes == 0 ? 1 : (bytes + PM_GRANULE - 1) / PM_GRANULE;
+static inline uint32_t pm_inband_granules(const pm_client *client, uint32_t bytes) {
+	return bytes == 0 ? 1 : pm_to_granules(client, bytes - 1) + 1;
 }
 
 /* Returns true if the item has a part that the caller will fill in later. */
@@ -31,22 +30,11 @@ bool pm_item_has_reserved_buffer(const plasmid_item *item);
 
 /* Returns the aligned offset of the next buffer, given the offset at which the previous part ends. */
 static inline uint64_t pm_buffer_at(uint64_t end) {
-	return pm_align(end, PM_GRANULE);
+	return pm_align(end, PM_ALIGNMENT);
 }
 static inline uint64_t pm_table_end(uint64_t inband, uint64_t buffers) {
 	return pm_table_at(inband) + buffers * sizeof(pm_buffer);
 }
-
-/* Where to write an object's bytes. Cold (never touched) pages are written through the file, which avoids zeroing
- * and faulting each page and takes 0.6 times as long as memcpy. Warm pages are written with memcpy. */
-typedef struct pm_destination {
-	uint8_t *to; /* the object's first byte */
-	int file;
-	pm_file_id file_id; /* identity of the store's file; `file` is not used if it now refers to another file */
-	uint64_t at;        /* offset of the object's first byte in the file */
-	uint64_t cold;      /* offset in the object at which its never-touched pages begin */
-	bool is_unmapped;   /* this process may not have mapped the pages before `cold`, so prefault them while copying */
-} pm_destination;
 
 /* Writes only the table of buffers, for an item with PLASMID_ITEM_RAW. `to` is the object's first byte. */
 void pm_object_write_table(const plasmid_item *item, uint8_t *to);

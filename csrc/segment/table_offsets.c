@@ -14,6 +14,33 @@ uint64_t pm_plan_checksum(const pm_plan *plan) {
 	return hash;
 }
 
+uint32_t pm_plan_objects(const pm_plan *plan, uint64_t capacity) {
+	uint64_t objects = plan->first_objects * (capacity / PM_PAGE) / (plan->capacity / PM_PAGE);
+	return objects < plan->max_objects ? (uint32_t)objects : plan->max_objects;
+}
+
+uint32_t pm_plan_table_ranges(const pm_plan *plan, const pm_table_rows *rows, pm_range ranges[PM_TABLE_RANGES]) {
+	/* Slot numbers start at 1, so a table indexed by slot needs `entries_to` + 1 rows, including an unused row 0. */
+	uint32_t from = rows->entries_from, to = from < rows->entries_to ? rows->entries_to + 1 : 0, count = 0;
+	const struct {
+		uint64_t at, unit;
+		uint32_t from, to;
+	} tables[PM_TABLE_RANGES] = {
+			{plan->entries_at, sizeof(pm_entry), from, to},
+			{plan->holder_bits_at, sizeof(uint64_t) * 2 * plan->holder_words, from, to},
+			{plan->names_at, sizeof(uint32_t), from, rows->entries_to},
+			{plan->locations_at, sizeof(pm_disk_location), from, to},
+			{rows->promises ? plan->promises_at : 0, sizeof(pm_promise), from, to},
+			{rows->sums ? plan->sums_at : 0, sizeof(uint64_t), from, to},
+			{plan->nodes_at, sizeof(pm_extent), rows->nodes_from, rows->nodes_to},
+	};
+	for (uint32_t i = 0; i < PM_TABLE_RANGES; i++)
+		if (tables[i].at != 0 && tables[i].from < tables[i].to)
+			ranges[count++] =
+					(pm_range){tables[i].at + tables[i].from * tables[i].unit, tables[i].at + tables[i].to * tables[i].unit};
+	return count;
+}
+
 /* The heap is last except in a store converted from an older layout, whose new tables were placed after it. */
 bool pm_heap_is_last(const pm_plan *plan) {
 	return plan->heap_at == 0 || plan->heap_at >= plan->tables_at;
@@ -27,6 +54,8 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 	at = pm_align(at + (uint64_t)plan->max_clients * sizeof(pm_client_record), PM_PAGE);
 	plan->waits_at = at;
 	at = pm_align(at + (uint64_t)PM_WAIT_ROWS * plan->holder_words * 8, PM_PAGE);
+	plan->lanes_at = at;
+	at = pm_align(at + pm_lane_count(plan) * sizeof(pm_lane), PM_PAGE);
 	plan->names_at = at;
 	at = pm_align(at + objects * 4, PM_PAGE);
 	plan->entries_at = at;

@@ -13,6 +13,26 @@ void pm_plan_compute_offsets(pm_plan *plan);
 
 uint64_t pm_plan_checksum(const pm_plan *plan);
 
+/* Returns the object limit for a heap of `capacity` bytes. The limit grows in proportion to the capacity, up to the
+ * size of the table. */
+uint32_t pm_plan_objects(const pm_plan *plan, uint64_t capacity);
+
+/* The bytes [from, to) of the file. */
+typedef struct pm_range {
+	uint64_t from, to;
+} pm_range;
+
+/* Some slots and heap nodes, and which of the optional tables exist. */
+typedef struct pm_table_rows {
+	uint32_t entries_from, entries_to, nodes_from, nodes_to;
+	bool promises, sums;
+} pm_table_rows;
+
+#define PM_TABLE_RANGES 7u
+
+/* Lists the parts of the tables that must be reserved before these rows are used. Returns their number. */
+uint32_t pm_plan_table_ranges(const pm_plan *plan, const pm_table_rows *rows, pm_range ranges[PM_TABLE_RANGES]);
+
 /* Returns true if the heap is the last part of the file. In a migrated store the tables follow the heap, and the
  * file starts out at its final length, with a hole for the heap to grow into. */
 bool pm_heap_is_last(const pm_plan *plan);

@@ -47,7 +47,7 @@ const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *ma
 		return NULL;
 	if (!covered && (__builtin_expect(pm_load(&client->views.cow_count) == 0, 1) ||
 	                 (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED))
-		return client->heap + (uint64_t)pm_entry_at(client, slot)->start * PM_GRANULE;
+		return client->heap + pm_to_bytes(client, pm_entry_at(client, slot)->start);
 	*mapping = find_shared(client, slot);
 	if (*mapping == 0)
 		*mapping = open_mapping(client, slot);

@@ -164,7 +164,7 @@ static uint64_t compute_offsets(relocation *moves, uint32_t count) {
 	qsort(moves, count, sizeof *moves, by_file_offset);
 	for (uint32_t i = 0; i < count; i++) {
 		moves[i].to = pm_spill_payload_at(end, moves[i].bytes, PM_PAGE);
-		end = moves[i].to + pm_align(moves[i].bytes, PM_GRANULE);
+		end = moves[i].to + pm_align(moves[i].bytes, PM_ALIGNMENT);
 	}
 	return end;
 }

@@ -68,7 +68,7 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 	if (node == 0)
 		return 0;
 	uint64_t at = pm_references_at(entry->bytes);
-	memcpy(client->heap_writable + (uint64_t)client->nodes[node].start * PM_GRANULE + at % PM_GRANULE,
+	memcpy(client->heap_writable + pm_to_bytes(client, client->nodes[node].start) + pm_within_granule(client, at),
 	       pm_payload_writable(client, entry) + at, pm_trailer_bytes(entry));
 	return node;
 }
@@ -78,10 +78,10 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
  * position. pm_victim_can_spill guarantees that the old and new positions do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
-	uint8_t *to = client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
+	uint8_t *to = client->heap_writable + pm_to_bytes(client, entry->start);
 	uint64_t at = pm_references_at(entry->bytes);
-	PM_ASSERT(at / PM_GRANULE >= granules);
-	memcpy(to + at % PM_GRANULE, to + at, pm_trailer_bytes(entry));
+	PM_ASSERT(pm_to_granules(client, at) >= granules);
+	memcpy(to + pm_within_granule(client, at), to + at, pm_trailer_bytes(entry));
 	PM_FAILPOINT("spill:moved");
 	pm_store(&location->trailer, pm_packed_extent(entry->start, granules));
 	pm_heap_shrink(&client->super->heap, client->nodes, entry->node, granules);
@@ -91,10 +91,10 @@ static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t g
 static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t own = pm_own_node(client, slot, entry->node);
-	uint32_t rest = pm_trailer_granules(entry), node = rest == 0 ? 0 : move_trailer(client, entry, rest);
+	uint32_t rest = pm_trailer_granules(client, entry), node = rest == 0 ? 0 : move_trailer(client, entry, rest);
 	pm_disk_location *location = &client->locations[slot];
 	bool within = rest != 0 && node == 0;
-	uint32_t tail = entry->start + (uint32_t)(pm_references_at(entry->bytes) / PM_GRANULE);
+	uint32_t tail = entry->start + pm_to_granules(client, pm_references_at(entry->bytes));
 	location->sum = sum;
 	pm_store(&location->trailer, rest == 0 ? 0 : pm_packed_extent(within ? tail : client->nodes[node].start, rest));
 	pm_uncharge(client, entry);
@@ -178,7 +178,7 @@ static int32_t write_one(pm_client *client, pm_file_writer *writer, pm_victim *v
 	const pm_entry *entry = pm_entry_at(client, victim->slot);
 	/* Read through the core's own mapping of the heap. The mapping that the application sees may contain private copies
 	 * of pages that the application has modified. */
-	const uint8_t *payload = client->heap_writable + (uint64_t)victim->start * PM_GRANULE;
+	const uint8_t *payload = client->heap_writable + pm_to_bytes(client, victim->start);
 	pm_spill_header header = {.magic = PM_SPILL_OBJECT_MAGIC,
 	                          .bytes = victim->bytes,
 	                          .inband = pm_load_relaxed(&entry->inband),
@@ -281,10 +281,10 @@ static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t cou
 			if (written > 0 && at + victim->bytes > pm_file_table_max_bytes(client))
 				break;
 			victim->at = at;
-			end = at + pm_align(victim->bytes, PM_GRANULE);
+			end = at + pm_align(victim->bytes, PM_ALIGNMENT);
 			written++;
 		}
-		freed += (uint64_t)victim->granules * PM_GRANULE;
+		freed += pm_to_bytes(client, victim->granules);
 	}
 	*bytes = written > 0 ? end : 0;
 	return chosen;
@@ -304,7 +304,7 @@ static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	int32_t r = client->quota == 0 ? 0 : pm_lock(client);
 	if (r != 0 || client->quota == 0)
 		return r;
-	r = !pm_quota_allows(client, (uint32_t)(pm_align(bytes, PM_GRANULE) / PM_GRANULE));
+	r = !pm_quota_allows(client, pm_granules_for(client, bytes));
 	pm_unlock(client);
 	return r;
 }
@@ -332,12 +332,11 @@ static int32_t drop_copies(pm_client *client, bool own, uint64_t wanted) {
 		if (r != 0)
 			return r;
 		uint32_t used = heap->used;
-		for (uint32_t n = 0; more && n < PUBLISH_BATCH && freed + (uint64_t)(used - heap->used) * PM_GRANULE < wanted;
-		     n++) {
+		for (uint32_t n = 0; more && n < PUBLISH_BATCH && freed + pm_to_bytes(client, used - heap->used) < wanted; n++) {
 			more = pm_evict_copy(client, own);
 			dropped += more;
 		}
-		freed += (uint64_t)(used - heap->used) * PM_GRANULE;
+		freed += pm_to_bytes(client, used - heap->used);
 		pm_unlock(client);
 	}
 	return dropped;
@@ -345,7 +344,7 @@ static int32_t drop_copies(pm_client *client, bool own, uint64_t wanted) {
 
 static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) {
 	int32_t own = is_over_quota(client, wanted);
-	uint64_t share = own > 0 ? (uint64_t)client->quota * PM_GRANULE : pm_capacity(client);
+	uint64_t share = own > 0 ? pm_to_bytes(client, client->quota) : pm_capacity(client);
 	uint64_t min_bytes = share / MIN_PASS_DIVISOR < pm_file_table_max_bytes(client) ? share / MIN_PASS_DIVISOR
 	                                                                                : pm_file_table_max_bytes(client);
 	int32_t dropped = own < 0 ? own : drop_copies(client, own > 0, wanted);

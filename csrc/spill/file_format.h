@@ -26,7 +26,7 @@ _Static_assert(sizeof(pm_spill_header) == 64, "spill header");
 /* Returns the file offset for a payload of `bytes`, leaving room for its header after offset `at`. Large payloads are
  * aligned to `page`. Pass the store's page size if the object will be mapped from its file, and PM_PAGE otherwise. */
 static inline uint64_t pm_spill_payload_at(uint64_t at, uint64_t bytes, uint32_t page) {
-	uint64_t after = pm_align(at, PM_GRANULE) + sizeof(pm_spill_header);
+	uint64_t after = pm_align(at, PM_ALIGNMENT) + sizeof(pm_spill_header);
 	return bytes >= PM_LARGE_BYTES ? pm_align(after, page) : after;
 }
 

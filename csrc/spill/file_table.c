@@ -90,8 +90,8 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 		pm_store_relaxed(&client->shortage.file_bytes, bytes);
 	if (others + bytes > max_bytes)
 		return pm_fail(PLASMID_E_SPILL_LIMIT,
-		               "%llu more bytes would exceed the limit on disk use: %llu bytes, %llu of them reserved for "
-		               "compaction, %llu in use",
+		               "%llu more bytes would exceed the limit on disk use (spill.limit): %llu bytes, %llu of them "
+		               "reserved for compaction, %llu in use",
 		               (unsigned long long)bytes, (unsigned long long)client->spill_settings.limit,
 		               (unsigned long long)(client->spill_settings.limit - max_bytes), (unsigned long long)others);
 	if (index == 0)

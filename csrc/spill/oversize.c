@@ -31,7 +31,7 @@ typedef int32_t begin_function(pm_client *client, const plasmid_item *item, cons
 static int32_t create_in_file(pm_client *client, begin_function *begin, const plasmid_item *item,
                               const pm_object_layout *layout, uint32_t *slot, bool *locked) {
 	uint64_t at = pm_spill_payload_at(sizeof(pm_spill_header), layout->bytes, client->plan.page);
-	int32_t file = pm_file_table_begin(client, at + pm_align(layout->bytes, PM_GRANULE), false);
+	int32_t file = pm_file_table_begin(client, at + pm_align(layout->bytes, PM_ALIGNMENT), false);
 	if (file == 0)
 		return pm_fail(PLASMID_E_SPILL_LIMIT, "all %u files are in use", PM_SPILL_FILES - 1);
 	if (file < 0)
@@ -55,7 +55,8 @@ int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_obj
 int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                 uint32_t *slot, bool *locked) {
 	*locked = true;
-	if (client->spill == NULL || layout->granules <= pm_heap_granules(client))
+	bool in_heap = layout->granules <= pm_heap_granules(client) && (item->flags & PLASMID_ITEM_ON_DISK) == 0;
+	if (client->spill == NULL || in_heap)
 		return pm_create_promised(client, item, layout, 0, slot, locked);
 	return create_in_file(client, pm_create_promised, item, layout, slot, locked);
 }

@@ -22,7 +22,8 @@
 int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout, uint32_t *slot,
                        bool *locked);
 
-/* Like pm_create_promised, but if the store spills, an object larger than the heap gets its own file. */
+/* Like pm_create_promised, but if the store spills, an object gets its own file if it is larger than the heap or has
+ * PLASMID_ITEM_ON_DISK. */
 int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                 uint32_t *slot, bool *locked);
 

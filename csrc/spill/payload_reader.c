@@ -12,6 +12,11 @@
 #include "spill/file_table.h"
 #include "spill/directories.h"
 #include "spill/file_format.h"
+#include "platform/parallel.h"
+#include "segment/map_for_write.h"
+
+#define SLICE_BYTES (2u << 20)
+#define TRUNCATED (-1)
 
 pm_payload_reader pm_payload_reader_of(const pm_client *client, uint32_t slot, uint8_t *to) {
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -44,28 +49,57 @@ static int32_t failed(const char *path, bool short_file) {
 	return pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
 }
 
-static int32_t read_payload(const pm_client *client, const pm_payload_reader *reader, int fd, const char *path) {
+/* A payload that several threads read. */
+typedef struct parallel_read {
+	pm_client *client;
+	const pm_payload_reader *reader;
+	int fd;
+	int failure; /* 0, TRUNCATED, or an errno */
+	pm_checksum sum;
+} parallel_read;
+
+static void read_slice(void *context, uint64_t at, uint64_t bytes, bool is_caller) {
+	parallel_read *job = context;
+	const pm_payload_reader *reader = job->reader;
+	const uint64_t end = at + bytes, from = pm_file_offset_bytes(reader->file_offset);
+	pm_checksum sum;
+	(void)is_caller;
+	if (pm_load_relaxed(&job->failure) != 0)
+		return;
+	if (reader->is_in_heap)
+		pm_map_for_write(job->client, (uint64_t)(reader->to - job->client->heap_writable) + at, bytes);
+	pm_checksum_begin(&sum);
+	for (; at < end; at += PM_SPILL_CHUNK) {
+		uint64_t chunk = end - at < PM_SPILL_CHUNK ? end - at : PM_SPILL_CHUNK;
+		errno = 0;
+		if (pm_file_read(job->fd, reader->to + at, chunk, from + at) != 0) {
+			pm_store_relaxed(&job->failure, errno == 0 ? TRUNCATED : errno);
+			return;
+		}
+		pm_checksum_add(&sum, reader->to + at, chunk);
+		PM_FAILPOINT("restore:chunk");
+	}
+	pm_checksum_merge(&job->sum, &sum, reader->bytes - end);
+}
+
+static int32_t read_payload(pm_client *client, const pm_payload_reader *reader, int fd, const char *path) {
 	pm_spill_header header;
 	uint64_t from = pm_file_offset_bytes(reader->file_offset);
-	pm_checksum sum;
 	errno = 0;
 	if (pm_file_read(fd, &header, sizeof header, from - sizeof header) != 0)
 		return failed(path, errno == 0);
 	if (!header_matches(client, reader, &header))
 		return lost(path, "which now holds different data at its offset");
-	pm_checksum_begin(&sum);
-	for (uint64_t at = 0; at < reader->bytes; at += PM_SPILL_CHUNK) {
-		uint64_t bytes = reader->bytes - at < PM_SPILL_CHUNK ? reader->bytes - at : PM_SPILL_CHUNK;
-		errno = 0;
-		if (pm_file_read(fd, reader->to + at, bytes, from + at) != 0)
-			return failed(path, errno == 0);
-		pm_checksum_add(&sum, reader->to + at, bytes);
-		PM_FAILPOINT("restore:chunk");
-	}
-	return pm_checksum_end(&sum) == reader->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
+	parallel_read job = {.client = client, .reader = reader, .fd = fd};
+	pm_checksum_begin(&job.sum);
+	pm_parallel(0, reader->bytes, SLICE_BYTES, read_slice, &job);
+	errno = job.failure;
+	if (job.failure != 0)
+		return failed(path, job.failure == TRUNCATED);
+	return pm_checksum_end(&job.sum) == reader->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
 }
 
-int32_t pm_payload_read(const pm_client *client, pm_payload_reader *reader) {
+int32_t pm_payload_read(pm_client *client, pm_payload_reader *reader) {
 	char path[PM_SPILL_PATH_MAX];
 	for (;;) {
 		int fd = pm_file_table_open(client, reader->file_offset, path);

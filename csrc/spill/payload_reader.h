@@ -8,6 +8,7 @@ typedef struct pm_payload_reader {
 	uint32_t slot, id[4];
 	uint64_t word, file_offset, bytes, sum;
 	uint8_t *to;
+	bool is_in_heap; /* whether `to` is in the writable heap mapping, whose pages are then prefaulted */
 } pm_payload_reader;
 
 /* Builds a read request for a SPILLED object. Requires the lock. */
@@ -15,6 +16,6 @@ pm_payload_reader pm_payload_reader_of(const pm_client *client, uint32_t slot, u
 
 /* Reads the payload and verifies its header and checksum. Runs without the lock, so the object may move to another file
  * or be freed meanwhile. Errors: LOST (the file is missing or damaged), SPILL (a system call failed). */
-int32_t pm_payload_read(const pm_client *client, pm_payload_reader *reader);
+int32_t pm_payload_read(pm_client *client, pm_payload_reader *reader);
 
 #endif

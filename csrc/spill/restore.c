@@ -9,7 +9,6 @@
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "segment/lock.h"
-#include "segment/map_for_write.h"
 #include "object/table/lookup.h"
 #include "object/table/payload_sum.h"
 #include "object/eviction/policy.h"
@@ -61,7 +60,7 @@ static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_re
 	pm_store(&location->target, pm_packed_extent(extent->start, extent->size));
 	PM_FAILPOINT("restore:placed");
 	pm_store(&location->restorer, client->lock_word);
-	*reader = pm_payload_reader_of(client, slot, client->heap_writable + (uint64_t)extent->start * PM_GRANULE);
+	*reader = pm_payload_reader_of(client, slot, client->heap_writable + pm_to_bytes(client, extent->start));
 }
 
 /* Tries to become the thread that restores the object. Returns WAIT if another thread is restoring it, or an error.
@@ -76,8 +75,9 @@ static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4]
 	r = check_claim(client, slot, id, &found, sealed);
 	if (r == 0 && !*sealed) {
 		uint32_t granules = pm_entry_at(client, found)->granules;
-		r = pm_space_take_extent(
-				client, granules, granules * PM_GRANULE >= PM_LARGE_BYTES ? client->plan.page / PM_GRANULE : 1, &node, &locked);
+		r = pm_space_take_extent(client, granules,
+		                         pm_to_bytes(client, granules) >= PM_LARGE_BYTES ? pm_page_granules(client) : 1, &node,
+		                         &locked);
 		if (!locked)
 			return r;
 	}
@@ -101,7 +101,7 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_disk_location *location = &client->locations[slot];
 	uint32_t node = pm_own_node(client, slot, location->target_node), trailer = entry->node;
-	uint8_t *to = client->heap_writable + (uint64_t)pm_packed_extent_start(location->target) * PM_GRANULE;
+	uint8_t *to = client->heap_writable + pm_to_bytes(client, pm_packed_extent_start(location->target));
 	/* Verify that the payload was read into the recorded target extent, and that the object fits in it. */
 	PM_VERIFY(to == reader->to &&
 	          pm_packed_extent(client->nodes[node].start, client->nodes[node].size) == location->target &&
@@ -200,7 +200,7 @@ int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4],
 			return 0;
 		if (r == 0) {
 			PM_FAILPOINT("restore:claimed");
-			pm_map_for_write(client, (uint64_t)(reader.to - client->heap_writable), reader.bytes);
+			reader.is_in_heap = true;
 			r = release_claim(client, &reader, pm_payload_read(client, &reader));
 			if (r <= 0)
 				return r;

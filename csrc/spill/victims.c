@@ -27,8 +27,8 @@ bool pm_victim_can_spill(const pm_client *client, uint32_t slot) {
 	/* The object's references and name (`rest` granules) stay in memory, so spilling helps only if the object is larger
 	 * than that. They must also fit at the front of the extent without overlapping their current position (see
 	 * move_within in spill/evict_to_disk.c). */
-	uint32_t rest = pm_trailer_granules(entry);
-	return rest < entry->granules && pm_references_at(entry->bytes) / PM_GRANULE >= rest;
+	uint32_t rest = pm_trailer_granules(client, entry);
+	return rest < entry->granules && pm_to_granules(client, pm_references_at(entry->bytes)) >= rest;
 }
 
 static uint64_t age_of(const pm_client *client, uint32_t slot) {
@@ -47,7 +47,7 @@ pm_victim pm_victim_at(const pm_client *client, uint32_t slot) {
 	                   .known = pm_sum_of(client, slot),
 	                   .slot = slot,
 	                   .start = entry->start,
-	                   .granules = entry->granules - pm_trailer_granules(entry),
+	                   .granules = entry->granules - pm_trailer_granules(client, entry),
 	                   .clean = client->locations[slot].file_offset != 0};
 }
 

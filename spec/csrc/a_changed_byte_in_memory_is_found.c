@@ -26,7 +26,7 @@ static void damage(plasmid_store *store, plasmid_ref ref, uint64_t offset) {
 	const pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, ref.slot);
 	CHECK(offset < entry->bytes && pm_word_state(entry->word) == PLASMID_SEALED);
-	flip(client->plan.heap_at + (uint64_t)entry->start * PM_GRANULE + offset, (uint32_t)offset % 8);
+	flip(client->plan.heap_at + (uint64_t)entry->start * PM_MIN_GRANULE + offset, (uint32_t)offset % 8);
 }
 
 /* Checks all payloads. Returns the number of damaged objects; the last one is in *row. */

@@ -1,11 +1,13 @@
 /* One bit of a segment's metadata flips while the store is in use. Every call returns the right result, or an error with a code. No call
  * loops, crashes, or returns the bytes of another object. A few calls later, the store has rebuilt its derived data. */
+#include "lanes.h"
 #include "spilling.h"
 
 #include "segment/client.h"
 
 #define OBJECTS 20u
 #define BATCH 100u     /* flips per child process */
+#define LANE_BATCH 60u /* further flips, while a lane is in use */
 #define BATCH_LIMIT 60 /* seconds per batch */
 
 static plasmid_store *store;
@@ -71,6 +73,46 @@ static void fill(void) {
 	if (spills)
 		WELL(plasmid_spill(store, 200u << 10));
 	WELL(plasmid_check(store));
+}
+
+/* Replaces, frees and drops small objects in the lane, and leaves it unsettled. */
+static void work_in_lane(uint64_t *random) {
+	for (uint32_t i = 0; i < 150; i++) {
+		char *name = (char *)plasmid_exchange_of(store)->name;
+		uint32_t key = roll(random) % 12;
+		plasmid_item item = {.inband = (uint64_t)(uintptr_t)&key,
+		                     .inband_bytes = sizeof key,
+		                     .name = (uint64_t)(uintptr_t)name,
+		                     .name_bytes = (uint32_t)sprintf(name, "lane/%u", key),
+		                     .flags = PLASMID_ITEM_REPLACE};
+		use_lane(store);
+		int32_t r = plasmid_put_many(store, &item, 1);
+		ALLOW(r);
+		if (r != 0)
+			continue;
+		ALLOW(r = plasmid_peek(store, REF(item.ref)));
+		CHECK(r < 0 || (r == sizeof key && memcmp(plasmid_exchange_of(store)->data, &key, sizeof key) == 0));
+		if (i % 5 == 0)
+			ALLOW(plasmid_free(store, REF(item.ref)));
+		if (i % 2 == 0)
+			ALLOW(plasmid_forget(store, item.token));
+		else
+			collect(store, item.token);
+	}
+}
+
+/* Flips a bit in the lane, in the word that marks it as used, or in an entry that it has deferred. */
+static void turn_in_lane(uint64_t *random) {
+	pm_client *client = store->client;
+	pm_lane *lane = &client->lanes[pm_lane_index(client)];
+	uint32_t choice = roll(random) % 8, count = lane->deferred_count;
+	if (count == 0) /* the notifier thread has just settled the lane */
+		return;
+	uint8_t *at = choice == 0  ? (uint8_t *)&client->super->lanes
+	              : choice < 4 ? (uint8_t *)lane + roll(random) % (offsetof(pm_lane, deferred) + 4 * count)
+	                           : (uint8_t *)pm_entry_at(client, lane->deferred[roll(random) % count]) +
+	                                 roll(random) % sizeof(pm_entry);
+	*at ^= (uint8_t)(1u << (roll(random) % 8));
 }
 
 static void turn(uint64_t *random) {
@@ -176,18 +218,23 @@ static void remove_folder(const char *folder) {
 static void batch(uint64_t seed) {
 	alarm(BATCH_LIMIT);
 	uint64_t random = seed * 0x9e3779b97f4a7c15ull + 1;
-	for (uint32_t i = 0; i < BATCH; i++) {
+	for (uint32_t i = 0; i < BATCH + LANE_BATCH; i++) {
 		spilling s;
-		spills = i % 3 == 0;
+		const bool in_lane = i >= BATCH;
+		spills = i % 3 == 0 && !in_lane;
 		spilling_begin(&s, spills);
 		s.options.capacity = spills ? 2u << 20 : 1u << 20;
-		s.options.max_objects = spills ? 8192 : 96;
+		s.options.max_objects = spills || in_lane ? 8192 : 96;
 		s.options.max_clients = 5;
 		s.options.lock_timeout_ms = 2000;
 		s.options.flags = i % 2 == 0 ? PLASMID_OPEN_CHECKSUM : 0;
 		store = spilling_open(&s);
 		fill();
-		turn(&random);
+		if (in_lane)
+			work_in_lane(&random);
+		(in_lane && i % 4 != 0 ? turn_in_lane : turn)(&random);
+		if (in_lane)
+			work_in_lane(&random);
 		use(&random);
 		plasmid_close(store);
 		plasmid_destroy(DIRECTORY, s.name);
@@ -216,6 +263,6 @@ int main(int count, char **arguments) {
 			fprintf(stderr, "batch %u: status %x\n", seed, (unsigned)status);
 		CHECK(status == 0);
 	}
-	printf("%u bits turned in use\n", batches * BATCH);
+	printf("%u bits turned in use\n", batches * (BATCH + LANE_BATCH));
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 
+#include "segment/lane_lock.h"
 #include "support.h"
 
 #define BYTES (1u << 20)
@@ -10,6 +11,7 @@
 static char name[64];
 static plasmid_store *store;
 static plasmid_buffer_row view;
+static uint32_t handle;
 
 static plasmid_store *open_store(void) {
 	plasmid_options options = {.capacity = 8u << 20};
@@ -42,6 +44,7 @@ static void put(void) {
 	                     .name = (uintptr_t) "x",
 	                     .name_bytes = 1};
 	WELL(plasmid_put_many(store, &item, 1));
+	handle = item.token;
 	free(data);
 }
 
@@ -66,6 +69,13 @@ static void opens_the_store(void) {
 	plasmid_release(NULL, (void *)(uintptr_t)view.context); /* like a garbage collector that is unaware of the fork */
 	plasmid_release(NULL, (void *)(uintptr_t)again.context);
 	WELL(plasmid_close(own));
+	_exit(0);
+}
+
+/* As if the parent had been using its lane. */
+static void drops_a_handle(void) {
+	pm_note_contention(store->client);
+	WELL(plasmid_forget(store, handle));
 	_exit(0);
 }
 
@@ -103,6 +113,7 @@ int main(void) {
 	int status = in_child(reads_the_view, said, sizeof said);
 	CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV && strstr(said, "forked process") != NULL);
 	CHECK(in_child(allocates_much, said, sizeof said) == 0);
+	CHECK(in_child(drops_a_handle, said, sizeof said) == 0);
 	status = in_child(opens_the_store, said, sizeof said);
 	if (status != 0)
 		fprintf(stderr, "%s", said);

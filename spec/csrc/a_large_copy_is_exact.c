@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "platform/nontemporal_copy.c"
+#include "platform/copy.c"
 
 #define MOST 4096u
 #define ROOM (MOST + 512u)

@@ -274,7 +274,7 @@ static void an_entry_behind_the_file_is_lost(void) {
 		WELL(put(store, i, 1000, &refs[i]));
 	for (uint32_t i = 0; i < 2; i++) {
 		pm_entry *entry = pm_entry_at(store->client, refs[i].slot);
-		entry->start = 5 * MIB / PM_GRANULE;
+		entry->start = 5 * MIB / PM_MIN_GRANULE;
 		entry->check = pm_entry_checksum(entry);
 		memcpy(plasmid_exchange_of(store)->name, "n/1", 3);
 		int32_t r = i == 0 ? plasmid_peek(store, REF(refs[i])) : plasmid_peek_name(store, 3);

@@ -63,7 +63,7 @@ int main(void) {
 	WELL(plasmid_put_small(store, 6));
 	small = exchange->ref;
 	int file = filled();
-	uint64_t hole = (uint64_t)client->super->committed * PM_GRANULE;
+	uint64_t hole = (uint64_t)client->super->committed * PM_MIN_GRANULE;
 	for (uint64_t at = hole; at < hole + LARGE; at += PM_PAGE)
 		CHECK(((const volatile uint8_t *)client->heap)[at] == 0);
 	CHECK(client->truncation.hole_seen == 1 && client->refused == 0);

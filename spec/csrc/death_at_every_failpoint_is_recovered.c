@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <sys/stat.h>
 
+#include "lanes.h"
 #include "promised.h"
 
 #include "segment/client.h"
@@ -20,7 +21,9 @@ static const char *const OPERATIONS[] = {
 		"destroy:published",   "segment:initialized", "preallocate:filled", "preallocate:published",
 		"preallocate:claimed", "revoke:published",    "evict:absent",       "promise:filled",
 		"promise:published",   "promise:again",       "promise:redirected", "resize:extended",
-		"resize:published",    "seal:unbound",        "hole:published",     "hole:filled"};
+		"resize:published",    "seal:unbound",        "hole:published",     "hole:filled",
+		"lane:entered",        "lane:filled",         "lane:published",     "lane:unbound",
+		"lane:removed",        "lane:dropped",        "lane:settled"};
 static const char *const RECOVERIES[] = {"none",       "rebuild:judged", "rebuild:indexed", "rebuild:done",
                                          "reap:swept", "lock:taken",     "lock:released"};
 
@@ -98,11 +101,22 @@ static void make_and_fill_a_hole(plasmid_store *store) {
 		WELL(plasmid_free(store, REF(items[i].ref)));
 }
 
+static void replace_in_lane(plasmid_store *store) {
+	use_lane(store);
+	for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS; i++) {
+		plasmid_item item = {.name = (uint64_t)(uintptr_t) "lane", .name_bytes = 4, .flags = PLASMID_ITEM_REPLACE};
+		WELL(plasmid_put_many(store, &item, 1));
+		WELL(plasmid_forget(store, item.token));
+	}
+	pm_store(&store->client->contention, PM_UNCONTENDED);
+}
+
 /* Runs all operations, in an order that reaches every failpoint several times. */
 static void operate(plasmid_store *store) {
 	plasmid_exchange *exchange = plasmid_exchange_of(store);
 	for (uint32_t i = 0; i < 3; i++)
 		make_and_fill_a_hole(store);
+	replace_in_lane(store);
 	for (uint32_t turn = 0; turn < 30; turn++) {
 		int32_t token = 0;
 		WELL(plasmid_watch_space(store)); /* so that there is a waiter to wake */

@@ -2,12 +2,14 @@
  * as if the process had died at that point. The checker finds no fault, and every sealed object has all of its bytes. Nothing unsealed of the
  * dead process is left, and the survivor's leases and handles are unchanged. All operations work, and after all objects are freed, no byte is
  * used. */
+#include "lanes.h"
 #include "promised.h"
 #include "stepper.h"
 
 #include "segment/client.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
+#include "segment/lock_queue.h"
 #include "object/eviction/list.h"
 #include "object/holders/holder_bits.h"
 #include "object/structures/channel_rows.h"
@@ -15,6 +17,7 @@
 #include "object/table/name_index.h"
 #include "object/structures/structure.h"
 #include "process/housekeeping.h"
+#include "process/notifier.h"
 #include "segment/chunk_map.h"
 
 #define MOST 160
@@ -54,7 +57,7 @@ static bool are_their_length(const uint8_t *bytes, uint32_t count) {
 
 /* Checks the object's bytes. Every in-band byte that these tests write is the length of the value. The bytes of a structure change. */
 static bool as_written(const segment_view *view, const pm_entry *entry) {
-	const uint8_t *bytes = view->base + view->super->plan.heap_at + (uint64_t)entry->start * PM_GRANULE;
+	const uint8_t *bytes = view->base + view->super->plan.heap_at + (uint64_t)entry->start * PM_MIN_GRANULE;
 	if (entry->name_bytes != 0 && bytes[pm_name_at(entry->bytes, entry->references)] == PM_STRUCTURE_MARK)
 		return true;
 	if (entry->inband == TWO_MESSAGES_BYTES)
@@ -65,7 +68,7 @@ static bool as_written(const segment_view *view, const pm_entry *entry) {
 /* Counts all pins of an object: its own count, its name, and its pin records. */
 static uint32_t pins_of(const segment_view *view, uint32_t slot) {
 	const pm_entry *entry = entry_at(view, slot);
-	uint32_t pins = entry->pins + pm_entry_pinned_by_name(entry);
+	uint32_t pins = pm_entry_inline_pins(entry);
 	for (uint32_t at = 1; at <= view->super->entries_reserved; at++)
 		pins += pm_word_state(entry_at(view, at)->word) == PM_PIN && entry_at(view, at)->references == slot;
 	return pins;
@@ -348,7 +351,7 @@ static void do_unsubscribe(void) {
 
 /* One client has used up its quota. Other clients have older evictable objects. */
 static void begin_quota(void) {
-	options.quota = 20 * PM_GRANULE;
+	options.quota = 20 * PM_MIN_GRANULE;
 	open_store();
 	options.quota = 0;
 	for (uint32_t i = 0; i < 10; i++) {
@@ -400,6 +403,17 @@ static void do_pin(void) {
 }
 static void do_unpin(void) {
 	WELL(plasmid_unpin(store, REF(target)));
+}
+static void do_peer_pin(void) {
+	WELL(plasmid_renew_peer_pins(store, 3600000));
+	WELL(plasmid_track(store, REF(target), PLASMID_PEER_PIN_SET));
+}
+static void begin_peer_pinned(void) {
+	begin_cached();
+	do_peer_pin();
+}
+static void do_peer_unpin(void) {
+	WELL(plasmid_track(store, REF(target), PLASMID_PEER_PIN_CLEAR));
 }
 static void do_refresh(void) {
 	WELL(plasmid_touch(store, REF(target)));
@@ -562,10 +576,122 @@ static void do_give_turns(void) {
 	pm_unlock(client);
 }
 
+/* The lock is reserved for a starving waiter that has gone, and so is freed again. Then it is found reserved, as if that
+ * waiter had died just after its wake-up. */
+static void do_reserve_lock(void) {
+	pm_client *client = store->client;
+	pm_lock_queue *queue = &client->super->lock_queue;
+	WELL(pm_lock(client));
+	pm_lock_ticket ticket = pm_lock_queue_ticket(queue);
+	pm_lock_queue_enter(queue, &ticket);
+	queue->starving = 1;
+	client->super->lock |= PM_LOCK_WAITERS;
+	pm_unlock(client);
+	CHECK(client->super->lock == 0 && queue->head == queue->tail);
+	client->super->lock = PM_LOCK_RESERVED;
+	WELL(pm_lock(client));
+	pm_unlock(client);
+}
+
 static void die_freeing(void) {
 	begin_container();
 	pause_here();
 	do_free();
+}
+
+/* ---- operations in a lane -------------------------------------------------------------------------------- */
+
+#define LANE_BYTES 500u /* with a name, the largest size of which a 4 MiB store preallocates entries */
+
+/* The lock has not been taken since the lane was used, so the operation did not fall back to it. */
+static void was_in_lane(void) {
+	CHECK(store->client->super->lanes != 0);
+}
+
+static void put_in_lane(const char *label, uint32_t flags) {
+	target = put(LANE_BYTES, label, NULL, 0, flags);
+	was_in_lane();
+}
+
+/* Leaves an unreferenced object named "own" in the eviction list, and a few preallocated entries. */
+static void begin_lane(void) {
+	open_store();
+	for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS - 4; i++) {
+		use_lane(store);
+		put(LANE_BYTES, "own", NULL, 0, PLASMID_ITEM_REPLACE);
+		WELL(plasmid_free(store, REF(named("own"))));
+		do_stats(); /* settles the lane, so that the extent is not cached */
+		WELL(plasmid_forget(store, token));
+	}
+	target = put(LANE_BYTES, "own", NULL, 0, 0);
+	WELL(plasmid_forget(store, token));
+	do_stats();
+	use_lane(store);
+}
+static void do_lane_replace(void) {
+	put_in_lane("own", PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN_NAME);
+}
+/* The extent of the survivor's object has a size that this store does not cache. */
+static void do_lane_replace_other(void) {
+	put_in_lane("cache/0", PLASMID_ITEM_REPLACE);
+}
+static void do_lane_put(void) {
+	put_in_lane("new", 0);
+}
+static void do_lane_free(void) {
+	do_free();
+	was_in_lane();
+}
+static void do_lane_forget(void) {
+	do_forget();
+	was_in_lane();
+}
+static void begin_lane_held(void) {
+	begin_lane();
+	do_lane_put();
+}
+static void begin_lane_freed(void) {
+	begin_lane_held();
+	do_lane_free();
+	do_stats();
+}
+/* The lane has a slot that can take over the extent of the target, which has a handle. */
+static void begin_lane_slot(void) {
+	begin_lane_freed();
+	do_lane_forget();
+	do_lane_put();
+	CHECK(store->client->lanes[store->client->slot].free_count == 1);
+}
+/* No entry is left, so the next put has to reuse a replaced object whose handle was collected. */
+static void begin_lane_garbage(void) {
+	begin_lane();
+	pm_notifier_stop(store->client); /* it would end the handle first */
+	do_lane_replace();
+	const uint32_t garbage = token;
+	do_lane_replace();
+	do_lane_forget();
+	while (store->client->records[store->client->slot].preallocated > 0)
+		put_in_lane(NULL, 0);
+	collect(store, garbage);
+}
+static void begin_lane_unsettled(void) {
+	begin_lane_slot();
+	do_lane_forget();
+	do_lane_replace();
+	do_lane_replace_other();
+}
+static void do_lane_return(void) {
+	WELL(pm_lane_return(store->client));
+}
+static void die_in_lane(void) {
+	begin_lane();
+	pause_here();
+	do_lane_replace();
+}
+
+/* The name has an object, the old or the new one. */
+static void look_for_own(void) {
+	named("own");
 }
 
 /* ---- operations on shared structures ------------------------------------------------------------------- */
@@ -638,7 +764,7 @@ static uint32_t receiver;
 static uint64_t channel_context;
 static uint32_t channel_mode;
 
-static void open_channel(void) {
+static uint32_t open_channel_named(char letter, uint64_t *context) {
 	const plasmid_channel header = {.capacity = CAPACITY, .mode = channel_mode, .changing = 1};
 	plasmid_structure structure = {
 			.bytes = PLASMID_CHANNEL_BYTES(CAPACITY), .references = CAPACITY, .first = sizeof header};
@@ -646,11 +772,15 @@ static void open_channel(void) {
 	       "\xff"
 	       "Cjobs",
 	       6);
+	plasmid_exchange_of(store)->name[2] = (uint8_t)letter;
 	memcpy(plasmid_exchange_of(store)->data, &header, sizeof header);
 	int32_t made = plasmid_structure_open(store, 6, &structure);
 	WELL(made);
-	token = (uint32_t)made;
-	channel_context = structure.context;
+	*context = structure.context;
+	return (uint32_t)made;
+}
+static void open_channel(void) {
+	token = open_channel_named('j', &channel_context);
 }
 static void join_channel(void) {
 	int32_t row = plasmid_channel_join(store, token, 0);
@@ -792,6 +922,116 @@ static void look_for_settled(void) {
 	receive_messages(102, 2, 3);
 }
 
+/* ---- delays, suspects and dead letters --------------------------------------------------------------------- */
+
+#define HOUR_MS 3600000u
+
+static uint32_t dead_letters;
+
+static void send_later(uint32_t number, uint32_t delay_ms) {
+	plasmid_message *message = (plasmid_message *)plasmid_exchange_of(store)->data;
+	message->bytes = (int32_t)number;
+	memset(message + 1, (uint8_t)number, number);
+	CHECK(plasmid_channel_send_after(store, token, 0, 0, 1, delay_ms) == 1);
+}
+static void advance_clock(uint32_t ms) {
+	int32_t r;
+	uint8_t *bytes = pm_payload_writable(store->client, pm_entry_at(store->client, pm_structure_slot(store, token, &r)));
+	*(uint32_t *)(bytes + PLASMID_CHANNEL_LEAD_AT) += ms;
+}
+static void begin_delayed(void) {
+	open_store();
+	open_channel();
+	join_channel();
+	for (uint32_t i = 3; i >= 1; i--)
+		send_later(100 + i, i * HOUR_MS);
+}
+static void do_send_later(void) {
+	send_later(104, 4 * HOUR_MS);
+}
+static void begin_due(void) {
+	begin_delayed();
+	advance_clock(2 * HOUR_MS + 1000);
+}
+static void do_retry_later(void) {
+	CHECK(plasmid_channel_retry_after(store, token, receiver, target.slot, HOUR_MS) == 1);
+}
+/* An isolating receiver leases the first two messages, for an hour. */
+static void begin_two_leased(void) {
+	begin_channel();
+	int32_t row = plasmid_channel_join(store, token, PLASMID_CHANNEL_ISOLATING_RECEIVER);
+	WELL(row);
+	receiver = (uint32_t)row;
+	for (int i = 0; i < 2; i++) {
+		do_receive_one();
+		target.slot = give_first(2);
+		CHECK(plasmid_channel_limit_lease(store, token, receiver, target.slot, HOUR_MS) == 1);
+	}
+}
+static void begin_expired(void) {
+	begin_two_leased();
+	advance_clock(2 * HOUR_MS);
+}
+static void do_look(void) {
+	WELL(plasmid_channel_look(store, token));
+}
+static void begin_dead_letter(void) {
+	uint64_t context;
+	begin_leased_message();
+	dead_letters = open_channel_named('d', &context);
+}
+static void do_reject(void) {
+	CHECK(plasmid_channel_reject(store, token, receiver, target.slot, dead_letters) == 1);
+}
+
+typedef struct delivery {
+	uint32_t count, attempts;
+} delivery;
+
+/* Lets all delays expire, empties a channel, and adds its messages to `found`, which is indexed by number - 101. */
+static void drain(char letter, delivery found[4]) {
+	plasmid_store *examiner = store;
+	open_store();
+	token = open_channel_named(letter, &channel_context);
+	join_channel();
+	advance_clock(5 * HOUR_MS);
+	while (plasmid_channel_receive(store, token, receiver, 1, 0) == 1) {
+		const plasmid_message *message = (const plasmid_message *)plasmid_exchange_of(store)->data;
+		uint32_t i = (uint32_t)message->bytes - 101;
+		CHECK(i < 4 && *(const uint8_t *)(message + 1) == 101 + i);
+		found[i].count++;
+		found[i].attempts = message->attempts;
+		CHECK(plasmid_channel_settle(store, token, receiver, give_first(1), 0) == 1);
+	}
+	do_look();
+	CHECK(((const plasmid_channel_state *)plasmid_exchange_of(store)->data)->length == 0);
+	WELL(plasmid_check(store));
+	plasmid_release(NULL, (void *)(uintptr_t)channel_context);
+	WELL(plasmid_close(store));
+	store = examiner;
+}
+/* No message is lost or duplicated, and none is charged with an attempt. */
+static void look_for_unattempted(void) {
+	delivery found[4] = {0};
+	drain('j', found);
+	for (int i = 0; i < 3; i++)
+		CHECK(found[i].count == 1 && found[i].attempts == 1);
+	CHECK(found[3].count <= 1);
+}
+static void look_for_retried(void) {
+	delivery found[4] = {0};
+	drain('j', found);
+	for (int i = 0; i < 3; i++)
+		CHECK(found[i].count == 1 && found[i].attempts == (i == 0 ? 2 : 1));
+}
+static void look_in_both_channels(void) {
+	delivery found[4] = {0};
+	drain('d', found);
+	drain('j', found);
+	for (int i = 0; i < 3; i++)
+		CHECK(found[i].count == 1);
+}
+
 /* ---- operations on promised objects ----------------------------------------------------------------- */
 
 static void do_promise(void) {
@@ -885,6 +1125,8 @@ typedef struct operation {
 	void (*look)(void);        /* additional checks after the death */
 } operation;
 
+#define LANE .max_objects = 8192, .mib = 4, .look = look_for_own
+
 static const operation OPERATIONS[] = {
 		{.what = "put, small", .prepare = begin, .act = do_put_small},
 		{.what = "put, named, replaces", .prepare = begin, .act = do_put_named},
@@ -901,11 +1143,14 @@ static const operation OPERATIONS[] = {
 		{.what = "seal", .prepare = begin_draft, .act = do_seal},
 		{.what = "seal, contains", .prepare = begin_container_draft, .act = do_seal},
 		{.what = "lock, gives turns", .prepare = begin, .act = do_give_turns},
+		{.what = "lock, reserved", .prepare = begin, .act = do_reserve_lock},
 		{.what = "abort", .prepare = begin_draft, .act = do_abort},
 		{.what = "pin", .prepare = begin_cached, .act = do_pin},
 		{.what = "unpin", .prepare = begin_pinned, .act = do_unpin},
 		{.what = "export", .prepare = begin_exported, .act = do_export},
 		{.what = "export, for JSON", .prepare = begin_cached, .act = do_export_shared},
+		{.what = "peer pin", .prepare = begin_cached, .act = do_peer_pin},
+		{.what = "peer unpin", .prepare = begin_peer_pinned, .act = do_peer_unpin},
 		{.what = "adopt", .prepare = begin_exported, .act = do_adopt},
 		{.what = "unpin, JSON's", .prepare = begin_shared, .act = do_unpin},
 		{.what = "stats, a pin is over", .prepare = begin_over, .act = do_stats},
@@ -964,6 +1209,22 @@ static const operation OPERATIONS[] = {
 		{.what = "recover, early", .act = do_open, .dead = die_putting, .changes = 2, .repeats = true},
 		{.what = "recover, half-way", .act = do_open, .dead = die_putting, .changes = 40},
 		{.what = "recover, freeing", .act = do_open, .dead = die_freeing, .changes = 6},
+		{.what = "lane, put", .prepare = begin_lane, .act = do_lane_put, LANE},
+		{.what = "lane, replace", .prepare = begin_lane, .act = do_lane_replace, LANE},
+		{.what = "lane, replace, summed",
+     .prepare = begin_lane,
+     .act = do_lane_replace,
+     LANE,
+     .sums = true,
+     .repeats = true},
+		{.what = "lane, replace, defers", .prepare = begin_lane, .act = do_lane_replace_other, LANE},
+		{.what = "lane, replace, drains", .prepare = begin_lane_garbage, .act = do_lane_replace, LANE},
+		{.what = "lane, free", .prepare = begin_lane, .act = do_lane_free, .max_objects = 8192, .mib = 4},
+		{.what = "lane, free, moves extent", .prepare = begin_lane_slot, .act = do_lane_free, LANE},
+		{.what = "lane, drop", .prepare = begin_lane_held, .act = do_lane_forget, LANE},
+		{.what = "lane, drop, freed", .prepare = begin_lane_freed, .act = do_lane_forget, LANE},
+		{.what = "lane, settle", .prepare = begin_lane_unsettled, .act = do_lane_return, LANE},
+		{.what = "recover, a lane", .act = do_open, .dead = die_in_lane, .changes = 16, LANE, .repeats = true},
 		{.what = "structure, a new one", .prepare = begin, .act = do_open_structure},
 		{.what = "contain", .prepare = begin_structure, .act = do_contain},
 		{.what = "contain, another", .prepare = begin_contained, .act = do_contain},
@@ -982,6 +1243,12 @@ static const operation OPERATIONS[] = {
 		{.what = "channel, retry", .prepare = begin_leased_message, .act = do_retry, .look = look_for_all},
 		{.what = "channel, leave", .prepare = begin_leased_message, .act = do_leave, .look = look_for_all},
 		{.what = "channel, part", .prepare = begin_leased_message, .act = do_close, .look = look_for_all},
+		{.what = "channel, send later", .prepare = begin_delayed, .act = do_send_later, .look = look_for_unattempted},
+		{.what = "channel, receive due", .prepare = begin_due, .act = do_fetch, .look = look_for_unattempted},
+		{.what = "channel, retry later", .prepare = begin_leased_message, .act = do_retry_later, .look = look_for_retried},
+		{.what = "channel, abandon two", .prepare = begin_two_leased, .act = do_leave, .look = look_for_unattempted},
+		{.what = "channel, leases expire", .prepare = begin_expired, .act = do_look, .look = look_for_unattempted},
+		{.what = "channel, dead letter", .prepare = begin_dead_letter, .act = do_reject, .look = look_in_both_channels},
 		{.what = "fan out, send", .prepare = begin_fan_out, .act = do_send, .look = look_for_none},
 		{.what = "fan out, receive", .prepare = begin_fan_out, .act = do_receive_one, .look = look_for_none},
 		{.what = "fan out, leave", .prepare = begin_fan_out, .act = do_leave, .look = look_for_none},
@@ -1266,7 +1533,7 @@ static pid_t bring_near_death(const operation *what) {
 	changed(&view, &last);
 	for (uint32_t left = what->changes; left > 0;) {
 		CHECK(step(pid));
-		if (changed(&view, &last) && view.super->lock != 0)
+		if (changed(&view, &last) && (view.super->lock != 0 || view.super->lanes != 0))
 			left--;
 	}
 	leave_segment(&view);

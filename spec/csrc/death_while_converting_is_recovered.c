@@ -1,4 +1,4 @@
-/* The first process that opens a store of the first release converts it. All changes are system calls, so the test kills that process before
+/* The first process that opens a store of a release converts it. All changes are system calls, so the test kills that process before
  * each such call, and in the middle of each write. Each such call also fails once. The next process finds every object complete. After an
  * error, the file is unchanged. */
 #include <errno.h>
@@ -10,7 +10,7 @@
 
 #include "segment/entry.h"
 #include "object/holders/holder_bits.h"
-#include "process/migrate/layout5.h"
+#include "process/migrate/released.h"
 #include "api/store.h"
 #include "support.h"
 
@@ -68,15 +68,17 @@ ssize_t __wrap_pwrite(int fd, const void *from, size_t bytes, off_t at) {
 /* ---- the saved store ------------------------------------------------------------------------------ */
 
 typedef struct image {
-	const char *name;
+	char *name;
 	uint8_t *bytes;
 	size_t size;
 } image;
 
-static image unpack(const char *name) {
+static image unpack(const char *fixture) {
 	char command[512];
-	image it = {.name = name, .bytes = malloc(16u << 20)};
-	snprintf(command, sizeof command, "gzip -dc '%s/%s.plasmid.gz'", KEPT, name);
+	image it = {.name = strdup(fresh_name()), .bytes = malloc(16u << 20)};
+	printf("%s\n", fixture);
+	fflush(stdout);
+	snprintf(command, sizeof command, "gzip -dc '%s/%s.plasmid.gz'", KEPT, fixture);
 	FILE *from = popen(command, "r");
 	CHECK(from != NULL && it.bytes != NULL);
 	it.size = fread(it.bytes, 1, 16u << 20, from);
@@ -117,15 +119,19 @@ static bool is_as_it_was(const image *it) {
 
 /* Every retained object of the saved store is in the opened one, with the same slot, id, pins, name and bytes. */
 static void check_objects(const image *it, const pm_client *client) {
-	const pm5_superblock *old = (const pm5_superblock *)(const void *)it->bytes;
+	const pm5_superblock *old = (const pm5_superblock *)(const void *)it->bytes; /* both layouts' plans begin alike */
+	const pm6_superblock *six = (const pm6_superblock *)(const void *)it->bytes;
+	uint32_t slots = old->plan.version == PM5_VERSION ? old->entries_reserved : six->entries_reserved;
 	const pm5_entry *entries = (const pm5_entry *)(const void *)(it->bytes + old->plan.entries_at);
 	uint32_t seen = 0;
-	for (uint32_t slot = 1; slot <= old->entries_used; slot++) {
+	for (uint32_t slot = 1; slot <= slots; slot++) {
 		const pm5_entry *from = &entries[slot];
 		const pm_entry *to = pm_entry_at(client, slot);
 		uint32_t state = (uint32_t)(from->word & 0xff);
 		if (state != PLASMID_SEALED && state != PLASMID_SPILLED)
 			continue;
+		if (old->plan.version == PM6_VERSION)
+			CHECK(to->name_pins == ((from->bits & PM6_NAME_PINS) != 0) && to->expires == ((from->bits & PM6_EXPIRES) != 0));
 		seen++;
 		CHECK(pm_word_state(to->word) == state && memcmp(to->id, from->id, sizeof to->id) == 0);
 		CHECK(to->bytes == from->bytes && to->pins == from->pins && to->name_bytes == from->name_bytes);
@@ -198,7 +204,8 @@ static void every_call(const image *it, enum mode how) {
 			unchanged += is_as_it_was(it);
 		CHECK(in_a_process(next_process, it) == 0);
 	}
-	printf("%s: %u calls, %u left the file as it was\n", it->name, interrupted, unchanged);
+	printf("  %u calls, %u left the file as it was\n", interrupted, unchanged);
+	fflush(stdout);
 	CHECK(interrupted > 10 / step && (how != FAIL || unchanged > 10 / step));
 	unlink(path_of(it));
 }
@@ -210,7 +217,7 @@ static void without_fallocate(const image *it) {
 	open_and_check(it);
 }
 
-/* `ulimit -f` permits the old file, but not one with space for 16 times its capacity. */
+/* `ulimit -f` permits the old file, but not one with room for the heap to grow. */
 static void with_short_files(const image *it) {
 	const struct rlimit limit = {.rlim_cur = 8u << 20, .rlim_max = RLIM_INFINITY};
 	CHECK(setrlimit(RLIMIT_FSIZE, &limit) == 0);
@@ -222,8 +229,9 @@ int main(void) {
 	printf("the children open stores: their threads may hang in a fork that the thread sanitizer watches\n");
 	return 0;
 #endif
-	const char *names[] = {"killed", "closed"};
-	for (int i = 0; i < 2; i++) {
+	const char *names[] = {
+			"killed", "closed", "c123aaf0/killed", "c123aaf0/closed", "c123aaf0/structures", "c123aaf0/cache-pages"};
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		image it = unpack(names[i]);
 		every_call(&it, KILL_BEFORE);
 		every_call(&it, KILL_WITHIN);
@@ -234,6 +242,7 @@ int main(void) {
 		CHECK(in_a_process(with_short_files, &it) == 0 && in_a_process(next_process, &it) == 0);
 		unlink(path_of(&it));
 		free(it.bytes);
+		free(it.name);
 	}
 	return 0;
 }

@@ -20,7 +20,7 @@ static const expected all[] = {
 		{"references behind its extent", false, {.bytes = 100, .start = 3, .granules = 2, .references = UINT32_MAX}},
 		{"behind the heap", false, {.bytes = 100, .start = COMMITTED - 1, .granules = 2}},
 		{"start near the largest number", false, {.bytes = 100, .start = UINT32_MAX, .granules = 2}},
-		{"almost large, anywhere", true, {.bytes = LARGEST_SMALL, .start = 3, .granules = PM_LARGE_BYTES / PM_GRANULE}},
+		{"almost large, anywhere", true, {.bytes = LARGEST_SMALL, .start = 3, .granules = PM_LARGE_BYTES / PM_MIN_GRANULE}},
 		{"large, with whole pages", true, {.bytes = PM_LARGE_BYTES, .start = 64, .granules = 512}},
 		{"large, from the middle of a page on", false, {.bytes = PM_LARGE_BYTES, .start = 65, .granules = 512}},
 		{"large, up to the middle of a page", false, {.bytes = PM_LARGE_BYTES, .start = 64, .granules = 513}},
@@ -29,7 +29,7 @@ static const expected all[] = {
 
 int main(void) {
 	static pm_superblock super = {.committed = COMMITTED};
-	static pm_client client = {.super = &super, .plan = {.page = 4096}};
+	static pm_client client = {.super = &super, .plan = {.page = 4096, .granule_shift = PM_MIN_GRANULE_SHIFT}};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		fprintf(stderr, "%s\n", all[i].text);
 		CHECK(pm_entry_in_bounds(&client, &all[i].entry) == all[i].fits);

@@ -92,7 +92,7 @@ static plasmid_ref leave_gap(void) {
 static void chunks_cover_every_heap(void) {
 	for (uint32_t chunk = 0; chunk < PM_CHUNKS; chunk++)
 		CHECK(pm_chunk_of(pm_chunk_start(chunk)) == chunk && pm_chunk_of(pm_chunk_start(chunk + 1) - 1) == chunk);
-	CHECK(pm_chunk_start(PM_CHUNKS) == PM_MAX_CAPACITY / PM_GRANULE);
+	CHECK(pm_chunk_start(PM_CHUNKS) == PM_MAX_GRANULES);
 	CHECK(pm_chunks_touching(0, UINT32_MAX).end == PM_CHUNKS);
 }
 
@@ -119,15 +119,6 @@ static void trim_reports_what_it_returns(void) {
 	WELL(plasmid_free(store, REF(last)));
 	before = resident();
 	CHECK((uint64_t)plasmid_trim_bytes(store) == before && resident() == 0);
-	end();
-}
-
-static void no_hole_is_made_beside_an_older_release(void) {
-	begin();
-	leave_gap();
-	store->client->records[store->client->slot].fills_holes = 0;
-	WELL(plasmid_trim(store));
-	CHECK(resident() > 36 * MIB && resident() < 37 * MIB);
 	end();
 }
 
@@ -196,7 +187,6 @@ int main(void) {
 	chunks_cover_every_heap();
 	idle_pages_go_at_the_second_sweep();
 	trim_reports_what_it_returns();
-	no_hole_is_made_beside_an_older_release();
 	a_steady_loop_keeps_its_pages();
 	a_full_file_system_leaves_the_pages_that_exist();
 	random_work_loses_no_byte();

@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "lanes.h"
 #include "promised.h"
 
 #include "segment/client.h"
@@ -47,7 +48,7 @@ static uint64_t random_state, random_stream;
 static plasmid_store *store;
 static plasmid_ref refs[OBJECTS];
 static char folder[128], name[64];
-static bool spills, summed;
+static bool spills, summed, in_lane;
 
 static uint32_t below(uint32_t limit) {
 	return limit == 0 ? 0 : roll(&random_state) % limit;
@@ -137,6 +138,28 @@ static void put_smalls(uint32_t count) {
 	}
 }
 
+/* Replaces, frees and drops small objects in the lane, and leaves it unsettled. */
+static void work_in_lane(void) {
+	for (uint32_t i = 0; i < 120; i++) {
+		static const uint8_t data[100];
+		char label[16];
+		plasmid_item item = {.inband = (uint64_t)(uintptr_t)data,
+		                     .inband_bytes = below(sizeof data),
+		                     .name = (uint64_t)(uintptr_t)label,
+		                     .name_bytes = (uint32_t)snprintf(label, sizeof label, "lane/%u", below(12)),
+		                     .flags = below(4)};
+		use_lane(store);
+		if (plasmid_put_many(store, &item, 1) != 0)
+			continue;
+		if (below(4) == 0)
+			plasmid_free(store, REF(item.ref));
+		if (below(2) == 0)
+			plasmid_forget(store, item.token);
+		else
+			collect(store, item.token);
+	}
+}
+
 /* Promises objects of another node, and receives half of them. */
 static void promise_some(void) {
 	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
@@ -167,6 +190,8 @@ static void fill(void) {
 	if (refs[9].slot != 0)
 		plasmid_free(store, REF(refs[9]));
 	WELL(plasmid_check(store));
+	if (in_lane)
+		work_in_lane();
 }
 
 /* ---- changes ------------------------------------------------------------------------------------- */
@@ -193,6 +218,9 @@ static const field of_plan[] = {F(pm_plan, version),      F(pm_plan, page),
                                 F(pm_plan, nodes_at),     F(pm_plan, capacity_limit),
                                 F(pm_plan, first_objects)};
 static const field of_super[] = {F(pm_superblock, lock),
+                                 F(pm_superblock, lock_queue.head),
+                                 F(pm_superblock, lock_queue.tail),
+                                 F(pm_superblock, lock_queue.starving),
                                  F(pm_superblock, subscribers),
                                  F(pm_superblock, damaged),
                                  F(pm_superblock, capacity),
@@ -223,7 +251,8 @@ static const field of_super[] = {F(pm_superblock, lock),
                                  F(pm_superblock, promises),
                                  F(pm_superblock, node),
                                  F(pm_superblock, promised),
-                                 F(pm_superblock, promise_lists)};
+                                 F(pm_superblock, promise_lists),
+                                 F(pm_superblock, chunks)};
 static const field of_heap[] = {F(pm_heap, small_map),     F(pm_heap, tree_map),   F(pm_heap, limit),
                                 F(pm_heap, maximum),       F(pm_heap, used),       F(pm_heap, free),
                                 F(pm_heap, used_count),    F(pm_heap, free_count), F(pm_heap, dv),
@@ -249,6 +278,11 @@ static const field of_entry[] = {F(pm_entry, word),          F(pm_entry, id),
                                  F(pm_entry, in_drop),       F(pm_entry, reserves),
                                  F(pm_entry, name_hash),     F(pm_entry, cold),
                                  F(pm_entry, creator_epoch), {"pm_entry.flags", offsetof(pm_entry, in_drop) + 1, 1}};
+static const field of_lane[] = {F(pm_lane, lock),           F(pm_lane, names),
+                                F(pm_lane, free_slot),      F(pm_lane, free_count),
+                                F(pm_lane, sealed),         F(pm_lane, order),
+                                F(pm_lane, deferred_count), {"pm_lane.deferred", offsetof(pm_lane, deferred), 32}};
+static const field of_lanes[] = {F(pm_superblock, lanes)}, of_chain[] = {{"names", 0, 4}};
 static const field of_node[] = {F(pm_extent, start), F(pm_extent, size), F(pm_extent, prev), F(pm_extent, next),
                                 F(pm_extent, link)};
 static const field of_place[] = {F(pm_disk_location, file_offset), F(pm_disk_location, sum),
@@ -365,12 +399,12 @@ static void reckon_entry(target *t, uint32_t slot) {
 /* Returns the address of an object's trailer or of its first byte. NULL: its entry already has impossible values. */
 static uint8_t *payload_of(const target *t, uint32_t slot, bool trailer) {
 	const pm_entry *entry = entry_at(t, slot);
-	uint64_t at = (uint64_t)entry->start * PM_GRANULE;
+	uint64_t at = (uint64_t)entry->start * PM_MIN_GRANULE;
 	if (trailer) {
 		uint64_t apart =
 				t->plan.locations_at == 0 ? 0 : ((pm_disk_location *)(t->base + t->plan.locations_at) + slot)->trailer;
 		uint64_t offset = pm_references_at(entry->bytes);
-		at = apart != 0 ? (uint64_t)pm_packed_extent_start(apart) * PM_GRANULE + offset % PM_GRANULE : at + offset;
+		at = apart != 0 ? (uint64_t)pm_packed_extent_start(apart) * PM_MIN_GRANULE + offset % PM_MIN_GRANULE : at + offset;
 	}
 	return at + 4096 < t->plan.capacity ? t->base + t->plan.heap_at + at : NULL;
 }
@@ -422,8 +456,34 @@ static void change_spill(target *t) {
 	}
 }
 
+static void change_lane(target *t) {
+	pm_lane *lane = (pm_lane *)(t->base + t->plan.lanes_at);
+	uint32_t index = below(64), slot = lane->deferred[below(8)];
+	switch (below(6)) {
+	case 0:
+		change((uint8_t *)t->super, of_lanes, 0);
+		return;
+	case 1:
+		change(t->base + t->plan.names_at + index * 4ull, of_chain, index);
+		return;
+	case 2:
+	case 3:
+		slot = slot <= t->plan.first_objects ? slot : 0;
+		change((uint8_t *)entry_at(t, slot), PICK(of_entry), slot);
+		if (below(2) == 0)
+			reckon_entry(t, slot);
+		return;
+	default:
+		change((uint8_t *)lane, PICK(of_lane), 0);
+	}
+}
+
 static void change_segment(target *t) {
 	uint32_t index;
+	if (in_lane && below(2) == 0) {
+		change_lane(t);
+		return;
+	}
 	if (summed && below(10) == 0) {
 		index = any_slot(t);
 		change(t->base + t->plan.sums_at + index * sizeof(uint64_t), of_sums, index);
@@ -665,6 +725,8 @@ static void use_promises(void) {
 	}
 	plasmid_requests(store, rows, 8);
 	plasmid_remotes(store, 1, rows, 8, &next);
+	plasmid_remote changed[64];
+	plasmid_changes(store, (uint32_t[2]){0, 0}, changed, 64);
 }
 
 static void use_drafts(void) {
@@ -707,6 +769,8 @@ static void use_all(void) {
 	plasmid_heap_part parts[8] = {0};
 	plasmid_stats stats;
 	uint32_t next = 1;
+	if (in_lane)
+		work_in_lane();
 	int32_t subscription = below(3) == 0 ? plasmid_subscribe(store, UINT32_MAX, below(2)) : 0;
 	for (uint32_t turn = 0; turn < 3 * OBJECTS; turn++)
 		use_object(below(OBJECTS));
@@ -824,6 +888,7 @@ static void run_case(uint64_t seed) {
 	roll(&random_state);
 	spills = below(2) == 0;
 	summed = seed % 3 == 0;
+	in_lane = !spills && seed % 5 < 2;
 	uint32_t way = below(5), changes = below(3) == 0 ? 1 + below(4) : 1;
 	note("case %llu: %s, %s\n", (unsigned long long)seed, spills ? "spilling" : "in memory",
 	     way < 3    ? "in use"
@@ -853,6 +918,8 @@ static void run_case(uint64_t seed) {
 		use_all();
 		check_repaired();
 		note(" round %u\n", round + 2);
+		if (in_lane)
+			work_in_lane();
 		change_in_use(1 + (below(4) == 0));
 	}
 	use_all();

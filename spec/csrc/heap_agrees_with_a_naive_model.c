@@ -105,7 +105,7 @@ static model truth;
 
 static void check_all(void) {
 	uint32_t where, reserved = truth.reserved;
-	const char *wrong = pm_heap_check(&heap, nodes, reserved, &where);
+	const char *wrong = pm_heap_check(&heap, nodes, reserved, NULL, &where);
 	EXPECT(!wrong, wrong, where);
 	for (uint32_t i = reserved; i < NODES + 64; i++)
 		EXPECT(nodes[i].link[0] == 0xabababab, "a slot not reserved was touched", i);

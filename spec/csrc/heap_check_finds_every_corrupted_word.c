@@ -49,7 +49,7 @@ static uint32_t below(uint32_t bound) {
 }
 
 static const char *check(void) {
-	return pm_heap_check(&heap, nodes, NODES, NULL);
+	return pm_heap_check(&heap, nodes, NODES, NULL, NULL);
 }
 
 static void restore(void) {

@@ -24,7 +24,7 @@ static int failures;
 
 static void expect_sound(int line) {
 	uint32_t where;
-	const char *wrong = pm_heap_check(&heap, nodes, NODES, &where);
+	const char *wrong = pm_heap_check(&heap, nodes, NODES, NULL, &where);
 	if (wrong)
 		fprintf(stderr, "line %d: %s at node %u\n", line, wrong, where), failures++;
 }

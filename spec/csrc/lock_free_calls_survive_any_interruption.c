@@ -1,6 +1,7 @@
 /* The test steps through each lock-free call, and interrupts it before each of its instructions in turn. Meanwhile, the object is freed and its
  * extent reused, preallocated entries are revoked, or the derived data is rebuilt. The call must still return a right result, and leave the
  * store without a fault. */
+#include "lanes.h"
 #include "stepper.h"
 
 #include "segment/client.h"
@@ -8,10 +9,12 @@
 #include "recovery/rebuild.h"
 
 #define BYTES 200u
+#define SMALL_BYTES 100u /* a 1 MiB store preallocates entries of this size */
 
 static const char *name;
 static plasmid_store *store;
 static plasmid_ref target;
+static uint32_t last_token;
 
 static void open_store(void) {
 	plasmid_options options = {.capacity = 1u << 20, .max_objects = 8192, .max_clients = 4};
@@ -28,6 +31,7 @@ static plasmid_ref put_named(uint32_t bytes, const char *label, uint32_t flags) 
 	                     .name_bytes = (uint16_t)strlen(label),
 	                     .flags = flags};
 	WELL(plasmid_put_many(store, &item, 1));
+	last_token = item.token;
 	return item.ref;
 }
 
@@ -56,11 +60,13 @@ static void right_or_gone(int32_t length) {
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
 /* Without a pin, the object is evictable: a read marks it as used, which other clients can see. */
-static uint32_t pinned = PLASMID_ITEM_PIN;
+static uint32_t pinned = PLASMID_ITEM_PIN, target_bytes;
 
 static void initialize(void) {
 	open_store();
-	target = put_named(BYTES, "target", pinned);
+	target = put_named(target_bytes, "target", pinned);
+	if (target_bytes != BYTES)
+		WELL(plasmid_forget(store, last_token));
 	for (uint32_t i = 0; i < PM_PREALLOCATION_SLOTS + 1; i++)
 		put_small(33);
 }
@@ -72,7 +78,7 @@ static void peek(void) {
 }
 
 static void was_peeked(void) {
-	CHECK(answer < 0 || answer == (int32_t)BYTES);
+	CHECK(answer < 0 || answer == (int32_t)target_bytes);
 	right_or_gone(answer);
 }
 
@@ -82,6 +88,11 @@ static void peek_by_name(void) {
 
 /* The name was rebound meanwhile, so either object is correct. */
 static void was_peeked_by_name(void) {
+	right_or_gone(answer);
+}
+
+static void was_found_by_name(void) {
+	WELL(answer);
 	right_or_gone(answer);
 }
 
@@ -122,6 +133,29 @@ static void replace(void) {
 /* Its own bytes under another name, and it under that. */
 static void rebind(void) {
 	put_named(BYTES + 11, "target", PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN);
+}
+
+static void replace_small(const char *label) {
+	static uint8_t data[SMALL_BYTES];
+	memset(data, SMALL_BYTES, sizeof data);
+	plasmid_item item = {.inband = (uint64_t)(uintptr_t)data,
+	                     .inband_bytes = SMALL_BYTES,
+	                     .name = (uint64_t)(uintptr_t)label,
+	                     .name_bytes = (uint16_t)strlen(label),
+	                     .flags = PLASMID_ITEM_REPLACE};
+	WELL(plasmid_put_many(store, &item, 1));
+	WELL(plasmid_forget(store, item.token));
+}
+
+/* Replaces it without the lock. Its slot and its extent go to an object in another chain. */
+static void recycle(void) {
+	use_lane(store);
+	for (uint32_t i = 0; i < PM_PREALLOCATION_SLOTS + 2; i++)
+		replace_small("other");
+	use_lane(store);
+	replace_small("target");
+	replace_small("other");
+	CHECK(store->client->super->lanes != 0);
 }
 
 static void rebuild(void) {
@@ -215,6 +249,8 @@ static const struct {
 		{"peek by name, replaced", peek_by_name, was_peeked_by_name, replace, false},
 		{"peek by name, rebound", peek_by_name, was_peeked_by_name, rebind, false},
 		{"peek by name, rebuilt", peek_by_name, was_peeked_by_name, rebuild, false},
+		{"peek, recycled", peek, was_peeked, recycle, true},
+		{"peek by name, recycled", peek_by_name, was_found_by_name, recycle, true},
 		{"state, replaced", state, was_told, replace, false},
 		{"put, taken back", put_preallocated, was_put, take_back, false},
 		{"put, rebuilt", put_preallocated, was_put, rebuild, false},
@@ -236,6 +272,7 @@ int main(int count, char **arguments) {
 		uint32_t points = (uint32_t)i % stride;
 		call = PAIRS[i].call;
 		pinned = PAIRS[i].cached ? 0 : PLASMID_ITEM_PIN;
+		target_bytes = PAIRS[i].meanwhile == recycle ? SMALL_BYTES + 1 : BYTES;
 		was_right = PAIRS[i].was_right;
 		meanwhile = PAIRS[i].meanwhile;
 		while (interrupt_at(points))

@@ -6,6 +6,7 @@
 
 static inline void stop_housekeeping(plasmid_store *store) {
 	pm_store(&store->client->notifier.first_sweep_ms, UINT64_MAX);
+	pm_store(&store->client->notifier.idle_check_ms, UINT64_MAX);
 }
 
 #endif

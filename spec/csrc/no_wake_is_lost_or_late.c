@@ -229,7 +229,7 @@ static void wake_ups_do_not_wait_for_pages(const char *name, plasmid_store *stor
 	plasmid_item item = draft(store, 64);
 	CHECK(plasmid_watch(store, REF(item.ref)) == 1);
 	pm_store(&step_ms, 100);
-	pm_prefault(store->client, PM_AHEAD_READ, 0, AHEAD_MIB << 20);
+	pm_prefault(store->client, 0, AHEAD_MIB << 20);
 	WELL(plasmid_seal(store, big.token));
 	while (pm_load(&steps) == 0)
 		wait_ms(1);
@@ -251,8 +251,8 @@ static void pages_given_back_stay_away(plasmid_store *store) {
 	pm_client *client = store->client;
 	WELL(plasmid_trim(store));
 	uint64_t before = real_bytes(client);
-	uint64_t committed = (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
-	pm_prefault(client, PM_AHEAD_READ, committed, 64u << 20);
+	uint64_t committed = (uint64_t)pm_load(&client->super->committed) * PM_MIN_GRANULE;
+	pm_prefault(client, committed, 64u << 20);
 	for (uint32_t i = 0; i < 5000 && pm_load(&client->prefault.bytes) != 0; i++)
 		wait_ms(1);
 	wait_ms(200);

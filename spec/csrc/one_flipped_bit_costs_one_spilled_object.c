@@ -101,7 +101,7 @@ static void write_all(uint64_t at, uint32_t bit) {
 	unlink(path_of_store(s.name));
 	int fd = open(path_of_store(s.name), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	CHECK(fd >= 0 && ftruncate(fd, (off_t)image_bytes) == 0);
-	CHECK(fallocate(fd, 0, (off_t)super->plan.heap_at, (off_t)super->committed * PM_GRANULE) == 0);
+	CHECK(fallocate(fd, 0, (off_t)super->plan.heap_at, (off_t)super->committed * PM_MIN_GRANULE) == 0);
 	for (int i = 0; i < part_count; i++)
 		CHECK(pwrite(fd, image + parts[i].at, parts[i].bytes, (off_t)parts[i].at) == (ssize_t)parts[i].bytes);
 	CHECK(pwrite(fd, &flipped, 1, (off_t)at) == 1);
@@ -160,8 +160,8 @@ static uint32_t list_ranges(range *ranges) {
 	for (uint32_t slot = 1; slot <= 8; slot++) {
 		uint64_t trailer = ((const pm_disk_location *)(image + plan->locations_at))[slot].trailer;
 		if (trailer != 0)
-			ranges[count++] = (range){plan->heap_at + (uint64_t)pm_packed_extent_start(trailer) * PM_GRANULE,
-			                          (uint64_t)pm_packed_extent_granules(trailer) * PM_GRANULE};
+			ranges[count++] = (range){plan->heap_at + (uint64_t)pm_packed_extent_start(trailer) * PM_MIN_GRANULE,
+			                          (uint64_t)pm_packed_extent_granules(trailer) * PM_MIN_GRANULE};
 	}
 	return count;
 }

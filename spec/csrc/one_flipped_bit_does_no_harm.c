@@ -84,7 +84,7 @@ static void learn(const char *name, bool dies) {
 		known *at = &objects[object_count++];
 		*at = (known){.ref.slot = slot, .bytes = (uint32_t)entry->bytes};
 		memcpy(at->ref.id, entry->id, sizeof at->ref.id);
-		memcpy(&at->word, image + view.super->plan.heap_at + (uint64_t)entry->start * PM_GRANULE, 4);
+		memcpy(&at->word, image + view.super->plan.heap_at + (uint64_t)entry->start * PM_MIN_GRANULE, 4);
 	}
 	CHECK(object_count > 10);
 	leave_segment(&view);
@@ -95,7 +95,7 @@ static void write_image(const char *name, uint64_t at, uint32_t bit) {
 	int fd = open(path_of_store(name), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	const pm_superblock *super = (const pm_superblock *)image;
 	CHECK(fd >= 0 && ftruncate(fd, (off_t)image_bytes) == 0);
-	CHECK(fallocate(fd, 0, (off_t)super->plan.heap_at, (off_t)super->committed * PM_GRANULE) == 0);
+	CHECK(fallocate(fd, 0, (off_t)super->plan.heap_at, (off_t)super->committed * PM_MIN_GRANULE) == 0);
 	for (int i = 0; i < part_count; i++)
 		CHECK(pwrite(fd, image + parts[i].at, parts[i].bytes, (off_t)parts[i].at) == (ssize_t)parts[i].bytes);
 	CHECK(pwrite(fd, &turned, 1, (off_t)at) == 1);

@@ -91,7 +91,7 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 	parts[count++] = (part){s->plan.entries_at, slots * sizeof(pm_entry)};
 	parts[count++] = (part){s->plan.holder_bits_at, slots * 2 * s->plan.holder_words * sizeof(uint64_t)};
 	parts[count++] = (part){s->plan.nodes_at, (uint64_t)s->nodes_reserved * sizeof(pm_extent)};
-	parts[count++] = (part){s->plan.heap_at, (uint64_t)heap_end(view) * PM_GRANULE};
+	parts[count++] = (part){s->plan.heap_at, (uint64_t)heap_end(view) * PM_MIN_GRANULE};
 	/* Include one record beyond the count, because it may be partly written. */
 	uint64_t cells = s->event_next > 1 || s->subscribers > 0 ? s->event_head + 1 : 0;
 	parts[count++] = (part){s->plan.events_at, (cells < PM_EVENT_CELLS ? cells : PM_EVENT_CELLS) * sizeof(pm_event)};
@@ -143,7 +143,7 @@ static inline int copy_segment(const segment_view *view, const char *store, uint
 	/* The file may have grown since it was mapped. */
 	CHECK(fd >= 0 && fstat(view->fd, &info) == 0 && ftruncate(fd, info.st_size) == 0);
 	/* Committed space must exist in the copy, even if nothing was written there. */
-	uint64_t committed = (uint64_t)view->super->committed * PM_GRANULE;
+	uint64_t committed = (uint64_t)view->super->committed * PM_MIN_GRANULE;
 	CHECK(committed == 0 || fallocate(fd, 0, (off_t)view->super->plan.heap_at, (off_t)committed) == 0);
 	for (int i = 0; i < count; i++)
 		CHECK(pwrite(fd, view->base + parts[i].at, parts[i].bytes, (off_t)parts[i].at) == (ssize_t)parts[i].bytes);

@@ -33,16 +33,16 @@ static plasmid_ref put(uint64_t bytes, uint32_t flags) {
 static void the_map_agrees_with_the_list(void) {
 	static plasmid_object_row rows[OBJECTS];
 	plasmid_heap_part parts[PARTS], whole;
-	uint64_t expected[PARTS][2] = {0}, part = ((64u << 20) / PM_GRANULE + PARTS - 1) / PARTS * PM_GRANULE;
+	uint64_t expected[PARTS][2] = {0}, part = ((64u << 20) / PM_MIN_GRANULE + PARTS - 1) / PARTS * PM_MIN_GRANULE;
 	uint64_t kept = 0, cache = 0;
 	uint32_t next;
 	int32_t count = plasmid_list(store, 1, rows, OBJECTS, &next);
 	CHECK(count > OBJECTS / 2 && next == 0);
 	for (int32_t i = 0; i < count; i++) {
 		const pm_client *client = store->client;
-		uint64_t at = (uint64_t)client->nodes[pm_entry_at(client, rows[i].ref.slot)->node].start * PM_GRANULE;
-		for (uint64_t byte = at; byte < at + rows[i].extent; byte += PM_GRANULE)
-			expected[byte / part][rows[i].pins == 0] += PM_GRANULE;
+		uint64_t at = (uint64_t)client->nodes[pm_entry_at(client, rows[i].ref.slot)->node].start * PM_MIN_GRANULE;
+		for (uint64_t byte = at; byte < at + rows[i].extent; byte += PM_MIN_GRANULE)
+			expected[byte / part][rows[i].pins == 0] += PM_MIN_GRANULE;
 	}
 	map(parts, PARTS);
 	for (uint32_t i = 0; i < PARTS; i++) {
@@ -70,7 +70,7 @@ int main(void) {
 	plasmid_heap_part part = {0};
 	uint32_t next;
 	CHECK(plasmid_heap_map(store, 1, &part, 0, &next) == PLASMID_E_INVALID);
-	CHECK(plasmid_heap_map(store, 1, &part, (64u << 20) / PM_GRANULE + 1, &next) == PLASMID_E_INVALID);
+	CHECK(plasmid_heap_map(store, 1, &part, (64u << 20) / PM_MIN_GRANULE + 1, &next) == PLASMID_E_INVALID);
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));
 	return 0;

@@ -119,6 +119,51 @@ static void the_end_of_the_server_fails_its_requests(void) {
 	WELL(plasmid_forget(store, token));
 }
 
+static void requests_outlast_an_announced_restart(void) {
+	uint32_t token, later;
+	plasmid_remote rows[4];
+	WELL(plasmid_server(store, PLASMID_SERVER_RESIGN));
+	CHECK(plasmid_server_restart(store, 60000) == 0);
+	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
+	while (plasmid_requests(store, rows, 4) > 0) {
+	}
+	plasmid_ref ref = promise(store, 50, ELSEWHERE, &token);
+	CHECK(plasmid_watch(store, REF(ref)) == 1 && plasmid_requests(store, rows, 4) == 1);
+	CHECK(plasmid_server_restart(store, 60000) == 1);
+	promise(store, 51, ELSEWHERE, &later);
+	CHECK(plasmid_watch(store, REF(ref)) == 1);
+	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
+	CHECK(plasmid_requests(store, rows, 4) == 1 && rows[0].ref.slot == ref.slot);
+	CHECK(plasmid_server_restart(store, 1) == 1);
+	int32_t r;
+	while ((r = plasmid_block(store, REF(ref), 100)) == PLASMID_E_TIMED_OUT) {
+	}
+	CHECK(r == PLASMID_E_NODE_UNAVAILABLE);
+	WELL(plasmid_forget(store, token));
+	WELL(plasmid_forget(store, later));
+}
+
+static void a_missing_object_can_still_arrive_and_change_its_home(void) {
+	uint32_t token;
+	plasmid_home here = {0}, moved = {.node = ELSEWHERE + 1, .slot = 9}, home;
+	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
+	plasmid_ref ref = promise(store, 60, ELSEWHERE, &token);
+	WELL(plasmid_missing(store, REF(ref)));
+	CHECK(plasmid_watch(store, REF(ref)) == PLASMID_E_LOST && state_of(store, ref) == PLASMID_PROMISED);
+	CHECK(plasmid_rehome(store, REF(ref), &here) == PLASMID_E_NOT_SEALED);
+	WELL(plasmid_forget(store, receive(store, ref, 30, 9, NULL, 0)));
+	WELL(plasmid_rehome(store, REF(ref), &moved));
+	WELL(plasmid_check(store));
+	WELL(plasmid_home_of(store, REF(ref), &home));
+	CHECK(home.node == moved.node && home.slot == moved.slot);
+	WELL(plasmid_rehome(store, REF(ref), &here));
+	WELL(plasmid_check(store));
+	/* Unlike a copy, it cannot be dropped while it is retained. */
+	CHECK(plasmid_evict(store, REF(ref)) == PLASMID_E_INVALID);
+	CHECK(plasmid_rehome(store, REF(ref), &moved) == PLASMID_E_INVALID);
+	WELL(plasmid_forget(store, token));
+}
+
 int main(void) {
 	snprintf(name, sizeof name, "%s", fresh_name());
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
@@ -127,6 +172,8 @@ int main(void) {
 	a_failure_reaches_the_waiters();
 	changes_and_rows_name_the_remote_objects();
 	the_end_of_the_server_fails_its_requests();
+	requests_outlast_an_announced_restart();
+	a_missing_object_can_still_arrive_and_change_its_home();
 	WELL(plasmid_check(store));
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));

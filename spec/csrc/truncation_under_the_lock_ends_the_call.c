@@ -1,6 +1,7 @@
 /* A store's file is truncated while a process changes its tables under the lock: at the start of each table, and after
  * each change that an operation makes. That call and all later ones return DESTROYED, and the process continues. A
  * process that waits for the lock gets the same error. */
+#include "lanes.h"
 #include "stepper.h"
 
 #include "recovery/verify.h"
@@ -20,9 +21,11 @@
 static const char *name;
 static plasmid_store *store;
 static uint32_t landed, token;
+static bool in_lane; /* the operation runs in the lane instead of under the lock */
 
 static void open_store(void) {
-	plasmid_options options = {.capacity = 1u << 20, .max_objects = 64, .max_clients = 8, .lock_timeout_ms = 60000};
+	plasmid_options options = {
+			.capacity = 1u << 20, .max_objects = in_lane ? 8192 : 64, .max_clients = 8, .lock_timeout_ms = 60000};
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
 	stop_housekeeping(store);
 }
@@ -44,6 +47,11 @@ static int32_t put(uint32_t bytes, const char *label, plasmid_ref *ref, const pl
 
 static plasmid_ref inner, outer;
 
+static int32_t replace_small(void) {
+	plasmid_ref ref;
+	return put(20, "small", &ref, NULL, PLASMID_ITEM_REPLACE);
+}
+
 static void initialize(void) {
 	open_store();
 	WELL(put(300, NULL, &inner, NULL, 0));
@@ -51,6 +59,11 @@ static void initialize(void) {
 	for (uint32_t i = 0; i < 20; i++) {
 		plasmid_ref cache;
 		WELL(put(100 + 150 * i, NULL, &cache, NULL, 0));
+		WELL(plasmid_forget(store, token));
+	}
+	for (uint32_t i = 0; in_lane && i < 2 * PM_PREALLOCATION_SLOTS; i++) {
+		use_lane(store);
+		WELL(replace_small());
 		WELL(plasmid_forget(store, token));
 	}
 }
@@ -91,8 +104,8 @@ static int32_t rebuild(void) {
 static const struct operation {
 	const char *what;
 	int32_t (*act)(void);
-} OPERATIONS[] = {{"put", put_container}, {"free", free_container}, {"make room", make_space},
-                  {"trim", trim},         {"subscribe", subscribe}, {"rebuild", rebuild}};
+} OPERATIONS[] = {{"put", put_container},   {"free", free_container}, {"make room", make_space}, {"trim", trim},
+                  {"subscribe", subscribe}, {"rebuild", rebuild},     {"lane", replace_small}};
 #define OPERATIONS_COUNT (sizeof OPERATIONS / sizeof OPERATIONS[0])
 
 /* The call that hit the truncation may see zeros. Later calls must do nothing. */
@@ -193,6 +206,11 @@ static void run_on(pid_t pid, int *status) {
 	} while (WIFSTOPPED(*status));
 }
 
+static bool is_inside(const segment_view *view) {
+	const pm_lane *lanes = (const pm_lane *)(view->base + view->super->plan.lanes_at);
+	return view->super->lock != 0 || lanes[1].lock != 0; /* the neighbour is client 0 */
+}
+
 /* Truncates after the given number of changes under the lock, or never if it is 0. Returns the number of changes. */
 static uint32_t step_and_cut(const struct operation *what, uint32_t which, uint32_t change) {
 	segment_view view;
@@ -201,6 +219,7 @@ static uint32_t step_and_cut(const struct operation *what, uint32_t which, uint3
 	int status;
 	name = fresh_name();
 	now_stepped = what;
+	in_lane = what->act == replace_small;
 	pid_t other = neighbour();
 	CHECK(waitpid(other, &status, WUNTRACED) == other && WIFSTOPPED(status));
 	pid_t pid = start_child(stepped, true);
@@ -209,7 +228,7 @@ static uint32_t step_and_cut(const struct operation *what, uint32_t which, uint3
 	off_t length = length_of(view.super, which);
 	bool cut = false;
 	while (!cut && step(pid)) {
-		if (!changed(&view, &last) || view.super->lock == 0)
+		if (!changed(&view, &last) || !is_inside(&view))
 			continue;
 		changes++;
 		cut = changes == change;

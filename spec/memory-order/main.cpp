@@ -11,8 +11,7 @@ int missing;
 static bool verbose;
 
 /* Returns the number of runs, or 0 if one of them failed. */
-template <class Model>
-static unsigned long long run() {
+template <class Model> static unsigned long long run() {
 	std::ostream ignored(nullptr); /* Relacy replaces operator new, so that a string cannot collect its output */
 	rl::test_params params;
 	/* All runs of three threads are too many. The sample is the same each time. */
@@ -23,8 +22,7 @@ static unsigned long long run() {
 	return rl::simulate<Model>(params) ? params.stop_iteration : 0;
 }
 
-template <class Model>
-static void check(const char *name) {
+template <class Model> static void check(const char *name) {
 	missing = 0;
 	std::cout << name << " " << run<Model>();
 	for (missing = 1; missing <= Model::barriers; missing++)
@@ -40,7 +38,10 @@ int main(int count, char **) {
 	check<eviction_mark>("eviction_mark");
 	check<released_tokens>("released_tokens");
 	check<lock>("lock");
+	check<lane_lock>("lane_lock");
+	check<lane_latch>("lane_latch");
 	check<lock_wakeup>("lock_wakeup");
+	check<lock_handover>("lock_handover");
 	check<refusal>("refusal");
 	check<wait_bucket>("wait_bucket");
 	check<wait_space>("wait_space");

@@ -89,6 +89,33 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 	void after() { RL_ASSERT(!retained || load(holders) == 3); }
 };
 
+/* Two lanes change the same entry under its latch, or the same chain under the bit in its head. Both words have other
+ * bits, which the owner changes and keeps. */
+struct lane_latch : rl::test_suite<lane_latch, 2> {
+	static const int barriers = 2;
+	enum {
+		LATCHED = 1,
+		DEFERRED = 2
+	};
+	word<int> latch;
+	rl::var<int> entry;
+
+	void before() {
+		store(latch, 0);
+		entry($) = 0;
+	}
+	void thread(unsigned) {
+		int seen = load_relaxed(latch) & DEFERRED;
+		if (!cas<int>(latch, seen, seen | LATCHED, missing == 1 ? rl::mo_relaxed : rl::mo_acq_rel))
+			return;
+		RL_ASSERT((seen == DEFERRED) == (entry($) != 0));
+		entry($) = 1;
+		store_relaxed<int>(latch, LATCHED | DEFERRED);
+		int released = load_relaxed(latch) & DEFERRED;
+		missing == 2 ? store_relaxed(latch, released) : store(latch, released);
+	}
+};
+
 /* A reader marks an object as used, while the owner of the lock makes it unevictable. */
 struct eviction_mark : rl::test_suite<eviction_mark, 2> {
 	static const int barriers = 1;

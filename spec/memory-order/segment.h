@@ -23,44 +23,122 @@ struct lock : rl::test_suite<lock, 2> {
 	}
 };
 
-/* A thread that was woken finds the lock taken, and sleeps again while the owner releases the lock. `waking` is still set
- * from its first wake-up. */
+/* One thread enters its lane, while another takes the lock and settles the lanes. The lane's bit may be set from an
+ * earlier use. */
+struct lane_lock : rl::test_suite<lane_lock, 2> {
+	static const int barriers = 6;
+	word<int> owner, lane, bit;
+	rl::var<int> table;
+
+	void before() {
+		store(owner, 0);
+		store(lane, 0);
+		store(bit, (int)rl::rand(2));
+		table($) = 0;
+	}
+	void thread(unsigned index) { index == 0 ? use_lane() : use_lock(); }
+	bool is_admitted() {
+		if (missing != 1)
+			fence();
+		for (;;) {
+			int early = missing == 2 ? load_relaxed(bit) : 0;
+			if ((missing == 3 ? load_relaxed(owner) : load(owner)) != 0)
+				return false;
+			if (missing == 2 ? early : load_relaxed(bit))
+				return true;
+			set_bits(bit, 1);
+			fence();
+		}
+	}
+	void use_lane() {
+		int expected = 0;
+		cas(lane, expected, 1);
+		if (is_admitted()) {
+			table($) = table($) + 1;
+			RL_ASSERT(set_bits(bit, 0) == 1); /* the lock's next holder will visit the lane */
+		}
+		exchange(lane, 0, missing == 4 ? rl::mo_relaxed : rl::mo_acq_rel);
+	}
+	void use_lock() {
+		int expected = 0;
+		cas(owner, expected, 1);
+		if (missing != 5)
+			fence();
+		int seen = load_relaxed(bit);
+		if (seen == 0 || (missing == 6 ? load_relaxed(lane) : load(lane)) == 0) {
+			table($) = table($) + 1;
+			if (seen != 0)
+				bit($).fetch_and(0, rl::mo_seq_cst);
+		}
+		exchange(owner, 0);
+	}
+};
+
+/* A thread that was woken finds the lock taken, returns to the queue, and sleeps again while the owner releases the lock.
+ * `waking` is still set from its first wake-up, and another waiter has set the waiters bit. */
 struct lock_wakeup : rl::test_suite<lock_wakeup, 2> {
-	static const int barriers = 1;
-	enum {
-		TAKEN = 1,
-		WAITERS = 2
-	};
-	word<int> owner, waking;
+	static const int barriers = 2;
+	word<int> owner, waking, queued, cell;
 	futex sleep;
 
 	void before() {
-		store<int>(owner, TAKEN);
+		store(owner, 1);
 		store(waking, 1);
+		store(queued, 0);
+		store(cell, 0);
 		sleep.reset();
 	}
 	void thread(unsigned index) { index == 0 ? release() : wait(); }
 	void release() {
-		if ((exchange(owner, 0) & WAITERS) == 0)
-			return;
+		exchange(owner, 0);
 		if (missing != 1)
 			fence();
-		if (load_relaxed(waking) != 0)
+		if (load_relaxed(waking) == 0)
+			wake_one();
+	}
+	void wake_one() {
+		exchange(waking, 1);
+		fence();
+		int expected = 1;
+		if (load(queued) == 0 || !cas(queued, expected, 0))
 			return;
-		store(waking, 1);
-		if (!sleep.wake())
-			store(waking, 0);
+		add(cell, 1);
+		sleep.wake();
 	}
 	void wait() {
-		int seen = load(owner);
-		while (seen != 0 && (seen & WAITERS) == 0)
-			if (cas<int>(owner, seen, seen | WAITERS))
-				seen |= WAITERS;
+		int seen = load(cell);
+		exchange(queued, 1);
 		store(waking, 0);
-		if (seen != 0)
-			sleep.wait(owner, seen);
+		if (missing != 2)
+			fence();
+		if (load(owner) != 0)
+			sleep.wait(cell, seen);
 	}
 	void after() { RL_ASSERT(!sleep.asleep($)); }
+};
+
+/* The owner reserves the lock for a waiter, which then changes the tables. */
+struct lock_handover : rl::test_suite<lock_handover, 2> {
+	static const int barriers = 1;
+	enum {
+		TAKEN = 1,
+		RESERVED = 2
+	};
+	word<int> owner;
+	rl::var<int> table;
+
+	void before() {
+		store<int>(owner, TAKEN | RESERVED);
+		table($) = 0;
+	}
+	void thread(unsigned index) {
+		int expected = RESERVED;
+		if (index == 1 && !cas<int>(owner, expected, TAKEN | RESERVED))
+			return;
+		table($) = table($) + 1;
+		if (index == 0)
+			missing == 1 ? store_relaxed<int>(owner, RESERVED) : store<int>(owner, RESERVED);
+	}
 };
 
 /* A thread takes the lock, while another one finds that the file was truncated, and waits until no thread uses the

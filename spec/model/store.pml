@@ -20,9 +20,13 @@
  *   - A replaced object is gone once nothing keeps it (asserted in pm_unlock).
  *   - Only pages that exist are allocated (asserted in pm_space_take).
  *
+ * With HANDOVER, the lock has its queue and may be reserved, and the processes do little but take it. The other variants leave both
+ * out, because they would have too many states.
+ *
  * MUTANT is the number of a planted error. The tests check that the model finds each of them. */
 
 #define WAITERS 4            /* the lock's high bit */
+#define RESERVED_LOCK WAITERS /* no owner, and only for a process that has slept */
 #define OWNER(word) ((word & 3) - 1)
 #define OTHER (1 - me)
 #define PENDING_WAITERS 1
@@ -48,6 +52,8 @@
 #define STALE_VERSION 15   /* recovery keeps a replaced object that nothing keeps */
 #define PUNCH_FIRST 16     /* pages are returned before their hole is recorded */
 #define STALE_FILL 17      /* a hole counts as filled although it was punched again */
+#define STALE_RESERVE 18   /* a lock that is reserved for a dead waiter stays reserved */
+#define HEAD_STAYS 19      /* a waiter that was passed over does not return to the queue */
 #ifndef MUTANT
 #define MUTANT 0
 #endif
@@ -57,6 +63,9 @@ mtype = { ABSENT, CREATED, RESERVED, CLAIMED, SEALED, PROMISED };
 /* ---- the segment: the slot has an object that nothing keeps, and with PROMISES a copy of another node's object ---- */
 byte lock;
 bool waking;           /* a woken process is on its way to the lock */
+bool starving;         /* the next release reserves the lock */
+bool queued[2];        /* its ticket is in the queue; with two processes, the order does not matter */
+bool called[2];        /* its cell has changed since it was read */
 #ifdef RELEASES
 #define HAS_OBJECT false /* instead, the slot is empty, and its pages are in a hole */
 #else
@@ -85,7 +94,7 @@ bool listed[2] = true; /* the records */
 /* ---- the system ---- */
 bool alive[2] = true;
 bool has_pages = HAS_OBJECT;
-bool at_lock[2];       /* it sleeps on the futex of the lock */
+bool at_lock[2];       /* it sleeps on the futex of its cell */
 bool at_wake[2];       /* it sleeps on its own wake word */
 
 /* ---- only for the proof ---- */
@@ -199,39 +208,55 @@ inline pm_rebuild() {
 	pm_notify_all()
 }
 
+#ifdef HANDOVER
+#define MAY_SLEEP (!called[me])
+#else
+#define MAY_SLEEP (lock == seen)
+#endif
+
 inline pm_lock() {
 	slept = 0;
 	do
-	:: d_step { lock == 0 -> lock = (me + 1) | slept; enter() };
+	:: d_step { lock == 0 || (lock == RESERVED_LOCK && slept != 0) -> lock = (me + 1) | slept; enter() };
 		if
 		:: slept != 0 -> waking = false
 		:: else
 		fi;
 		break
-	:: lock != 0 ->
-		seen = lock;
+	:: lock != 0 && (lock != RESERVED_LOCK || slept == 0) ->
+#ifdef HANDOVER
+		called[me] = false;
+#if MUTANT == HEAD_STAYS
+		queued[me] = queued[me] || slept == 0;
+#else
+		queued[me] = true;
+#endif
 		if
-		:: seen != 0 && (seen & WAITERS) == 0 ->
-			d_step { if :: lock == seen -> lock = seen | WAITERS; seen = seen | WAITERS :: else -> seen = 0 fi }
-		:: else
+		:: slept != 0 -> starving = true
+		:: skip
 		fi;
+#endif
+#if MUTANT == STALE_WAKING
+		slept = WAITERS;
+#else
+		d_step { slept = WAITERS; waking = false };
+#endif
+		d_step { lock = (lock == 0 -> 0 : lock | WAITERS); seen = lock };
 		if
 		:: seen == 0
 		:: else ->
-			slept = WAITERS;
-#if MUTANT != STALE_WAKING
-			waking = false;
-#endif
-			at_lock[me] = (lock == seen);
+			d_step { at_lock[me] = MAY_SLEEP; seen = 0 };
 			if
-			:: !at_lock[me] /* it was woken, or the word had changed */
+			:: !at_lock[me] /* it was woken, or its cell had changed */
 #if MUTANT == NO_LIVENESS
 			:: at_lock[me] ->
+#elif MUTANT == STALE_RESERVE
+			:: at_lock[me] && !alive[OTHER] && lock != RESERVED_LOCK ->
 #else
-			:: at_lock[me] && !alive[OWNER(seen)] ->
+			:: at_lock[me] && !alive[OTHER] ->
 #endif
 				at_lock[me] = false;
-				d_step { taken = (lock == seen); if :: taken -> lock = (me + 1) | WAITERS; enter() :: else fi };
+				d_step { taken = (lock & 3) != 0; if :: taken -> lock = (me + 1) | WAITERS; enter() :: else fi };
 				if
 				:: taken -> taken = false; pm_rebuild(); break
 				:: else
@@ -239,22 +264,48 @@ inline pm_lock() {
 			fi
 		fi
 	od;
-	seen = 0;
-	slept = 0
+	atomic { queued[me] = false; called[me] = false; seen = 0; slept = 0 }
+}
+
+/* Sets `seen` to whether a process was woken. */
+inline wake_one() {
+	waking = true;
+#ifdef HANDOVER
+	d_step { seen = queued[OTHER]; queued[OTHER] = false };
+	if
+	:: seen != 0 ->
+		called[OTHER] = true;
+		d_step { seen = at_lock[OTHER]; at_lock[OTHER] = false }
+	:: else
+	fi;
+#else
+	d_step { seen = at_lock[OTHER]; at_lock[OTHER] = false };
+#endif
+	if
+	:: seen == 0 -> waking = false
+	:: else
+	fi
 }
 
 inline pm_unlock() {
 	assert(evictable == SETTLED && !(SETTLED && replaced));
-	d_step { seen = lock; lock = 0; inside = 0 };
+#ifdef HANDOVER
+	d_step { seen = lock & WAITERS; inside = 0; lock = (seen == 0 -> 0 : lock) };
+	if
+	:: seen != 0 && starving ->
+		starving = false;
+		lock = RESERVED_LOCK;
+		wake_one();
+		d_step { seen = (seen == 0 && lock == RESERVED_LOCK); lock = (seen -> 0 : lock) }
+	:: seen != 0 && !starving -> lock = 0
+	:: else
+	fi;
+#else
+	d_step { seen = lock & WAITERS; lock = 0; inside = 0 };
+#endif
 #if MUTANT != QUIET_UNLOCK
 	if
-	:: (seen & WAITERS) && !waking ->
-		waking = true;
-		d_step { seen = at_lock[OTHER]; at_lock[OTHER] = false };
-		if
-		:: seen == 0 -> waking = false
-		:: else
-		fi
+	:: seen != 0 && !waking -> wake_one()
 	:: else
 	fi;
 #endif
@@ -555,7 +606,8 @@ proctype client(bit me) {
 			round++;
 			if
 			:: let_go()
-#ifdef RELEASES
+#ifdef HANDOVER
+#elif defined(RELEASES)
 			:: fill_holes(); put_locked()
 			:: fill_holes(); make_hole()
 			:: replace()

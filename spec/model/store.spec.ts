@@ -5,13 +5,18 @@ import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const model = join(import.meta.dir, "store.pml");
+const lanesModel = join(import.meta.dir, "lanes.pml");
 const spin = Bun.which("spin");
 if (spin === null) console.error("spin is missing, so the model is not checked: apt-get install spin");
 
-const text = await Bun.file(model).text();
-const mutants = [...text.matchAll(/^#define (\w+) +(\d+) +\/\* (.+) \*\/$/gm)]
-  .map(([, name, number, planted]) => ({ name: name!, number: number!, planted: planted! }))
-  .filter(({ name }) => new RegExp(`MUTANT [!=]= ${name}\\b`).test(text));
+async function mutantsOf(path: string) {
+  const text = await Bun.file(path).text();
+  return [...text.matchAll(/^#define (\w+) +(\d+) +\/\* (.+) \*\/$/gm)]
+    .map(([, name, number, planted]) => ({ name: name!, number: number!, planted: planted! }))
+    .filter(({ name }) => new RegExp(`MUTANT [!=]= ${name}\\b`).test(text));
+}
+const mutants = await mutantsOf(model);
+const laneMutants = await mutantsOf(lanesModel);
 
 /** The mutants that only a variant of the model can find. */
 const VARIANTS: Record<string, string> = {
@@ -20,6 +25,8 @@ const VARIANTS: Record<string, string> = {
   STALE_VERSION: "-DRELEASES",
   PUNCH_FIRST: "-DRELEASES",
   STALE_FILL: "-DRELEASES",
+  STALE_RESERVE: "-DHANDOVER",
+  HEAD_STAYS: "-DHANDOVER",
 };
 
 interface Proof {
@@ -30,11 +37,11 @@ interface Proof {
 }
 
 /** Checks all reachable states of the model, up to the first wrong one. Fails if it exceeds the memory limit. */
-async function check(mutant: string, optimise: string, variant = ""): Promise<Proof> {
+async function check(mutant: string, optimise: string, variant = "", path = model): Promise<Proof> {
   using folder = temporaryFolder("model");
   const inFolder = (command: string) => run(["sh", "-c", `cd '${folder.path}' && ${command}`], { timeoutMs: 240_000 });
   const built = await inFolder(
-    `'${spin}' -DMUTANT=${mutant} ${variant} -a '${model}' && cc ${optimise} -w -DSAFETY -DMEMLIM=3000 -o pan pan.c`,
+    `'${spin}' -DMUTANT=${mutant} ${variant} -a '${path}' && cc ${optimise} -w -DSAFETY -DMEMLIM=3000 -o pan pan.c`,
   );
   expect(built).toMatchObject({ code: 0 });
   const { output } = await inFolder("./pan -m100000 -w25");
@@ -76,13 +83,37 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
     300_000,
   );
 
-  test("the model has 17 mutants", () => expect(mutants.length).toBe(17));
+  test("hand the lock over without waiting forever for a dead process", async () => {
+    const { errors, states } = await check("0", "-O0", "-DHANDOVER -DROUNDS=3");
+    expect(errors).toBe(0);
+    expect(states).toBeGreaterThan(1e3);
+  }, 300_000);
+
+  test("the model has 19 mutants", () => expect(mutants.length).toBe(19));
 
   for (const { name, number, planted } of mutants.filter((_, i) => isLong || i % 4 === 3)) {
     test(`the model fails if ${planted} (${name})`, async () => {
       const { errors, said } = await check(number, "-O0", VARIANTS[name]);
       expect(errors).toBe(1);
       expect(said).toMatch(/^(assertion violated|invalid end state)/);
+    }, 300_000);
+  }
+});
+
+describe.skipIf(spin === null)("two processes in their lanes, one of which may be killed at any step", () => {
+  test("leave the lock's holder a consistent store", async () => {
+    const { errors, states } = await check("0", "-O1", "", lanesModel);
+    expect(errors).toBe(0);
+    expect(states).toBeGreaterThan(1e5);
+  }, 300_000);
+
+  test("the model has 9 mutants", () => expect(laneMutants.length).toBe(9));
+
+  for (const { name, number, planted } of laneMutants.filter((_, i) => isLong || i % 4 === 2)) {
+    test(`the model fails if ${planted} (${name})`, async () => {
+      const { errors, said } = await check(number, "-O0", "", lanesModel);
+      expect(errors).toBe(1);
+      expect(said).toMatch(/^assertion violated/);
     }, 300_000);
   }
 });

@@ -6,9 +6,11 @@ import {
   ExportFlag,
   HoldKind,
   ItemFlag,
+  Kept,
   Mine,
   ObjectState,
   OpenFlag,
+  PeerPin,
   ReceiveFlag,
   ServerChange,
   Shortage,
@@ -31,6 +33,7 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_event_row: layout.EventRow,
   plasmid_heap_part: layout.HeapPart,
   plasmid_hold_sum: layout.HoldSum,
+  plasmid_process: layout.Process,
   plasmid_holder_row: layout.HolderRow,
   plasmid_wait_row: layout.WaitRow,
   plasmid_hold_row: layout.HoldRow,
@@ -79,6 +82,8 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, change] of Object.entries(ServerChange)) ours[`PLASMID_SERVER_${name}`] = change;
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;
   for (const [name, bit] of Object.entries(Event)) ours[`PLASMID_EVENT_${name}`] = bit;
+  for (const [name, change] of Object.entries(PeerPin)) ours[`PLASMID_PEER_PIN_${name}`] = change;
+  for (const [name, bit] of Object.entries(Kept)) ours[`PLASMID_KEPT_${name}`] = bit;
   for (const [name, bit] of Object.entries(Mine))
     ours[name.startsWith("PINNED") ? `PLASMID_${name}` : `PLASMID_MINE_${name}`] = bit;
   EventKind.forEach((name, kind) => {

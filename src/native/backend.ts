@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, PlatformError } from "../base/errors.ts";
+import { PACKAGE_ROOT } from "../base/package-root.ts";
 
 let decided: boolean | undefined;
 
@@ -49,7 +50,7 @@ const CORE = ["prebuilds", "memory", "plasmid.wasm"];
  * @throws PlatformError if it is missing.
  */
 export function memoryCorePath(): string {
-  const path = bundledCore() ?? join(import.meta.dir, "..", "..", ...CORE);
+  const path = bundledCore() ?? join(PACKAGE_ROOT, ...CORE);
   if (existsSync(path)) return path;
   throw new PlatformError(
     `the core for in-process stores is missing: ${path} does not exist`,

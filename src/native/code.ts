@@ -18,6 +18,7 @@ export const Code = {
   NO_SPACE: -20,
   SYSTEM: -21,
   CAPACITY: -22,
+  NO_STORE: -23,
   BAD_NAME: -24,
   NO_MEMORY: -27,
   /** Not a failure: the object cannot be copied out, so the caller must read it in place with `plasmid_lease`. */
@@ -33,7 +34,16 @@ export const Code = {
 } as const;
 
 /** The values of the C enum `plasmid_item_flag` in plasmid.h. */
-export const ItemFlag = { REPLACE: 1, PIN: 2, ZERO: 4, PIN_NAME: 8, REMOTE: 16, RAW: 32, TRANSIENT: 64 } as const;
+export const ItemFlag = {
+  REPLACE: 1,
+  PIN: 2,
+  ZERO: 4,
+  PIN_NAME: 8,
+  REMOTE: 16,
+  RAW: 32,
+  TRANSIENT: 64,
+  ON_DISK: 128,
+} as const;
 
 /** The values of the C enum `plasmid_export_flag` in plasmid.h. */
 export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
@@ -55,6 +65,12 @@ export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8, COLLECTABLE:
 
 /** The values of the C enum `plasmid_mine` in plasmid.h. */
 export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME: 16 } as const;
+
+/** The values of the C enum `plasmid_peer_pin`. */
+export const PeerPin = { UNCHANGED: 0, SET: 1, CLEAR: 2 } as const;
+
+/** The values of the C enum `plasmid_kept`. */
+export const Kept = { LOCALLY: 1, FOR_PEERS: 2 } as const;
 
 /** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 export const HoldKind = ["draft", "lease", "handle", "pin", "containment"] as const;

@@ -1,9 +1,19 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+} from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
-import { coreCacheDirectories } from "./private-directory.ts";
+import { coreInMemory } from "./memory-file.ts";
+import { coreCacheDirectories, openTemporaryCache } from "./private-directory.ts";
 
 /**
  * Flags for every compiler. _FORTIFY_SOURCE is omitted because it needs glibc functions, and the same library must run
@@ -64,16 +74,20 @@ export function compiledCore(sources: string, target: string, environment = proc
   const hash = new Bun.CryptoHasher("sha256").update([...FLAGS, ...LINK_FLAGS].join());
   for (const path of coreSources(sources)) hash.update(relative(sources, path)).update(readFileSync(path));
   const name = `${target}-${hash.digest("hex").slice(0, 32)}.so`;
+  const libraryIn = (directory: string): string => {
+    const library = join(directory, name);
+    return existsSync(library) ? library : compile(sources, target, library, environment);
+  };
   const [directory] = coreCacheDirectories(environment);
-  if (directory === undefined) {
-    throw new PlatformError(
-      `the package has no core for ${target}, and there is no private directory for a compiled one`,
-      {},
-      "Set XDG_CACHE_HOME to a directory that only you can write to.",
-    );
-  }
-  const library = join(directory, name);
-  return existsSync(library) ? library : compile(sources, target, library, environment);
+  if (directory !== undefined) return libraryIn(directory);
+  using opened = openTemporaryCache();
+  const inMemory = opened && coreInMemory(readFileSync(libraryIn(opened.path)));
+  if (inMemory !== undefined) return inMemory;
+  throw new PlatformError(
+    `the package has no core for ${target}, and there is no private directory for a compiled one`,
+    {},
+    "Set XDG_CACHE_HOME to a directory that only you can write to.",
+  );
 }
 
 /** Returns the progress text for file `index`. A terminal gets one line that updates; a log gets a line every 25%. */
@@ -106,6 +120,8 @@ function compile(sources: string, target: string, library: string, environment: 
         LINK_FLAGS: LINK_FLAGS.join(" "),
         JOBS: String(availableParallelism()),
         SOURCES: sources,
+        // The usual directory may be read-only, or let other users replace the compiler's intermediate files.
+        TMPDIR: out,
       },
       stdin: Buffer.from(jobs.join("")),
       // Progress goes to standard error, because standard output belongs to the application.
@@ -127,6 +143,7 @@ function compile(sources: string, target: string, library: string, environment: 
     rmSync(out, { recursive: true, force: true });
   }
   const seconds = ((now() - started) / 1000).toFixed(0);
-  process.stderr.write(`plasmid: compiled its core for ${target} in ${seconds} s, and cached it as ${library}\n`);
+  const cached = realpathSync(library);
+  process.stderr.write(`plasmid: compiled its core for ${target} in ${seconds} s, and cached it as ${cached}\n`);
   return library;
 }

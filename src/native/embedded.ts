@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
-import { coreCacheDirectories } from "./private-directory.ts";
+import { coreInMemory } from "./memory-file.ts";
 
 /**
  * Returns the path of the core library in a bundle or executable. Bundlers copy the libraries and replace each
@@ -31,8 +31,11 @@ function embedded(target: string): string | undefined {
   return undefined;
 }
 
-/** Whether this module is running from a bundle. */
-export const isBundled: boolean = !import.meta.path.endsWith("/src/native/embedded.ts") || !resolvesToItself();
+/** Whether `import.meta` refers to a file of this package: its source, or the tarball's pre-bundled code. */
+export const hasOwnMeta: boolean = /\/src\/(native\/embedded\.ts|prebundled\/[^/]+)$/.test(import.meta.path);
+
+/** Whether this module is running from an application's bundle. */
+export const isBundled: boolean = !hasOwnMeta || !resolvesToItself();
 
 // Returns false in a CommonJS bundle, such as one compiled to bytecode. There, `import.meta` still refers to the source
 // file, but `require` resolves relative to the bundle.
@@ -47,7 +50,7 @@ function resolvesToItself(): boolean {
 /**
  * Yields paths of the bundled library, best first. There are several, because a directory may be mounted noexec.
  *
- * @throws PlatformError if a compiled executable has no private directory to extract it to.
+ * @throws PlatformError if a compiled executable can extract it neither to a private directory nor to memory.
  */
 export function* embeddedLibraries(target: string): Generator<string, void> {
   const copy = embedded(target);
@@ -57,6 +60,7 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
   if (!path.startsWith("/$bunfs/")) return yield path;
   const bytes = readFileSync(path);
   const hash = new Bun.CryptoHasher("sha256").update(bytes).digest("hex").slice(0, 32);
+  const { coreCacheDirectories } = require("./private-directory.ts") as typeof import("./private-directory.ts");
   let isExtracted = false;
   for (const directory of coreCacheDirectories()) {
     const library = join(directory, `${target}-${hash}.so`);
@@ -65,8 +69,10 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
     yield library;
   }
   if (isExtracted) return;
+  const inMemory = coreInMemory(bytes);
+  if (inMemory !== undefined) return yield inMemory;
   throw new PlatformError(
-    "this compiled program found no private directory to extract its core to",
+    "this compiled program found no private directory to extract its core to, and cannot create a memfd",
     {},
     "Set XDG_CACHE_HOME to a directory that only this user can write to, and that is not mounted noexec.",
   );

@@ -1,4 +1,5 @@
 /** Byte offsets of the structs in plasmid.h. `spec/native/layout.spec.ts` checks them against the C compiler. */
+import { type ProcessId, processId } from "../base/process-id.ts";
 
 /** Byte offsets of the fields of the C struct `plasmid_options`, and its total `size`. */
 export const Options = {
@@ -137,7 +138,8 @@ export const ObjectRow = {
   nameBytes: 72,
   mine: 76,
   name: 80,
-  size: 592,
+  creatorNamespace: 592,
+  size: 600,
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_heap_part`, and its total `size`. */
@@ -146,14 +148,22 @@ export const HeapPart = { kept: 0, cache: 8, size: 16 } as const;
 /** Byte offsets of the fields of the C struct `plasmid_hold_sum`, and its total `size`. */
 export const HoldSum = { bytes: 0, count: 8, oldestS: 12, size: 16 } as const;
 
+/** Byte offsets of the fields of the C struct `plasmid_process`, and its total `size`. */
+export const Process = { pid: 0, pidNamespace: 4, size: 8 } as const;
+
+/** Reads the process from a struct that starts at byte `at`. `fields` are the offsets of that struct. */
+export function processAt(words: Uint32Array, at: number, fields: { pid: number; pidNamespace: number }): ProcessId {
+  return processId(words[(at + fields.pid) >> 2]!, words[(at + fields.pidNamespace) >> 2]);
+}
+
 /** Byte offsets of the fields of the C struct `plasmid_holder_row`, and its total `size`. */
-export const HolderRow = { pid: 0, leased: 8, handled: 24, draft: 40, size: 56 } as const;
+export const HolderRow = { pid: 0, leased: 8, handled: 24, draft: 40, pidNamespace: 56, size: 64 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_wait_row`, and its total `size`. */
-export const WaitRow = { pid: 0, waits: 4, size: 8 } as const;
+export const WaitRow = { pid: 0, waits: 4, pidNamespace: 8, size: 12 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_hold_row`, and its total `size`. */
-export const HoldRow = { pid: 0, kind: 4, count: 8, size: 12 } as const;
+export const HoldRow = { pid: 0, kind: 4, count: 8, pidNamespace: 12, size: 16 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_home`, and its total `size`. */
 export const Home = { node: 0, slot: 8, size: 16 } as const;
@@ -183,7 +193,8 @@ export const EventRow = {
   kind: 48,
   nameBytes: 52,
   name: 56,
-  size: 568,
+  pidNamespace: 568,
+  size: 576,
 } as const;
 
 /**
@@ -253,10 +264,19 @@ export const Structure = {
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_claimed`, and its total `size`. */
-export const Claimed = { token: 0, row: 8, pid: 12, size: 16 } as const;
+export const Claimed = { token: 0, row: 8, pid: 12, pidNamespace: 16, size: 24 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_claim_row`, and its total `size`. */
-export const ClaimRow = { token: 0, key: 8, pid: 16, permits: 20, owns: 24, ms: 28, size: 32 } as const;
+export const ClaimRow = {
+  token: 0,
+  key: 8,
+  pid: 16,
+  permits: 20,
+  owns: 24,
+  ms: 28,
+  pidNamespace: 32,
+  size: 40,
+} as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_limited`, and its total `size`. */
 export const Limited = { remaining: 0, retryMs: 4, size: 8 } as const;
@@ -274,6 +294,9 @@ export const ChannelHeader = {
   size: 32,
 } as const;
 
+/** Byte offset of the word that says how far fake timers have moved a channel's clock ahead. */
+export const CHANNEL_LEAD_AT = 19584;
+
 /** Byte offsets of the fields of the C struct `plasmid_message`, and its total `size`. */
 export const Message = {
   bytes: 0,
@@ -288,4 +311,4 @@ export const Message = {
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_channel_state`, and its total `size`. */
-export const ChannelState = { dropped: 0, length: 8, receivers: 12, size: 16 } as const;
+export const ChannelState = { dropped: 0, length: 8, receivers: 12, delayed: 16, unused: 20, size: 24 } as const;

@@ -1,11 +1,9 @@
 import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
-import { compiledCore } from "./compile.ts";
+import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { embeddedLibraries, isBundled } from "./embedded.ts";
 import { checkBun, hostTarget, packagedName, targetName } from "./platform.ts";
-
-const PACKAGE = join(import.meta.dir, "..", "..");
 
 /**
  * Returns the paths from which to try loading the core. PLASMID_LIBRARY takes precedence, followed by a checkout's
@@ -16,7 +14,7 @@ const PACKAGE = join(import.meta.dir, "..", "..");
  */
 export function libraryPaths(
   environment: Record<string, string | undefined> = process.env,
-  root: string = PACKAGE,
+  root: string = PACKAGE_ROOT,
 ): Iterable<string> {
   checkBun();
   const host = hostTarget();
@@ -34,6 +32,7 @@ export function libraryPaths(
   const sources = join(root, "csrc");
   // Only a checkout or a git install can compile the core: the npm package's `csrc` has just the public header.
   if (existsSync(join(sources, "api"))) {
+    const { compiledCore } = require("./compile.ts") as typeof import("./compile.ts");
     const compiled = compiledCore(sources, target, environment);
     // Copy the core to where bundlers find it. Skip that in a checkout, where the copy would soon be stale.
     if (root.includes("/node_modules/")) copyCore(compiled, built[2]!);
@@ -47,7 +46,7 @@ export function libraryPaths(
 }
 
 function copyCore(from: string, to: string): void {
-  const temporary = `${to}.${process.pid}`;
+  const temporary = `${to}.${crypto.randomUUID()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });
     copyFileSync(from, temporary);

@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync, realpathSync } from "node:fs";
+import { closeSync, constants, fstatSync, lstatSync, mkdirSync, openSync, realpathSync, type Stats } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { isAbsolute, join } from "node:path";
 
@@ -13,8 +13,7 @@ export function isPrivate(directory: string): boolean {
     }
     const own = process.getuid!();
     const real = realpathSync(directory);
-    const { uid, mode } = lstatSync(real);
-    if (uid !== own || (mode & 0o077) !== 0) return false;
+    if (!isOwnerOnly(lstatSync(real))) return false;
     for (let ancestor = real; ancestor !== "/"; ) {
       ancestor = join(ancestor, "..");
       const { uid, mode } = lstatSync(ancestor);
@@ -25,6 +24,10 @@ export function isPrivate(directory: string): boolean {
   } catch {
     return false;
   }
+}
+
+function isOwnerOnly({ uid, mode }: Stats): boolean {
+  return uid === process.getuid!() && (mode & 0o077) === 0;
 }
 
 /** Returns the user's home directory, or undefined if there is none, as in a container with an arbitrary uid. */
@@ -46,6 +49,25 @@ export function* coreCacheDirectories(
     const directory = path !== undefined && isAbsolute(path) ? join(path, "plasmid", "core") : undefined;
     if (directory !== undefined && isPrivate(directory)) yield directory;
   }
-  const fallback = join(tmpdir(), `plasmid-core-${process.getuid!()}`);
-  if (isPrivate(fallback)) yield fallback;
+  if (isPrivate(temporaryCache())) yield temporaryCache();
+}
+
+function temporaryCache(): string {
+  return join(tmpdir(), `plasmid-core-${process.getuid!()}`);
+}
+
+/**
+ * Opens the last candidate of `coreCacheDirectories` even if other users can rename it, as in a Kubernetes emptyDir
+ * (mode 0777, not sticky). The returned path leads through the descriptor, so replacing the directory has no effect.
+ */
+export function openTemporaryCache(): (Disposable & { path: string }) | undefined {
+  try {
+    const self = realpathSync("/proc/self"); // child processes use the path too
+    const file = openSync(temporaryCache(), constants.O_DIRECTORY | constants.O_NOFOLLOW);
+    if (isOwnerOnly(fstatSync(file))) return { path: `${self}/fd/${file}`, [Symbol.dispose]: () => closeSync(file) };
+    closeSync(file);
+  } catch {
+    // It could not be created, or is a symbolic link.
+  }
+  return undefined;
 }

@@ -1,6 +1,6 @@
 import { type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
 import type { StoreError } from "../base/errors.ts";
-import { OpenFlag } from "./code.ts";
+import { Code, OpenFlag } from "./code.ts";
 import { failure } from "./failure.ts";
 import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, Options, setU64 } from "./layout.ts";
 import type { ToArrayBuffer } from "./memory/released.ts";
@@ -102,6 +102,20 @@ export class Segment {
    * @throws the errors of `plasmid_open`.
    */
   static open(directory: string, name: string, settings: OpenSettings): Segment {
+    const opened = Segment.#open(directory, name, settings);
+    if (typeof opened === "number") throw failure(opened, { store: name });
+    return opened;
+  }
+
+  /** Like `open`, but returns undefined if the store does not exist. A process's first error takes milliseconds. */
+  static openIfExists(directory: string, name: string, settings: OpenSettings): Segment | undefined {
+    const opened = Segment.#open(directory, name, { ...settings, flags: settings.flags | OpenFlag.EXISTING });
+    if (typeof opened !== "number") return opened;
+    if (opened === Code.NO_STORE) return undefined;
+    throw failure(opened, { store: name });
+  }
+
+  static #open(directory: string, name: string, settings: OpenSettings): Segment | number {
     const core = symbols();
     if (core.host !== undefined) toArrayBuffer = core.host.toArrayBuffer;
     const options = new Uint32Array(Options.size / 4);
@@ -115,7 +129,7 @@ export class Segment {
     if (settings.spill !== undefined) setSpill(options, settings.spill, directories);
     const out = new BigUint64Array(1);
     const code = core.plasmid_open(cString(directory), cString(name), options, out);
-    if (code < 0) throw failure(code, { store: name });
+    if (code < 0) return code;
     const segment = new Segment(name, core, Number(out[0]) as Pointer);
     segment.isCopiedInUse = code === COPIED_IN_USE;
     return segment;
@@ -142,6 +156,12 @@ export class Segment {
   /** Returns the code if it is not negative. @throws the error of a negative code. */
   check(code: number, object?: string): number {
     if (code < 0) throw this.failure(code, object);
+    return code;
+  }
+
+  /** Like `check`, for callers to which any other error means that the object is gone. @throws LockTimeoutError */
+  checkLock(code: number): number {
+    if (code === Code.LOCK_TIMEOUT) throw this.failure(code);
     return code;
   }
 

@@ -1,8 +1,10 @@
 import { dlopen, type Pointer } from "bun:ffi";
+import { readFileSync } from "node:fs";
 import { PlatformError } from "../base/errors.ts";
 import { isInProcess, memoryCorePath } from "./backend.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";
+import { coreInMemory } from "./memory-file.ts";
 
 // Ids and tokens are passed as i32, which has the same bits as u32 and the cheapest conversion. Addresses are returned
 // as numbers ("ptr"), or null for 0.
@@ -36,6 +38,7 @@ export const SIGNATURES = {
   plasmid_lease_nonblocking: { args: ["ptr", ...id], returns: "i32" },
   plasmid_lease_private: { args: ["ptr", ...id], returns: "i32" },
   plasmid_end_weak_pins: { args: ["ptr", "i32"], returns: "i32" },
+  plasmid_set_copy_threads: { args: ["u32"], returns: "i32" },
   plasmid_privatize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_write_fault_count: { args: ["ptr"], returns: "ptr" },
   plasmid_next_write_fault: { args: ["ptr", "ptr"], returns: "i32" },
@@ -51,11 +54,13 @@ export const SIGNATURES = {
   plasmid_pin: { args: ["ptr", ...id], returns: "i32" },
   plasmid_unpin: { args: ["ptr", ...id], returns: "i32" },
   plasmid_export: { args: ["ptr", ...id, "i32", "u32"], returns: "i32" },
+  plasmid_export_time: { args: ["ptr", ...id], returns: "i32" },
   plasmid_adopt: { args: ["ptr", ...id, "i32", "i32", "i32"], returns: "i32" },
   plasmid_touch: { args: ["ptr", ...id], returns: "i32" },
   plasmid_expire: { args: ["ptr", ...id, "u32"], returns: "i32" },
   plasmid_is_bound: { args: ["ptr", ...id], returns: "i32" },
   plasmid_clock_ms: { args: [], returns: "f64" },
+  plasmid_uptime_ms: { args: [], returns: "f64" },
   plasmid_free: { args: ["ptr", ...id], returns: "i32" },
   plasmid_evict: { args: ["ptr", ...id], returns: "i32" },
   plasmid_spill: { args: ["ptr", "u64"], returns: "i32" },
@@ -115,9 +120,11 @@ export const SIGNATURES = {
   plasmid_holders_part: { args: ["ptr", "i32", "ptr", "ptr"], returns: "i32" },
   plasmid_check: { args: ["ptr"], returns: "i32" },
   plasmid_tell_supervisor: { args: ["ptr", "ptr"], returns: "i32" },
+  plasmid_check_at_once: { args: ["ptr"], returns: "i32" },
   plasmid_verify: { args: ["ptr"], returns: "i32" },
   plasmid_check_payloads: { args: ["ptr", "i32", "ptr", "ptr", "i32"], returns: "i32" },
   plasmid_server: { args: ["ptr", "i32"], returns: "i32" },
+  plasmid_server_restart: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_node: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_promise: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_promise_new: { args: ["ptr"], returns: "i32" },
@@ -129,8 +136,13 @@ export const SIGNATURES = {
   plasmid_watch_requests: { args: ["ptr"], returns: "i32" },
   plasmid_end_with: { args: ["i32"], returns: "i32" },
   plasmid_redirect: { args: ["ptr", ...id, "ptr"], returns: "i32" },
+  plasmid_rehome: { args: ["ptr", ...id, "ptr"], returns: "i32" },
+  plasmid_missing: { args: ["ptr", ...id], returns: "i32" },
   plasmid_fail: { args: ["ptr", ...id, "i32"], returns: "i32" },
   plasmid_remotes: { args: ["ptr", "i32", "ptr", "i32", "ptr"], returns: "i32" },
+  plasmid_changes: { args: ["ptr", "ptr", "ptr", "i32"], returns: "i32" },
+  plasmid_track: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "i32"], returns: "i32" },
+  plasmid_renew_peer_pins: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_remote_changes: { args: ["ptr"], returns: "i32" },
   plasmid_structure_open: { args: ["ptr", "i32", "ptr"], returns: "i32" },
   plasmid_claim: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "i32", "i32"], returns: "i32" },
@@ -138,20 +150,25 @@ export const SIGNATURES = {
   plasmid_claim_holds: { args: ["ptr", "i32", "i32"], returns: "i32" },
   plasmid_claim_awaited: { args: ["ptr", "i32", "i32"], returns: "i32" },
   plasmid_limit_at: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "f64"], returns: "i32" },
-  plasmid_limit: { args: ["ptr", "i32", "i32", "i32", "i32", "i32"], returns: "i32" },
+  plasmid_limit_peek: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "f64"], returns: "i32" },
+  plasmid_limit_reset: { args: ["ptr", "i32", "i32", "i32", "f64"], returns: "i32" },
   plasmid_claims: { args: ["ptr", "i32", "ptr", "i32"], returns: "i32" },
   plasmid_channel_join: { args: ["ptr", "i32", "i32"], returns: "i32" },
   plasmid_channel_leave: { args: ["ptr", "i32", "i32", "i32"], returns: "i32" },
-  plasmid_channel_send: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
-  plasmid_channel_send_object: { args: ["ptr", "i32", "i32", ...id], returns: "i32" },
+  plasmid_channel_send_after: { args: ["ptr", "i32", "i32", "i32", "i32", "f64"], returns: "i32" },
+  plasmid_channel_send_object_after: { args: ["ptr", "i32", "i32", ...id, "f64"], returns: "i32" },
   plasmid_channel_receive: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
   plasmid_channel_settle: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
+  plasmid_channel_retry_after: { args: ["ptr", "i32", "i32", "i32", "f64"], returns: "i32" },
+  plasmid_channel_limit_lease: { args: ["ptr", "i32", "i32", "i32", "f64"], returns: "i32" },
+  plasmid_channel_reject: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
   plasmid_channel_end: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_channel_look: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_trim: { args: ["ptr"], returns: "i32" },
   plasmid_trim_bytes: { args: ["ptr"], returns: "i64" },
   plasmid_reap: { args: ["ptr"], returns: "i32" },
-  plasmid_is_elsewhere: { args: ["ptr", "i32"], returns: "i32" },
+  plasmid_client_id: { args: ["ptr"], returns: "i32" },
+  plasmid_client_process: { args: ["ptr", "i32", "ptr"], returns: "i32" },
   plasmid_test_hold_lock: { args: ["ptr", "i32"], returns: "i32" },
 } as const;
 
@@ -203,6 +220,8 @@ export function symbols(): Symbols {
       cause = error; // the directory may be mounted noexec
     }
   }
+  loaded = openFromMemory(paths.at(-1)!);
+  if (loaded !== undefined) return loaded;
   const reason = (cause as Error).message;
   throw new PlatformError(
     `the library ${paths.join(" or ")} cannot be loaded: ${reason}`,
@@ -211,4 +230,14 @@ export function symbols(): Symbols {
       ? "Do not disable the JIT, and permit executable memory: see BUN_JSC_useJIT, `ulimit -v`, and MemoryDenyWriteExecute of systemd."
       : "Build it for this host, and keep it on a file system that is not mounted noexec.",
   );
+}
+
+/** Loads a copy of the library from memory, which works if its file system is mounted noexec. */
+function openFromMemory(path: string): Symbols | undefined {
+  try {
+    const copy = coreInMemory(readFileSync(path));
+    return copy === undefined ? undefined : open(copy);
+  } catch {
+    return undefined; // the caller reports why the original cannot be loaded
+  }
 }

@@ -82,7 +82,7 @@ static void prefetch_next(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(&client->nodes[next->node]);
 	pm_prefetch_write(pm_leases_at(client, first));
 	pm_prefetch_write(&client->held.handles[first]);
-	pm_prefetch_write(client->heap_writable + (uint64_t)next->start * PM_GRANULE);
+	pm_prefetch_write(client->heap_writable + pm_to_bytes(client, next->start));
 	if (next->list_prev == 0)
 		return;
 	const char *second = (const char *)pm_entry_linked(client, next->list_prev);

@@ -9,11 +9,11 @@
 #include "segment/client.h"
 
 /* Smaller objects are ignored, because the garbage of their refs triggers collections often enough. */
-#define PM_COLLECTABLE_GRANULES PM_PAGE_GRANULES
+#define PM_COLLECTABLE_GRANULES 64u
 
 /* Reports that the object may be collectable now. Requires the lock. */
 static inline void pm_collectable_note(pm_client *client, const pm_entry *entry) {
-	uint32_t *changes = &pm_annex_of(client)->collectable_changes;
+	uint32_t *changes = &client->super->collectable_changes;
 	if (entry->granules >= PM_COLLECTABLE_GRANULES)
 		pm_store(changes, pm_load_relaxed(changes) + 1);
 }

@@ -25,8 +25,12 @@ static uint32_t checksum_with(const pm_entry *record, uint64_t ttl_ms) {
 	return (uint32_t)(sum ^ sum >> 32);
 }
 
+uint32_t pm_pin_checksum(const pm_entry *record) {
+	return checksum_with(record, TTL_MS(record));
+}
+
 bool pm_pin_intact(const pm_entry *record) {
-	return record->check == checksum_with(record, TTL_MS(record));
+	return record->check == pm_pin_checksum(record);
 }
 
 bool pm_pin_holds(const pm_client *client, const pm_entry *record) {
@@ -41,11 +45,6 @@ bool pm_pin_holds(const pm_client *client, const pm_entry *record) {
  * expired. */
 static uint64_t end_of(const pm_entry *record, uint64_t now_ms) {
 	return now_ms < SINCE_MS(record) ? 0 : SINCE_MS(record) + TTL_MS(record);
-}
-
-static void set_due(pm_superblock *super, uint64_t due_ms, bool has_weak) {
-	pm_store_relaxed(&super->strong_pins_due_ms, due_ms);
-	pm_store_relaxed(&super->pins_due_ms, has_weak ? PM_PINS_WEAK : due_ms);
 }
 
 static void link(pm_client *client, uint32_t slot) {
@@ -63,9 +62,9 @@ static void link(pm_client *client, uint32_t slot) {
 	record->list_next = super->timed_pins;
 	if (super->timed_pins != 0)
 		pm_entry_linked(client, super->timed_pins)->list_prev = slot;
-	bool is_first = super->timed_pins == 0, weak = pm_pin_is_weak(record);
-	uint64_t end = weak ? UINT64_MAX : SINCE_MS(record) + TTL_MS(record), due = pm_pins_due_ms(super);
-	set_due(super, is_first || end < due ? end : due, weak || (!is_first && super->pins_due_ms == PM_PINS_WEAK));
+	uint64_t end = pm_pin_is_weak(record) ? UINT64_MAX : SINCE_MS(record) + TTL_MS(record);
+	if (super->timed_pins == 0 || end < super->pins_due_ms)
+		pm_store_relaxed(&super->pins_due_ms, end);
 	pm_store_relaxed(&super->timed_pins, slot);
 }
 
@@ -113,7 +112,7 @@ void pm_pin_create(pm_client *client, uint32_t slot, const pm_pin_options *terms
 	record->in_drop = 0;
 	record->named = record->charged = record->marked = record->name_pins = record->promised = 0;
 	KIND(record) = (uint8_t)terms->kind;
-	pm_store_relaxed(&record->check, checksum_with(record, TTL_MS(record)));
+	pm_store_relaxed(&record->check, pm_pin_checksum(record));
 	PM_FAILPOINT("pin:filled");
 	uint32_t owner = terms->owned ? client->slot + 1 : 0;
 	pm_store(&record->word, pm_word(pm_word_version(pm_load(&record->word)), owner, PM_PIN));
@@ -237,7 +236,21 @@ uint32_t pm_pins_of(const pm_client *client, uint32_t slot) {
 		PM_VERIFY(records < client->super->pin_records);
 		at = pm_entry_linked(client, at)->name_next;
 	}
-	return entry->pins + pm_entry_pinned_by_name(entry) + records;
+	return pm_entry_inline_pins(entry) + records;
+}
+
+uint64_t pm_pins_last_ms(const pm_client *client, uint32_t slot) {
+	uint64_t now_ms = pm_monotonic_ms(), last_ms = now_ms;
+	for (uint32_t at = pm_entry_at(client, slot)->pin_records, steps = 0; at != 0; steps++) {
+		PM_VERIFY(steps < client->super->pin_records);
+		const pm_entry *record = pm_entry_linked(client, at);
+		if (TTL_MS(record) == 0 && pm_word_creator(pm_load(&record->word)) == 0)
+			return UINT64_MAX;
+		if (end_of(record, now_ms) > last_ms)
+			last_ms = end_of(record, now_ms);
+		at = record->name_next;
+	}
+	return last_ms - now_ms;
 }
 
 uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
@@ -245,7 +258,6 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 	while (walk->next != 0) {
 		uint32_t slot = walk->next;
 		const pm_entry *record = pm_entry_linked(client, slot);
-		walk->has_weak |= pm_pin_is_weak(record);
 		uint64_t end = pm_pin_is_weak(record) ? UINT64_MAX : end_of(record, walk->now_ms);
 		PM_VERIFY(walk->count++ <= client->plan.max_objects);
 		walk->next = record->list_next;
@@ -255,6 +267,6 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 	}
 	/* Delay the next scan in proportion to the number of pins, so that long scans stay rare. */
 	uint64_t again = walk->now_ms + walk->count / PINS_PER_MS;
-	set_due(super, walk->soonest_ms > again ? walk->soonest_ms : again, walk->has_weak);
+	pm_store_relaxed(&super->pins_due_ms, walk->soonest_ms > again ? walk->soonest_ms : again);
 	return 0;
 }

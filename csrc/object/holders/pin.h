@@ -7,8 +7,7 @@
  *   super.timed_pins   -> record -> record ...   the pins with a deadline, linked by list_next and list_prev
  *
  * When its process exits, a shared pin becomes weak: it has no owner, and lasts until nothing else can be evicted or
- * spilled (object/eviction/weak_pins.h). A weak pin is stored as an expired shared pin. The older release c123aaf0 has
- * no weak pins, and so simply removes it.
+ * spilled (object/eviction/weak_pins.h). A weak pin is a shared pin in the list of timed pins, which never expires.
  *
  * Both lists are derived. A pin is created or removed by a single store to the record's word, so a crash never
  * leaves a partial pin. All functions require the lock. After a change, call pm_update_retention
@@ -46,7 +45,8 @@ uint32_t pm_pin_end(pm_client *client, uint32_t record);
  * Returns false if its object is gone or the record is corrupt. */
 bool pm_pin_relink(pm_client *client, uint32_t record);
 
-/* Verifies the record's checksum. */
+/* Compute and verify the record's checksum. */
+uint32_t pm_pin_checksum(const pm_entry *record);
 bool pm_pin_intact(const pm_entry *record);
 
 /* Checks that a pin record has none of the entry fields set that only real objects use. */
@@ -85,32 +85,25 @@ uint32_t pm_pin_oldest_timed(const pm_client *client);
 /* Returns the total number of pins on the object, of every kind. */
 uint32_t pm_pins_of(const pm_client *client, uint32_t slot);
 
+/* Returns how long the object's pin records last at most, ignoring those that end only with their owner. UINT64_MAX: no
+ * limit. */
+uint64_t pm_pins_last_ms(const pm_client *client, uint32_t slot);
+
 /* An iteration over the timed pins. */
 typedef struct pm_pin_walk {
 	uint32_t next, count;
 	uint64_t now_ms, soonest_ms; /* soonest_ms: earliest deadline among the remaining pins */
-	bool has_weak;
 } pm_pin_walk;
 
 /* Removes the next expired pin and returns its object's slot, or 0 when done. Call pm_update_retention on that slot
  * before the next step. */
 uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk);
 
-/* Stored in superblock.pins_due_ms while weak pins may exist; the real deadline is then in strong_pins_due_ms. Release
- * c123aaf0, which has no weak pins, reads this value as a past deadline and so removes them as expired. */
-#define PM_PINS_WEAK 1u
-
-/* Returns a lower bound for the next pin deadline. */
-static inline uint64_t pm_pins_due_ms(const pm_superblock *super) {
-	uint64_t due = pm_load_relaxed(&super->pins_due_ms);
-	return due == PM_PINS_WEAK ? pm_load_relaxed(&super->strong_pins_due_ms) : due;
-}
-
 /* Returns true if a pin may have expired. Lock-free. */
 static inline bool pm_pins_due(const pm_client *client) {
 	if (pm_load_relaxed(&client->super->timed_pins) == 0)
 		return false;
-	uint64_t due = pm_pins_due_ms(client->super);
+	uint64_t due = pm_load_relaxed(&client->super->pins_due_ms);
 	return due != UINT64_MAX && pm_monotonic_ms() >= due;
 }
 

@@ -150,6 +150,11 @@ void pm_token_end(pm_client *client, uint32_t token) {
 	case PM_TOKEN_HANDLE:
 		drop_handle(client, slot);
 		break;
+	case PM_TOKEN_UNDO:
+		if (pm_state_sealed(pm_state_of(pm_entry_at(client, slot))))
+			pm_retire(client, slot, PLASMID_FREED);
+		drop_handle(client, slot);
+		break;
 	case PM_TOKEN_GROUP:
 		drop_group(client, at->group, at->count);
 		free_memory(at);
@@ -279,6 +284,22 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 		done += end_released(client, token);
 	}
 	return done;
+}
+
+uint32_t pm_released_first(pm_client *client) {
+	if (client->tokens.draining == 0 && pm_load_relaxed(&client->tokens.released) != 0)
+		pm_store_relaxed(&client->tokens.draining, take_released(client));
+	return client->tokens.draining;
+}
+
+void pm_released_recycle_first(pm_client *client) {
+	uint32_t token = client->tokens.draining, next = pm_token_at(client, token)->next;
+	pm_store_relaxed(&client->tokens.draining, next);
+	recycle_last(client, token);
+	if (next == 0)
+		return;
+	prefetch_end(client, next);
+	pm_prefetch_write(pm_token_at(client, pm_token_at(client, next)->next));
 }
 
 /* The count is computed on demand, because maintaining it would require the lock whenever a view is released. */

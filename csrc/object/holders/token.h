@@ -60,6 +60,11 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
 
+/* For callers that end released tokens themselves: pm_released_first returns the next one, or 0, and
+ * pm_released_recycle_first recycles that token after it has ended. */
+uint32_t pm_released_first(pm_client *client);
+void pm_released_recycle_first(pm_client *client);
+
 /* Returns the `context` that plasmid_release receives for a token. It packs the client's index in this process with the
  * token, and is between 1 and 2^53 - 1. */
 static inline uint64_t pm_context(const pm_client *client, uint32_t token) {

@@ -5,7 +5,6 @@
 #include "segment/entry.h"
 #include "base/failpoint.h"
 #include "heap/heap.h"
-#include "segment/descriptors.h"
 #include "base/error.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
@@ -27,7 +26,6 @@
 #include "segment/waiters.h"
 
 #define REFS_PER_SECTION 1024u
-#define SMALL PM_PAGE_GRANULES /* objects of up to this many granules are written while holding the lock */
 
 /* Returns true if the draft reserves its name at creation rather than at the seal. */
 static bool reserves_name(const plasmid_item *item) {
@@ -49,7 +47,7 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 			pm_store_relaxed(&entry->id[i], id[i]);
 		entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;
 		entry->contained = entry->pin_records = 0;
-		entry->name_order = item->flags & PLASMID_ITEM_TRANSIENT;
+		entry->name_order = 0;
 	}
 	PM_EXTENT_OWNER(client->nodes[node]) = slot;
 	pm_store_relaxed(&entry->bytes, bytes);
@@ -66,6 +64,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	entry->in_drop = 0;
 	entry->named = entry->marked = entry->expires = 0;
 	entry->promised = promised;
+	if (!promised)
+		entry->transient = item->name_bytes > 0 || (item->flags & PLASMID_ITEM_TRANSIENT) != 0;
 	entry->name_pins = (item->flags & PLASMID_ITEM_PIN_NAME) != 0;
 	entry->reserves = reserves_name(item);
 	const pm_extent *extent = &client->nodes[node];
@@ -78,8 +78,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 		return;
 	}
 	entry->cold = 0;
-	if (extent->size <= SMALL)
-		pm_map_page_ahead(client, (uint64_t)extent->start * PM_GRANULE, (uint64_t)extent->size * PM_GRANULE);
+	if (pm_to_bytes(client, extent->size) <= PM_PAGE)
+		pm_map_page_ahead(client, pm_to_bytes(client, extent->start), pm_to_bytes(client, extent->size));
 }
 
 static inline void set_extent(pm_client *client, uint32_t slot, uint32_t node) {
@@ -134,17 +134,11 @@ pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 	 * value then only costs time. */
 	const uint32_t granules = entry->granules, cold = entry->cold;
 	return (pm_destination){
+			.client = client,
 			.to = pm_payload_writable(client, entry),
-			.file = client->file.fd,
-			.file_id = pm_client_file_id(client),
-			.at = client->plan.heap_at + (uint64_t)entry->start * PM_GRANULE,
-			.cold = (uint64_t)(cold < granules ? granules - cold : 0) * PM_GRANULE,
+			.at = pm_to_bytes(client, entry->start),
+			.cold = pm_to_bytes(client, cold < granules ? granules - cold : 0),
 	};
-}
-
-void pm_destination_map(pm_client *client, const pm_destination *destination) {
-	if (destination->cold > SMALL * PM_GRANULE)
-		pm_map_for_write(client, (uint64_t)(destination->to - client->heap_writable), destination->cold);
 }
 
 /* Writes the name after the payload and the refs. Requires the lock, because name lookups read these bytes. */
@@ -181,9 +175,11 @@ static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t byte
 static int32_t name_taken(const pm_client *client, uint32_t owner, const uint8_t *name, uint32_t bytes) {
 	uint64_t word = pm_load(&pm_entry_at(client, owner)->word);
 	/* src/native/failure.ts recognizes this case by the message's first words. */
-	if (pm_word_state(word) == PLASMID_CREATED)
-		return pm_fail(PLASMID_E_NAME_TAKEN, "a draft of process %u has reserved the name \"%.*s\" until it is sealed",
-		               pm_creator_of(client, word)->pid, (int)bytes, (const char *)name);
+	if (pm_word_state(word) == PLASMID_CREATED) {
+		const plasmid_process creator = pm_process_of(client, pm_creator_of(client, word));
+		return pm_fail(PLASMID_E_NAME_TAKEN, "a draft of process %u%s has reserved the name \"%.*s\" until it is sealed",
+		               creator.pid, pm_pid_suffix(creator), (int)bytes, (const char *)name);
+	}
 	return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is taken", (int)bytes, (const char *)name);
 }
 
@@ -205,9 +201,9 @@ static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32
 }
 
 /* Returns the heap granules needed for the refs and name of an object whose payload stays on disk. */
-static uint32_t trailer_granules(const plasmid_item *item, const pm_object_layout *layout) {
+static uint32_t trailer_granules(const pm_client *client, const plasmid_item *item, const pm_object_layout *layout) {
 	uint64_t trailer = item->reference_count * sizeof(pm_reference) + item->name_bytes;
-	return trailer == 0 ? 1 : pm_trailer_granules_for(layout->bytes, trailer);
+	return trailer == 0 ? 1 : pm_trailer_granules_for(client, layout->bytes, trailer);
 }
 
 /* Allocates a slot and a heap extent. If the payload is on disk (`file_offset` is not 0), the extent only needs to hold
@@ -216,7 +212,7 @@ static int32_t take_space(pm_client *client, const plasmid_item *item, const pm_
                           uint64_t file_offset, uint32_t *slot, uint32_t *node, bool *locked) {
 	if (file_offset == 0)
 		return pm_space_take(client, layout->granules, layout->align, slot, node, locked);
-	return pm_space_take(client, trailer_granules(item, layout), 1, slot, node, locked);
+	return pm_space_take(client, trailer_granules(client, item, layout), 1, slot, node, locked);
 }
 
 int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
@@ -340,7 +336,7 @@ int32_t pm_create_promised(pm_client *client, const plasmid_item *item, const pm
 		r = await_promised(client, &item->ref, slot, locked);
 		if (r == 0)
 			r = file_offset == 0 ? take_extent(client, layout->granules, layout->align, &node, locked)
-			                     : take_extent(client, trailer_granules(item, layout), 1, &node, locked);
+			                     : take_extent(client, trailer_granules(client, item, layout), 1, &node, locked);
 		if (r != 0)
 			return r;
 		/* The lock may have been released meanwhile. */
@@ -424,7 +420,7 @@ static void publish(const pm_client *client, pm_entry *entry) {
 void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(entry->linked == entry->references);
-	if (entry->name_bytes > 0 || entry->name_order != 0)
+	if (entry->name_bytes > 0)
 		entry->name_order = ++client->super->order;
 	entry->stamp = pm_recency_tick(client);
 	PM_FAILPOINT("seal:filled");

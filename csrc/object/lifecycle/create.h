@@ -39,10 +39,6 @@ void pm_entry_fill_reserved(pm_client *client, uint32_t slot, uint32_t node);
 /* Returns the destination for the payload of a draft. */
 pm_destination pm_destination_of(pm_client *client, uint32_t slot);
 
-/* Maps the destination's already resident pages in advance, to avoid page faults while writing; see
- * segment/map_for_write.h. */
-void pm_destination_map(pm_client *client, const pm_destination *destination);
-
 /* Writes the refs that a draft contains. Call it before pm_retain_children. Needs no lock, because only the creator can
  * see the draft. */
 void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_item *item);

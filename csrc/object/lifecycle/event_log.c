@@ -82,7 +82,8 @@ static void write_object(pm_client *client, uint32_t kind, uint32_t slot, const 
 	pm_event event = {
 			.bytes = entry->bytes,
 			.slot = slot,
-			.pid = client->records[client->slot].pid,
+			.pid = client->process.pid,
+			.pid_namespace = client->process.space,
 			.kind = (uint16_t)kind,
 			.name_bytes = name_bytes,
 	};
@@ -102,7 +103,11 @@ void pm_event_quarantined(pm_client *client, uint32_t slot) {
 
 void pm_event_death(pm_client *client, uint32_t record) {
 	const pm_client_record *dead = &client->records[record];
-	pm_event event = {.bytes = dead->opened_ms, .slot = record, .pid = dead->pid, .kind = PLASMID_KIND_DEATH};
+	pm_event event = {.bytes = dead->opened_ms,
+	                  .slot = record,
+	                  .pid = dead->pid,
+	                  .pid_namespace = dead->pid_namespace,
+	                  .kind = PLASMID_KIND_DEATH};
 	if (pm_subscribed(client))
 		write(client, event, NULL);
 }
@@ -176,7 +181,8 @@ void pm_events_recover(pm_client *client, const uint8_t *living) {
 	uint64_t last = UINT64_MAX;
 	uint32_t subscribers = 0;
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		if (!living[i])
+		/* A client that is still attaching is alive, but its record is not yet its own. */
+		if (!living[i] || pm_load(&client->records[i].state) == PM_CLIENT_FREE)
 			client->records[i].subscriptions = 0;
 		subscribers += client->records[i].subscriptions;
 	}

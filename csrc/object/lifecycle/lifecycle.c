@@ -4,6 +4,7 @@
 #include "segment/awaited_names.h"
 #include "base/failpoint.h"
 #include "segment/entry.h"
+#include "object/lifecycle/changes.h"
 #include "object/lifecycle/event_log.h"
 #include "object/holders/collectable.h"
 #include "object/holders/holder_bits.h"
@@ -21,7 +22,7 @@
 
 /* Freeing a smaller object that still has views is not reported as a collectable change. A loop of such objects makes the
  * engine collect their views often enough, and more collections would only slow it down. */
-#define NOTED_FREED_GRANULES ((256u << 10) / PM_GRANULE)
+#define NOTED_FREED_BYTES (256u << 10)
 /* Number of refs released immediately when the object that contains them is removed; later calls release the rest. */
 #define CHILDREN_AT_ONCE 64u
 
@@ -65,6 +66,7 @@ static __attribute__((noinline)) void update_promised(pm_client *client, uint32_
 	if (leased || pm_entry_pinned(entry) || entry->contained != 0 || pm_handled(client, slot))
 		return;
 	pm_notify(client, entry->id[0]);
+	pm_changes_removed(client, slot);
 	pm_promise_end(client, slot);
 	pm_slot_release(client, slot);
 	pm_space_released(client);
@@ -74,8 +76,8 @@ static __attribute__((noinline)) void update_promised(pm_client *client, uint32_
  * other steps of pm_retire matters to a loop that replaces small objects. */
 static void remove_transient(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	if (entry->linked != 0 || entry->promised || entry->named || entry->charged || pm_evictable(entry) ||
-	    client->locations != NULL) {
+	if (entry->linked != 0 || entry->promised || entry->named || entry->charged || entry->watched ||
+	    pm_evictable(entry) || client->locations != NULL) {
 		pm_retire(client, slot, PLASMID_GONE);
 		return;
 	}
@@ -129,7 +131,7 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
 	if (entry->node != 0 && (!leased || oversize) && !entry->in_drop)
 		release_extent(client, entry);
-	if (leased && state == PLASMID_FREED && entry->granules >= NOTED_FREED_GRANULES)
+	if (leased && state == PLASMID_FREED && pm_to_bytes(client, entry->granules) >= NOTED_FREED_BYTES)
 		pm_collectable_note(client, entry);
 	if (oversize && !leased) {
 		pm_disk_location_clear(client, slot);
@@ -218,6 +220,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 		pm_disk_location_clear(client, slot); /* an oversize object keeps its file until its last view ends */
 	if (draft || spilled)
 		pm_notify(client, entry->id[0]);
+	pm_changes_removed(client, slot);
 	if (entry->promised)
 		retire_promised(client, slot, state);
 	if (entry->named)
@@ -251,6 +254,7 @@ void pm_promise_reset(pm_client *client, uint32_t slot) {
 	pm_eviction_remove(client, slot);
 	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	client->promises[slot].priority = 0;
+	pm_promise_changed(client, slot);
 	if (!sealed)
 		pm_notify(client, entry->id[0]); /* so that the waiters request it again */
 	if (entry->linked > 0)
@@ -294,10 +298,10 @@ void pm_unpin_shared(pm_client *client, uint32_t record) {
 void pm_unpin(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t others = pm_pin_shared(client, slot, false);
-	uint32_t own = others != 0 || entry->pins != 0 ? 0 : pm_pin_shared(client, slot, true);
+	uint32_t own = others != 0 || pm_entry_plain_pins(entry) != 0 ? 0 : pm_pin_shared(client, slot, true);
 	if (others != 0 || own != 0)
 		pm_unpin_shared(client, others != 0 ? others : own);
-	else if (entry->pins != 0)
+	else if (pm_entry_plain_pins(entry) != 0)
 		pm_store(&entry->pins, entry->pins - 1);
 	else if (pm_entry_pinned_by_name(entry))
 		entry->name_pins = 0;

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/interrupt.h"
 #include "base/mix.h"
 #include "object/eviction/list.h"
+#include "object/lifecycle/changes.h"
 #include "object/table/object_table.h"
 #include "platform/clock.h"
 #include "segment/waiters.h"
@@ -100,7 +102,7 @@ void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list
 
 /* ---- rows ------------------------------------------------------------------------------------------ */
 
-static uint32_t checksum_of(const pm_entry *entry, const pm_promise *promise) {
+uint32_t pm_promise_checksum(const pm_entry *entry, const pm_promise *promise) {
 	uint64_t sum = pm_mix((uint64_t)entry->id[0] << 32 | entry->id[1], 0x9e3779b97f4a7c15ull);
 	sum ^= pm_mix((uint64_t)entry->id[2] << 32 | entry->id[3], 0xa0761d6478bd642full);
 	/* For a local promise, `slot` identifies the client that will create the object. That can change, so the checksum
@@ -113,7 +115,7 @@ static uint32_t checksum_of(const pm_entry *entry, const pm_promise *promise) {
 bool pm_promise_intact(const pm_client *client, uint32_t slot) {
 	const pm_promise *promise = &client->promises[slot];
 	return pm_load_relaxed(&client->super->promises) == PM_PROMISES && promise->check != 0 &&
-	       promise->check == checksum_of(pm_entry_at(client, slot), promise);
+	       promise->check == pm_promise_checksum(pm_entry_at(client, slot), promise);
 }
 
 pm_promise *pm_promise_at(const pm_client *client, uint32_t slot) {
@@ -127,7 +129,7 @@ bool pm_promise_is_copy(const pm_client *client, uint32_t slot) {
 
 void pm_promise_changed(pm_client *client, uint32_t slot) {
 	if (client->promises[slot].node != 0)
-		pm_store_relaxed(&client->super->promise_changes, client->super->promise_changes + 1);
+		pm_changes_mark(client, slot);
 }
 
 void pm_promise_clear_bytes(pm_entry *entry) {
@@ -150,6 +152,7 @@ static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	entry->creator_epoch = client->epoch;
 	entry->stamp = client->super->clock;
 	entry->pins = 0;
+	entry->name_order = 0;
 	pm_store_relaxed(&entry->name_bytes, 0);
 	entry->name_capacity = 0;
 	entry->made_s = pm_unix_seconds();
@@ -165,13 +168,13 @@ void pm_promise_create(pm_client *client, uint32_t slot, const uint32_t id[4], c
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_promise *promise = &client->promises[slot];
 	fill(client, slot, id);
-	entry->name_order = home->node == 0; /* see pm_entry_transient */
+	entry->transient = home->node == 0;
 	promise->node = home->node;
 	promise->slot = home->slot;
 	promise->list = PM_PROMISE_UNLISTED;
 	promise->priority = 0;
 	promise->failure = 0;
-	promise->check = checksum_of(entry, promise);
+	promise->check = pm_promise_checksum(entry, promise);
 	PM_FAILPOINT("promise:filled");
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), 0, PLASMID_PROMISED));
 	PM_FAILPOINT("promise:published");
@@ -210,7 +213,7 @@ static bool is_lost(const pm_client *client, uint32_t slot) {
 	const pm_promise *promise = &client->promises[slot];
 	const pm_entry *entry = pm_entry_at(client, slot);
 	return pm_state_of(entry) == PLASMID_GONE && pm_promises_exist(client) && promise->check == 0 &&
-	       promise->failed_ms == checksum_of(entry, promise);
+	       promise->failed_ms == pm_promise_checksum(entry, promise);
 }
 
 plasmid_home pm_promise_home(const pm_client *client, uint32_t slot) {
@@ -234,7 +237,8 @@ void pm_promise_request(pm_client *client, uint32_t slot, uint32_t priority) {
 
 void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *home) {
 	pm_promise *promise = pm_promise_at(client, slot);
-	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
+	bool is_copy = home->node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED;
+	pm_promise_list(client, slot, is_copy ? PM_PROMISE_COPIES : PM_PROMISE_UNLISTED);
 	promise->priority = 0;
 	promise->failure = 0;
 	/* A crash between these writes leaves a bad checksum, and recovery then drops the object. That is acceptable: the
@@ -242,8 +246,8 @@ void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *h
 	promise->node = home->node;
 	promise->slot = home->slot;
 	PM_FAILPOINT("promise:redirected");
-	promise->check = checksum_of(pm_entry_at(client, slot), promise);
-	pm_store_relaxed(&client->super->promise_changes, client->super->promise_changes + 1);
+	promise->check = pm_promise_checksum(pm_entry_at(client, slot), promise);
+	pm_changes_mark(client, slot);
 	pm_notify(client, pm_entry_at(client, slot)->id[0]);
 }
 
@@ -277,11 +281,11 @@ void pm_promise_relink(pm_client *client, uint32_t slot) {
 }
 
 /* Returns the number of rows in a list, or UINT32_MAX if it is broken. */
-static uint32_t count_list(const pm_client *client, uint32_t list) {
+static uint32_t count_list(const pm_client *client, uint32_t list, const uint32_t *interrupt) {
 	const pm_promise_ends *ends = &client->super->promise_lists[list - 1];
 	uint32_t count = 0, last = 0;
 	for (uint32_t slot = ends->first; slot != 0; last = slot, slot = client->promises[slot].list_next) {
-		if (slot > client->super->entries_used || count++ == client->super->promised)
+		if (slot > client->super->entries_used || count++ == client->super->promised || pm_interrupted(interrupt))
 			return UINT32_MAX;
 		uint32_t state = pm_state_of(pm_entry_at(client, slot));
 		if (client->promises[slot].list != list || client->promises[slot].list_prev != last ||
@@ -291,7 +295,7 @@ static uint32_t count_list(const pm_client *client, uint32_t list) {
 	return last == ends->last ? count : UINT32_MAX;
 }
 
-const char *pm_promises_check(const pm_client *client, uint32_t promised) {
+const char *pm_promises_check(const pm_client *client, uint32_t promised, const uint32_t *interrupt) {
 	const pm_superblock *super = client->super;
 	uint32_t found = 0, listed = 0, copies = 0;
 	if (super->promised != promised)
@@ -300,7 +304,8 @@ const char *pm_promises_check(const pm_client *client, uint32_t promised) {
 		return NULL;
 	for (uint32_t i = 0; i < pm_promise_heads(client->plan.first_objects); i++)
 		for (uint32_t slot = client->promise_heads[i]; slot != 0; slot = client->promises[slot].next) {
-			if (slot > super->entries_used || found++ == promised || !pm_entry_at(client, slot)->promised ||
+			if (slot > super->entries_used || found++ == promised || pm_interrupted(interrupt) ||
+			    !pm_entry_at(client, slot)->promised ||
 			    head_of(client, pm_entry_at(client, slot)->id) != &client->promise_heads[i])
 				return "the index of promised objects is broken";
 			listed += client->promises[slot].list != PM_PROMISE_UNLISTED;
@@ -309,7 +314,7 @@ const char *pm_promises_check(const pm_client *client, uint32_t promised) {
 	if (found != promised)
 		return "the index of promised objects is incomplete";
 	for (uint32_t list = 1; list <= PM_PROMISE_LISTS; list++) {
-		uint32_t count = count_list(client, list);
+		uint32_t count = count_list(client, list, interrupt);
 		if (count == UINT32_MAX || (list == PM_PROMISE_COPIES && count != copies))
 			return "a list of promised objects is broken";
 		listed -= count;

@@ -35,6 +35,9 @@ uint32_t pm_promise_find(const pm_client *client, const uint32_t id[4]);
 /* Lock-free form of pm_promise_find; a result of 0 is inconclusive. */
 uint32_t pm_promise_find_optimistic(const pm_client *client, const uint32_t id[4]);
 
+/* Returns the checksum that ties a row to its object. */
+uint32_t pm_promise_checksum(const pm_entry *entry, const pm_promise *promise);
+
 /* Returns true if the slot's row is in use and belongs to the object in that slot. Safe on corrupt tables. */
 bool pm_promise_intact(const pm_client *client, uint32_t slot);
 
@@ -70,13 +73,13 @@ void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list
 /* Asks this store's server to fetch the object from its home node. */
 void pm_promise_request(pm_client *client, uint32_t slot, uint32_t priority);
 
-/* Changes the node from which a promised object will be fetched, and wakes the threads waiting for it. */
+/* Changes the home of a promised object, which may have arrived already, and wakes the threads waiting for it. */
 void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *home);
 
 /* Records that the object cannot currently be fetched, and wakes its waiters. */
 void pm_promise_fail(pm_client *client, uint32_t slot, int32_t code);
 
-/* Increments the counter that plasmid_remote_changes returns, if the object belongs to another node. */
+/* Reports a change to the server (object/lifecycle/changes.h), if the object belongs to another node. */
 void pm_promise_changed(pm_client *client, uint32_t slot);
 
 /* A rebuild clears the index and the lists, and then adds each promised object again. */
@@ -84,7 +87,7 @@ void pm_promises_clear(pm_client *client);
 void pm_promise_relink(pm_client *client, uint32_t slot);
 
 /* Checks the index and the lists against the number of promised entries. Returns NULL, or a description of the
- * inconsistency. */
-const char *pm_promises_check(const pm_client *client, uint32_t promised);
+ * inconsistency. An interruption (base/interrupt.h) is reported as one. */
+const char *pm_promises_check(const pm_client *client, uint32_t promised, const uint32_t *interrupt);
 
 #endif

@@ -9,7 +9,6 @@
 #include "segment/descriptors.h"
 #include "segment/lock.h"
 
-#define STEP (PM_RESERVE_STEP / PM_GRANULE)
 #define MIN_CHUNK (1u << PM_CHUNK_SHIFT)
 
 /* Iterates over the free extents that hold at least `granules`, starting with `node` 0. */
@@ -23,12 +22,12 @@ static pm_chunks chunks_within(const pm_extent *extent) {
 }
 
 void pm_free_pages_mark_idle(pm_client *client) {
-	pm_annex *annex = pm_annex_of(client);
+	pm_chunk_map *map = &client->super->chunks;
 	pm_chunks all = pm_chunks_touching(0, pm_heap_granules(client));
-	pm_chunks_assign(annex->idle, all, false);
+	pm_chunks_assign(map->idle, all, false);
 	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, MIN_CHUNK, &steps)) != 0;)
-		pm_chunks_assign(annex->idle, chunks_within(&client->nodes[node]), true);
-	pm_store(&annex->has_marks, pm_chunks_any(annex->idle, all) || pm_chunks_any(annex->holes, all));
+		pm_chunks_assign(map->idle, chunks_within(&client->nodes[node]), true);
+	pm_store(&map->has_marks, pm_chunks_any(map->idle, all) || pm_chunks_any(map->holes, all));
 }
 
 /* Punches a hole in the store's file to free the memory of the granules [from, to). Returns 1 on success, 0 if the file
@@ -38,7 +37,7 @@ static int32_t punch(pm_client *client, uint32_t from, uint32_t to) {
 	if (file < 0)
 		return pm_descriptor_lost(client);
 	uint64_t heap_at = client->plan.heap_at;
-	if (pm_file_punch(file, heap_at + (uint64_t)from * PM_GRANULE, heap_at + (uint64_t)to * PM_GRANULE) == 0)
+	if (pm_file_punch(file, heap_at + pm_to_bytes(client, from), heap_at + pm_to_bytes(client, to)) == 0)
 		return 1;
 	return errno == EOPNOTSUPP ? 0 : pm_fail_errno("returning pages to the system");
 }
@@ -54,7 +53,7 @@ static uint32_t idle_end_start(const pm_client *client) {
 	uint32_t committed = client->super->committed;
 	pm_chunks top = pm_chunks_within(committed - pm_heap_top(client->nodes), committed);
 	uint32_t first = top.end;
-	while (first > top.first && pm_chunk_test(pm_annex_of(client)->idle, first - 1))
+	while (first > top.first && pm_chunk_test(client->super->chunks.idle, first - 1))
 		first--;
 	return first < top.end ? pm_chunk_start(first) : committed;
 }
@@ -64,7 +63,7 @@ static int32_t shrink(pm_client *client, uint32_t min, uint64_t *bytes) {
 	pm_superblock *super = client->super;
 	uint32_t before = super->committed, top = pm_heap_top(client->nodes);
 	PM_VERIFY(before == super->heap.limit && min <= before);
-	uint32_t most = before - min < STEP ? before - min : STEP;
+	uint32_t step = pm_to_granules(client, PM_RESERVE_STEP), most = before - min < step ? before - min : step;
 	uint32_t after = before - pm_heap_trim(&super->heap, client->nodes, top > most ? top - most : 0);
 	if (after == before)
 		return 0;
@@ -75,58 +74,49 @@ static int32_t shrink(pm_client *client, uint32_t min, uint64_t *bytes) {
 	pm_store(&super->committed, after);
 	PM_FAILPOINT("trim:published");
 	pm_chunks gone = pm_chunks_within(after, pm_chunk_start(pm_chunks_touching(after, before).end));
-	pm_chunks_assign(pm_annex_of(client)->holes, gone, false);
-	pm_chunks_assign(pm_annex_of(client)->idle, gone, false);
+	pm_chunks_assign(client->super->chunks.holes, gone, false);
+	pm_chunks_assign(client->super->chunks.idle, gone, false);
 	int32_t r = punch(client, after, before);
-	*bytes += r > 0 ? (uint64_t)present * PM_GRANULE : 0;
+	*bytes += r > 0 ? pm_to_bytes(client, present) : 0;
 	return r;
 }
 
-static bool is_returnable(const pm_annex *annex, uint32_t chunk, bool idle_only) {
-	return !pm_chunk_test(annex->holes, chunk) && (!idle_only || pm_chunk_test(annex->idle, chunk));
+static bool is_returnable(const pm_chunk_map *map, uint32_t chunk, bool idle_only) {
+	return !pm_chunk_test(map->holes, chunk) && (!idle_only || pm_chunk_test(map->idle, chunk));
 }
 
-/* Returns the first run of returnable chunks among `chunks`. It ends with the chunk that brings it to STEP granules. */
-static pm_chunks returnable_run(const pm_annex *annex, pm_chunks chunks, bool idle_only) {
-	uint32_t first = chunks.first;
-	while (first < chunks.end && !is_returnable(annex, first, idle_only))
+/* Returns the first run of returnable chunks among `chunks`. It ends with the chunk that brings it to PM_RESERVE_STEP. */
+static pm_chunks returnable_run(const pm_client *client, pm_chunks chunks, bool idle_only) {
+	const pm_chunk_map *map = &client->super->chunks;
+	uint32_t first = chunks.first, step = pm_to_granules(client, PM_RESERVE_STEP);
+	while (first < chunks.end && !is_returnable(map, first, idle_only))
 		first++;
 	uint32_t end = first;
-	while (end < chunks.end && is_returnable(annex, end, idle_only) && pm_chunk_start(end) - pm_chunk_start(first) < STEP)
+	while (end < chunks.end && is_returnable(map, end, idle_only) && pm_chunk_start(end) - pm_chunk_start(first) < step)
 		end++;
 	return (pm_chunks){first, end};
 }
 
 static int32_t make_hole(pm_client *client, pm_chunks run, uint64_t *bytes) {
-	pm_annex *annex = pm_annex_of(client);
+	pm_chunk_map *map = &client->super->chunks;
 	uint32_t from = pm_chunk_start(run.first), to = pm_chunk_start(run.end);
 	count_trim(client->super);
-	pm_store(&annex->has_marks, 1);
-	pm_chunks_assign(annex->holes, run, true);
+	pm_store(&map->has_marks, 1);
+	pm_chunks_assign(map->holes, run, true);
 	PM_FAILPOINT("hole:published");
 	int32_t r = punch(client, from, to);
 	if (r == 0)
-		pm_chunks_assign(annex->holes, run, false);
-	*bytes += r > 0 ? (uint64_t)(to - from) * PM_GRANULE : 0;
+		pm_chunks_assign(map->holes, run, false);
+	*bytes += r > 0 ? pm_to_bytes(client, to - from) : 0;
 	return r;
-}
-
-/* A client that doesn't reserve a hole's pages would get SIGBUS if the file system is full. */
-static bool all_fill_holes(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) == PM_CLIENT_ACTIVE && record->fills_holes != pm_load(&record->epoch))
-			return false;
-	}
-	return true;
 }
 
 int32_t pm_free_pages_return(pm_client *client, bool idle_only, uint64_t *bytes) {
 	int32_t r = shrink(client, idle_only ? idle_end_start(client) : 0, bytes);
-	if (r != 0 || !all_fill_holes(client))
+	if (r != 0)
 		return r;
 	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, MIN_CHUNK, &steps)) != 0;) {
-		pm_chunks run = returnable_run(pm_annex_of(client), chunks_within(&client->nodes[node]), idle_only);
+		pm_chunks run = returnable_run(client, chunks_within(&client->nodes[node]), idle_only);
 		if (run.first < run.end)
 			return make_hole(client, run, bytes);
 	}
@@ -137,7 +127,7 @@ int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
-	uint32_t first = (uint32_t)(from / PM_GRANULE), end = (uint32_t)(pm_align(to, PM_PAGE) / PM_GRANULE);
+	uint32_t first = pm_to_granules(client, from), end = pm_to_granules(client, pm_align(to, PM_PAGE));
 	first = first > client->super->committed ? first : client->super->committed;
 	if (first < end) {
 		count_trim(client->super);
@@ -148,31 +138,31 @@ int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 }
 
 bool pm_free_pages_claim_slow(pm_client *client, uint32_t node) {
-	pm_annex *annex = pm_annex_of(client);
+	pm_chunk_map *map = &client->super->chunks;
 	const pm_extent *extent = &client->nodes[node];
 	pm_chunks chunks = pm_chunks_touching(extent->start, extent->start + extent->size);
-	if (pm_chunks_any(annex->holes, chunks))
+	if (pm_chunks_any(map->holes, chunks))
 		return false;
-	pm_chunks_assign(annex->idle, chunks, false);
+	pm_chunks_assign(map->idle, chunks, false);
 	return true;
 }
 
 /* Finds the lowest position in a free extent at which `granules` overlap no hole. */
-static bool find_in(const pm_annex *annex, const pm_extent *extent, uint32_t granules, uint32_t align,
+static bool find_in(const pm_chunk_map *map, const pm_extent *extent, uint32_t granules, uint32_t align,
                     uint32_t *start) {
 	uint32_t end = extent->start + extent->size;
 	pm_chunks chunks = pm_chunks_touching(extent->start, end);
 	*start = (uint32_t)pm_align(extent->start, align);
 	for (uint32_t chunk = chunks.first; chunk < chunks.end && pm_chunk_start(chunk) < (uint64_t)*start + granules;
 	     chunk++)
-		if (pm_chunk_test(annex->holes, chunk))
+		if (pm_chunk_test(map->holes, chunk))
 			*start = pm_chunk_start(chunk + 1);
 	return (uint64_t)*start + granules <= end;
 }
 
 uint32_t pm_free_pages_find(const pm_client *client, uint32_t granules, uint32_t align, uint32_t *start) {
 	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, granules, &steps)) != 0;)
-		if (find_in(pm_annex_of(client), &client->nodes[node], granules, align, start))
+		if (find_in(&client->super->chunks, &client->nodes[node], granules, align, start))
 			return node;
 	return 0;
 }

@@ -9,7 +9,7 @@
 
 typedef struct pm_private_copy {
 	uint32_t views;
-	alignas(PM_GRANULE) uint8_t payload[];
+	alignas(PM_ALIGNMENT) uint8_t payload[];
 } pm_private_copy;
 
 /* Creates a copy with a view count of 1. Returns NULL if out of memory. */

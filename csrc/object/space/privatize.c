@@ -51,7 +51,7 @@ typedef struct choice {
 
 static uint64_t cost_of(const pm_client *client, uint32_t node) {
 	uint32_t slot = PM_EXTENT_OWNER(client->nodes[node]);
-	return (uint64_t)client->nodes[node].size * PM_GRANULE + (pm_entry_at(client, slot)->named ? NAMED_COST : 0);
+	return pm_to_bytes(client, client->nodes[node].size) + (pm_entry_at(client, slot)->named ? NAMED_COST : 0);
 }
 
 /* Finds the shortest run of adjacent extents that would free enough space, starting at `node` or at the free extent
@@ -60,7 +60,7 @@ static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 	const pm_extent *nodes = client->nodes;
 	PM_VERIFY(nodes[node].prev < client->super->nodes_reserved);
 	uint32_t first = nodes[node].prev != 0 && !pm_heap_is_used(nodes, nodes[node].prev) ? nodes[node].prev : node;
-	uint64_t from = pm_align(nodes[first].start, PM_PAGE_GRANULES), cost = 0;
+	uint64_t from = pm_align(nodes[first].start, pm_to_granules(client, PM_PAGE)), cost = 0;
 	for (uint32_t at = first; at != 0 && best->steps > 0; at = nodes[at].next, best->steps--) {
 		PM_VERIFY(at < client->super->nodes_reserved);
 		if (pm_heap_is_used(nodes, at)) {
@@ -111,7 +111,7 @@ static uint32_t choose_charged(pm_client *client, choice *best, victim *victims)
 		const pm_entry *entry = pm_entry_at(client, slot);
 		if (client->held.leases[slot] == 0 || !pm_charged_to(client, entry) || !is_movable(client, slot))
 			continue;
-		if ((granules + entry->granules) * PM_GRANULE > best->allowed) {
+		if (pm_to_bytes(client, granules + entry->granules) > best->allowed) {
 			best->limited = true;
 			continue;
 		}

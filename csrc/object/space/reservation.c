@@ -22,34 +22,46 @@
  * has little to reclaim from them. */
 #define MAX_SHARE 256u
 
+static bool is_large_enough(const pm_client *client, uint32_t granules) {
+	const uint32_t min = MAX_SHARE * PM_PREALLOCATION_SLOTS;
+	return pm_max_objects(client) >= min && pm_heap_granules(client) >= min * granules;
+}
+
 bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
-	if (granules > PM_PREALLOCATION_SIZES || pm_subscribed(store->client))
+	if (granules > PM_PREALLOCATION_SIZES && (granules > PM_PREALLOCATION_MAX_SIZE || !pm_contended(store->client)))
+		return false;
+	if (pm_subscribed(store->client))
 		return false;
 	pm_preallocation *preallocation = &store->preallocations[granules - 1];
 	if (preallocation->puts < PM_PREALLOCATION_SLOTS) {
 		preallocation->puts++;
 		return false;
 	}
-	const pm_client *client = store->client;
-	const uint32_t min = MAX_SHARE * PM_PREALLOCATION_SLOTS;
-	return pm_max_objects(client) >= min && pm_heap_granules(client) >= min * granules;
+	return is_large_enough(store->client, granules);
 }
 
-/* Publishes an entry as preallocated. Saves its version and extent in the token, so that the put that later uses the
- * entry can check that it is unchanged. */
-static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *at) {
-	pm_entry_fill_reserved(client, slot, node);
+bool pm_preallocation_has_room(plasmid_store *store, uint32_t granules) {
+	return store->preallocations[granules - 1].puts >= PM_PREALLOCATION_SLOTS &&
+	       *pm_preallocation_count(store, granules) < pm_preallocation_batch(granules) &&
+	       is_large_enough(store->client, granules);
+}
+
+/* The entry's version and extent are saved in the token, so that the put that later uses the entry can check that it is
+ * unchanged. */
+void pm_preallocation_add(plasmid_store *store, uint32_t granules, uint32_t token) {
+	pm_client *client = store->client;
+	pm_token *at = pm_token_at(client, token);
+	const uint32_t slot = at->slot;
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t version = pm_word_version(pm_load(&entry->word));
 	at->count = version;
 	at->extent = entry->extent;
-	entry->stamp = pm_recency_tick(client);
 	pm_held_block_use(client, slot); /* the put will add a handle without the lock, so flag the slot's block now */
 	pm_add(&client->records[client->slot].preallocated, 1);
-	client->super->sealed_total++;
 	PM_FAILPOINT("preallocate:filled");
 	pm_store(&entry->word, pm_word(version, client->slot + 1, PLASMID_CREATED) | PM_WORD_PREALLOCATED);
 	PM_FAILPOINT("preallocate:published");
+	store->preallocations[granules - 1].tokens[(*pm_preallocation_count(store, granules))++] = token;
 }
 
 /* Returns true if the store has room to preallocate one more entry of this size, possibly after an eviction. */
@@ -66,11 +78,10 @@ static bool has_spare_space(const pm_client *client, uint32_t granules) {
 
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked) {
 	pm_client *client = store->client;
-	pm_preallocation *preallocation = &store->preallocations[granules - 1];
 	const bool summed = pm_sums_enabled(client);
-	uint32_t *count = summed ? &preallocation->summed : &preallocation->count;
+	const uint32_t *count = pm_preallocation_count(store, granules), batch = pm_preallocation_batch(granules);
 	int32_t r = 0;
-	while (*count < PM_PREALLOCATION_SLOTS && (*count == 0 || has_spare_space(client, granules))) {
+	while (*count < batch && (*count == 0 || has_spare_space(client, granules))) {
 		uint32_t slot, node;
 		r = pm_space_take(client, granules, 1, &slot, &node, locked);
 		if (r != 0)
@@ -87,10 +98,20 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 			r = pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 			break;
 		}
-		publish(client, slot, node, pm_token_at(client, token));
-		preallocation->tokens[(*count)++] = token;
+		pm_entry_fill_reserved(client, slot, node);
+		pm_entry_at(client, slot)->stamp = pm_recency_tick(client);
+		client->super->sealed_total++;
+		pm_preallocation_add(store, granules, token);
 	}
 	return *count > 0 && *locked ? 0 : r;
+}
+
+int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *locked) {
+	if (!pm_preallocation_wanted(store, granules) || *pm_preallocation_count(store, granules) > 0 ||
+	    !has_spare_space(store->client, granules))
+		return 0;
+	int32_t r = pm_preallocation_fill(store, granules, locked);
+	return *locked ? 0 : r;
 }
 
 /* Claims one of the *count reserved entries so that it cannot be revoked. Returns its token number and sets
@@ -116,6 +137,11 @@ static inline uint32_t claim(plasmid_store *store, pm_preallocation *preallocati
 		preallocation->puts = 0;
 	}
 	return 0;
+}
+
+uint32_t pm_preallocation_claim(plasmid_store *store, uint32_t granules) {
+	pm_token *at;
+	return claim(store, &store->preallocations[granules - 1], pm_preallocation_count(store, granules), &at);
 }
 
 static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, uint32_t granules, uint32_t bytes,
@@ -144,7 +170,7 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 		pm_store_relaxed(&entry->linked, 0);
 	}
 	entry->made_s = pm_unix_seconds();
-	memcpy(client->heap_writable + (uint64_t)pm_packed_extent_start(extent) * PM_GRANULE, exchange->data, bytes);
+	memcpy(client->heap_writable + pm_to_bytes(client, pm_packed_extent_start(extent)), exchange->data, bytes);
 	if (summed)
 		pm_sum_write(client, slot);
 	pm_store_relaxed(&entry->check, pm_entry_checksum(entry));
@@ -152,8 +178,7 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 	PM_FAILPOINT("put:filled");
 	pm_store(&entry->word, pm_word(at->count, client->slot + 1, PLASMID_SEALED));
 	PM_FAILPOINT("put:published");
-	at->kind = PM_TOKEN_HANDLE;
-	pm_add(&client->records[client->slot].preallocated, -1);
+	pm_preallocation_used(client, at);
 	return token;
 }
 
@@ -172,8 +197,22 @@ static void end_entries(pm_client *client, const uint32_t *tokens, uint32_t *cou
 	}
 }
 
+/* The counts belong to the store's thread, so this visits stale token numbers too. They lead to no entry, or to one that is
+ * not preallocated, or to another one of this process. */
+void pm_preallocation_revoke_store(const plasmid_store *store) {
+	pm_client *client = store->client;
+	for (uint32_t size = 0; size < PM_PREALLOCATION_MAX_SIZE; size++)
+		for (uint32_t i = 0; i < PM_PREALLOCATION_SLOTS; i++) {
+			uint32_t token = store->preallocations[size].tokens[i];
+			uint32_t slot = token == 0 ? 0 : pm_token_at(client, token)->slot;
+			if (slot != 0 && slot <= pm_slots_used(client) &&
+			    pm_word_creator(pm_load(&pm_entry_at(client, slot)->word)) == client->slot + 1)
+				pm_preallocation_revoke(client, slot);
+		}
+}
+
 void pm_preallocation_end(plasmid_store *store) {
-	for (uint32_t i = 0; i < PM_PREALLOCATION_SIZES; i++) {
+	for (uint32_t i = 0; i < PM_PREALLOCATION_MAX_SIZE; i++) {
 		pm_preallocation *preallocation = &store->preallocations[i];
 		end_entries(store->client, preallocation->tokens, &preallocation->count);
 		end_entries(store->client, preallocation->tokens, &preallocation->summed);

@@ -18,8 +18,11 @@
 #include "object/space/space_queue.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
+#include "segment/table_offsets.h"
+#include "segment/bulk_write.h"
 
 #define ENTRIES_STEP_MAX 32768u
+#define BULK_STEP (256u << 20) /* maximum growth of the heap in one step, for a large object */
 #define CHILDREN_PER_STEP 1024u
 #define STEPS_PER_SECTION 64u
 /* Result of `allocate`: the space that it found overlaps a hole, and is described by client.shortage. */
@@ -42,27 +45,15 @@ static int32_t reserve_range(const pm_client *client, uint64_t at, uint64_t from
 
 int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32_t entries_to, uint32_t nodes_from,
                                 uint32_t nodes_to) {
-	const pm_plan *plan = &client->plan;
-	bool promises = pm_load_relaxed(&client->super->promises) == PM_PROMISES;
-	bool sums = pm_sums_enabled(client);
-	/* Slot numbers start at 1, so a table indexed by slot needs `entries_to` + 1 rows, including an unused row 0. */
-	uint32_t rows_to = entries_from < entries_to ? entries_to + 1 : 0;
-	struct {
-		uint64_t at, unit;
-		uint32_t from, to;
-	} ranges[] = {
-			{plan->entries_at, sizeof(pm_entry), entries_from, rows_to},
-			{plan->holder_bits_at, sizeof(uint64_t) * 2 * plan->holder_words, entries_from, rows_to},
-			{plan->names_at, sizeof(uint32_t), entries_from, entries_to},
-			{plan->locations_at, sizeof(pm_disk_location), entries_from, rows_to},
-			{promises ? plan->promises_at : 0, sizeof(pm_promise), entries_from, rows_to},
-			{sums ? plan->sums_at : 0, sizeof(uint64_t), entries_from, rows_to},
-			{plan->nodes_at, sizeof(pm_extent), nodes_from, nodes_to},
-	};
-	for (unsigned i = 0; i < sizeof ranges / sizeof ranges[0]; i++) {
-		if (ranges[i].at == 0 || ranges[i].from >= ranges[i].to)
-			continue;
-		int32_t r = reserve_range(client, ranges[i].at, ranges[i].from * ranges[i].unit, ranges[i].to * ranges[i].unit);
+	const pm_table_rows rows = {.entries_from = entries_from,
+	                            .entries_to = entries_to,
+	                            .nodes_from = nodes_from,
+	                            .nodes_to = nodes_to,
+	                            .promises = pm_load_relaxed(&client->super->promises) == PM_PROMISES,
+	                            .sums = pm_sums_enabled(client)};
+	pm_range ranges[PM_TABLE_RANGES];
+	for (uint32_t i = 0, count = pm_plan_table_ranges(&client->plan, &rows, ranges); i < count; i++) {
+		int32_t r = reserve_range(client, 0, ranges[i].from, ranges[i].to);
 		if (r != 0)
 			return r;
 	}
@@ -167,18 +158,31 @@ int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked) 
 }
 
 int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to) {
-	return reserve_range(client, client->plan.heap_at, (uint64_t)from * PM_GRANULE, (uint64_t)to * PM_GRANULE);
+	return reserve_range(client, client->plan.heap_at, pm_to_bytes(client, from), pm_to_bytes(client, to));
 }
 
-/* Grows the committed part of the heap by one step. `min` is the heap size needed, in granules. */
-static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
+/* Tries to commit [from, to) on several threads, if the pages are for a large object of `granules`. */
+static bool commit_in_bulk(pm_client *client, uint32_t granules, uint32_t from, uint32_t to) {
+	return pm_to_bytes(client, granules) >= PM_BULK_BYTES &&
+	       pm_bulk_reserve(client, pm_to_bytes(client, from), pm_to_bytes(client, to));
+}
+
+/* Grows the committed part of the heap by one step, for an object of `granules` that needs a heap of `min`. */
+static int32_t grow_heap(pm_client *client, uint32_t granules, uint32_t min, bool *locked) {
 	pm_superblock *super = client->super;
-	const uint32_t mib = (1u << 20) / PM_GRANULE;
+	const uint32_t mib = pm_to_granules(client, 1u << 20);
 	uint32_t from = super->committed, trims = super->trims;
 	PM_VERIFY(from == super->heap.limit && from <= pm_heap_granules(client));
-	uint32_t to = step(from, mib, PM_RESERVE_STEP / PM_GRANULE, pm_heap_granules(client));
+	uint32_t to = step(from, mib, pm_to_granules(client, PM_RESERVE_STEP), pm_heap_granules(client));
+	uint32_t bulk_step = pm_to_granules(client, BULK_STEP);
+	uint32_t bulk = (uint32_t)pm_align(min - from < bulk_step ? min - from : bulk_step, mib);
+	uint32_t bulk_to = step(from, bulk, bulk, pm_heap_granules(client));
 	pm_unlock(client);
-	int32_t r = pm_space_commit(client, from, to);
+	int32_t r = 0;
+	if (commit_in_bulk(client, granules, from, bulk_to))
+		to = bulk_to;
+	else
+		r = pm_space_commit(client, from, to);
 	/* If the file system is too full for a whole step, retry with smaller steps, down to what the object needs. */
 	while (r == PLASMID_E_NO_SPACE) {
 		uint32_t needed = min > from ? min - from : 0, half = (to - from) / 2;
@@ -205,13 +209,14 @@ static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 }
 
 /* Reserves the pages of the holes that the last allocation ran into. */
-static int32_t fill_holes(pm_client *client, bool *locked) {
+static int32_t fill_holes(pm_client *client, uint32_t granules, bool *locked) {
 	pm_superblock *super = client->super;
 	pm_chunks chunks = pm_chunks_touching(client->shortage.hole_from, client->shortage.hole_to);
 	uint32_t trims = super->trims, end = pm_chunk_start(chunks.end);
 	end = end < super->committed ? end : super->committed;
 	pm_unlock(client);
-	int32_t r = pm_space_commit(client, pm_chunk_start(chunks.first), end);
+	uint32_t start = pm_chunk_start(chunks.first);
+	int32_t r = commit_in_bulk(client, granules, start, end) ? 0 : pm_space_commit(client, start, end);
 	PM_FAILPOINT("hole:filled");
 	int32_t taken = pm_relock(client);
 	*locked = taken == 0;
@@ -219,7 +224,7 @@ static int32_t fill_holes(pm_client *client, bool *locked) {
 		return taken != 0 ? taken : r;
 	/* The check and the fence have the same reasons as in grow_heap. */
 	if (super->trims == trims) {
-		pm_chunks_assign(pm_annex_of(client)->holes, chunks, false);
+		pm_chunks_assign(client->super->chunks.holes, chunks, false);
 		pm_fence();
 	}
 	return 0;
@@ -273,7 +278,9 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 		if (!*locked)
 			return r;
 		if (!free_unused(client))
-			return r != 0 ? r : pm_fail(PLASMID_E_TABLE_FULL, "all %u slots of the table are in use", pm_max_objects(client));
+			return r != 0 ? r
+			              : pm_fail(PLASMID_E_TABLE_FULL, "the store has reached its limit of %u objects",
+			                        pm_max_objects(client));
 	}
 	return 0;
 }
@@ -287,16 +294,7 @@ static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refuse
 		return refused;
 	uint64_t largest = pm_heap_largest(&client->super->heap, client->nodes);
 	return pm_fail(PLASMID_E_STORE_FULL, "%llu bytes do not fit: the largest free extent is %llu bytes",
-	               (unsigned long long)granules * PM_GRANULE, (unsigned long long)largest * PM_GRANULE);
-}
-
-/* Evicts the oldest object if it is transient. Processes of release c123aaf0 leave such objects evictable. */
-static bool evict_transient(pm_client *client) {
-	uint32_t oldest = client->super->oldest;
-	if (oldest == 0 || !pm_entry_transient(pm_entry_linked(client, oldest)))
-		return false;
-	pm_evict_object(client, oldest);
-	return true;
+	               (unsigned long long)pm_to_bytes(client, granules), (unsigned long long)pm_to_bytes(client, largest));
 }
 
 /* Takes one step towards satisfying an allocation: adds heap nodes, reserves pages, or evicts an object. Sets *slot
@@ -311,10 +309,10 @@ static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, 
 	if (*node == PM_HEAP_NEEDS_NODES && super->nodes_reserved < pm_max_nodes(client->plan.max_objects))
 		r = grow_nodes(client, locked);
 	else if (*node == NEEDS_PAGES && *refused == 0)
-		r = fill_holes(client, locked);
+		r = fill_holes(client, granules, locked);
 	else if (*refused == 0 &&
 	         (limit = pm_heap_wanted_limit(&super->heap, client->nodes, granules, align)) > super->committed)
-		r = evict_transient(client) ? 0 : grow_heap(client, limit, locked);
+		r = grow_heap(client, granules, limit, locked);
 	else if (!reuse_evicted(client, granules, align, slot, node) && !free_unused(client) && !pm_evict_copy(client, false))
 		return does_not_fit(client, granules, *refused);
 	if (r == 0 || !*locked)
@@ -332,8 +330,8 @@ static int32_t over_quota(pm_client *client, uint32_t granules) {
 	return pm_fail(
 			PLASMID_E_STORE_FULL,
 			"%llu bytes do not fit into this process's quota: %llu bytes, %llu of them in use by objects that it created",
-			(unsigned long long)granules * PM_GRANULE, (unsigned long long)client->quota * PM_GRANULE,
-			(unsigned long long)charged * PM_GRANULE);
+			(unsigned long long)pm_to_bytes(client, granules), (unsigned long long)pm_to_bytes(client, client->quota),
+			(unsigned long long)pm_to_bytes(client, charged));
 }
 
 /* Frees space until this client's quota allows `granules` more. In order, it releases the refs of removed containers,
@@ -393,7 +391,7 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 	*locked = true;
 	if (granules > pm_heap_granules(client))
 		return pm_fail(PLASMID_E_STORE_FULL, "an object of %llu bytes is larger than the whole store",
-		               (unsigned long long)granules * PM_GRANULE);
+		               (unsigned long long)pm_to_bytes(client, granules));
 	for (uint32_t attempt = 1;; attempt++) {
 		int32_t r = enforce_quota(client, granules, locked);
 		if (r != 0)
@@ -429,7 +427,8 @@ int32_t pm_space_take(pm_client *client, uint32_t granules, uint32_t align, uint
                       bool *locked) {
 	if (pm_queued(client) && !pm_queue_may_take_slot(client)) {
 		*locked = true;
-		return pm_fail(PLASMID_E_TABLE_FULL, "the last free slot of the table is reserved for a waiting put");
+		return pm_fail(PLASMID_E_TABLE_FULL, "the last of the store's %u slots for objects is reserved for a waiting put",
+		               pm_max_objects(client));
 	}
 	int32_t r = take(client, granules, align, slot, node, locked);
 	if (__builtin_expect(r != 0, 0) && *locked && pm_queued(client) && pm_quota_allows(client, granules))

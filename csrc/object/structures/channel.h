@@ -1,23 +1,18 @@
 /* channel.h - sends and receives messages through a channel; the storage is described in
  * object/structures/channel_rows.h.
  *
- * Senders and receivers are *parties*, each tied to its thread's session. When a receiver leaves or dies, its
- * messages go to the others. To preserve order, messages are batched only while there is a single receiver, and a
- * second receiver that joins takes back the unstarted part of the batch.
+ * To preserve order, messages are batched only while there is a single receiver, and a second receiver that joins takes
+ * back the unstarted part of the batch.
  *
  * When the channel is full, waiting senders proceed in FIFO order: each has one row reserved ahead of later senders. */
 #ifndef PM_OBJECT_CHANNEL_H
 #define PM_OBJECT_CHANNEL_H
 
-#include "object/structures/channel_rows.h"
+#include "object/structures/channel_parties.h"
 
 /* Fills *channel from `structure`, the token of an open channel. Returns 0 or an error. All functions in this file
  * require the lock. */
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel);
-
-/* These register and unregister this thread as a receiver or, if `sends` is set, as a waiting sender. */
-int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, bool sends);
-void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t index, bool sends);
 
 /* Result of pm_channel_space that tells the sender to discard its message. Either a fan-out channel has no receivers,
  * or a channel that drops on overflow is full of messages that are already being processed. */
@@ -28,18 +23,25 @@ void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t 
  * drops its oldest message to make room. */
 int32_t pm_channel_space(const plasmid_store *store, pm_channel *channel, uint32_t sender);
 
-/* Enqueues an object, or part of one, and wakes a receiver. The channel must have room. */
-void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_message_part part);
+/* Enqueues an object, or part of one, and wakes a receiver. The channel must have room. Only a queue allows a delay. */
+void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_message_part part, uint64_t delay_ms);
 
 /* Implements plasmid_channel_receive, writing the messages to `to`. */
 int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint32_t index, uint32_t limit, bool waits,
                            uint8_t *to);
 
-/* Acknowledges the message in row `index`, or requeues it if `again` is set; see plasmid_channel_settle. */
+/* Acknowledges the message in row `index`, or requeues it after `delay_ms` if `again` is set; see
+ * plasmid_channel_settle. */
 int32_t pm_channel_settle(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
-                          bool again);
+                          bool again, uint64_t delay_ms);
 
-void pm_channel_end(pm_channel *channel);
+/* Implements plasmid_channel_limit_lease. */
+int32_t pm_channel_renew(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
+                         uint64_t ms);
+
+/* Implements plasmid_channel_reject. `target` is another queue, or NULL to drop the message. */
+int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
+                          pm_channel *target);
 
 void pm_channel_inspect(pm_channel *channel, plasmid_channel_state *state);
 

@@ -48,7 +48,7 @@ void pm_channel_prefetch_next(const pm_channel *channel, uint32_t slot) {
 	pm_prefetch_write(&client->nodes[client->super->heap.node_free]);
 	/* Consecutive allocations of one size are usually adjacent in the heap. */
 	const pm_entry *sent = pm_entry_at(client, slot);
-	const uint8_t *next = pm_payload_writable(client, sent) + (uint64_t)sent->granules * PM_GRANULE;
+	const uint8_t *next = pm_payload_writable(client, sent) + pm_to_bytes(client, sent->granules);
 	for (uint32_t at = 0; at < sent->inband && at < MAX_PREFETCH_BYTES; at += LINE)
 		pm_prefetch_write(next + at);
 }

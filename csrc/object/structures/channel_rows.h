@@ -1,18 +1,23 @@
 /* channel_rows.h - a channel's storage: one row per message, in order of arrival.
  *
  * A row holds a message if and only if its reference points to an object. The reference and the row's order, state,
- * part and `pending` are primary data; lists and counts are derived. `changing` is set while derived data is
+ * part and `pending` or `due_ms` are primary data; lists and counts are derived. `changing` is set while derived data is
  * modified, so after a crash the next operation sees it and rebuilds.
  *
  *   READY --receive--> FETCHED --handed to the application--> TAKEN --any later call--> (free)
  *     ^                   |                              \--> LEASED --settle---------> (free)
  *     \-------------------+--- the receiver exits or fails -----/
  *
+ * A message that is sent or retried with a delay is DELAYED. It waits in a heap, outside the list, and is appended to
+ * the list as READY when it is due.
+ *
  * A receiver moves a message out of FETCHED with a lock-free compare-and-swap. All other changes require the lock.
  *
  * In a fan-out channel, a message stays READY until every receiver in `pending` has taken it. */
 #ifndef PM_OBJECT_CHANNEL_ROWS_H
 #define PM_OBJECT_CHANNEL_ROWS_H
+
+#include <stddef.h>
 
 #include "segment/client.h"
 
@@ -22,8 +27,12 @@ enum pm_message_state {
 	PM_MESSAGE_READY = 1,
 	PM_MESSAGE_FETCHED = 2,
 	PM_MESSAGE_TAKEN = PLASMID_MESSAGE_TAKEN(PM_MESSAGE_FETCHED),
-	PM_MESSAGE_LEASED = PLASMID_MESSAGE_LEASED(PM_MESSAGE_FETCHED)
+	PM_MESSAGE_LEASED = PLASMID_MESSAGE_LEASED(PM_MESSAGE_FETCHED),
+	PM_MESSAGE_DELAYED = 5
 };
+
+/* A flag in a row's `attempts`: see object/structures/channel_isolation.h. */
+#define PM_MESSAGE_SUSPECT 0x80000000u
 
 /* A thread that receives, or waits to send. */
 typedef struct pm_channel_party {
@@ -52,10 +61,19 @@ typedef struct pm_message_part {
 
 typedef struct pm_channel_row {
 	uint64_t order;
-	uint64_t pending;    /* fan-out mode: one bit per receiver that has yet to take this message */
-	uint32_t state;      /* enum pm_message_state in the low byte; above it, the row of the receiver that holds it */
-	uint32_t attempts;   /* number of deliveries */
-	uint32_t next, prev; /* derived: the neighbouring rows in order of arrival */
+	union {
+		uint64_t pending; /* fan-out mode: one bit per receiver that has yet to take this message */
+		uint64_t due_ms;  /* queue mode: when the delay or the lease expires, on the channel's clock; 0: never */
+	};
+	union {
+		struct {
+			uint32_t state;    /* enum pm_message_state in the low byte; above it, the row of the receiver that holds it */
+			uint32_t attempts; /* number of deliveries, and PM_MESSAGE_SUSPECT */
+		};
+		uint64_t word; /* both fields, so that a crash cannot count a delivery that did not happen */
+	};
+	/* derived: the neighbouring rows in order of arrival; if DELAYED, the next sibling and first child in the heap */
+	uint32_t next, prev;
 	pm_message_part part;
 } pm_channel_row;
 
@@ -72,15 +90,37 @@ typedef struct pm_channel_header {
 	uint32_t reserved[11];
 } pm_channel_header;
 
+/* The state of delays, time limits and dead letters. All zero in a channel that has never used them. */
+typedef struct pm_channel_delivery {
+	/* The channel's clock is the monotonic clock plus these two offsets. */
+	uint32_t lead_ms; /* how far tests have advanced fake timers */
+	uint32_t unused;
+	uint64_t reboot_ms; /* makes up for restarts of the monotonic clock */
+	uint64_t latest_ms; /* the clock's latest reading */
+	uint64_t expiry_ms; /* no lease expires before this time; 0: none has a time limit */
+	/* One bit per receiver row: see object/structures/channel_isolation.h. */
+	uint64_t isolating;     /* it joined as PLASMID_CHANNEL_ISOLATING_RECEIVER */
+	uint64_t holds_suspect; /* the last message that it fetched is a suspect */
+	uint64_t excused;       /* its process failed while it held several messages */
+	uint64_t blocked;       /* it is waiting for its process to settle a message */
+	/* The journal of a move to another channel: see pm_channel_finish_move. */
+	uint32_t move_row; /* written last; 0: no move is in progress */
+	uint32_t move_target_slot, move_target_row;
+	uint32_t delayed;   /* derived: number of DELAYED messages */
+	uint32_t first_due; /* derived: the root of their pairing heap */
+	uint32_t reserved[139];
+} pm_channel_delivery;
+
 typedef struct pm_channel_memory {
 	pm_channel_header header;
 	pm_channel_receiver receivers[PLASMID_CHANNEL_PARTIES];
 	pm_channel_party senders[PLASMID_CHANNEL_PARTIES];
-	uint64_t reserved[80];
+	pm_channel_delivery delivery;
 	pm_channel_row rows[];
 } pm_channel_memory;
 
 _Static_assert(sizeof(pm_channel_memory) == PLASMID_CHANNEL_FIXED, "channel");
+_Static_assert(offsetof(pm_channel_memory, delivery.lead_ms) == PLASMID_CHANNEL_LEAD_AT, "lead");
 _Static_assert(sizeof(pm_channel_row) == PLASMID_CHANNEL_ROW_BYTES, "message");
 
 /* Pointers into a channel's shared memory, valid only while the lock is held. */
@@ -91,7 +131,16 @@ typedef struct pm_channel {
 	bool fans_out;
 	pm_channel_memory *memory;
 	pm_channel_header *header;
+	pm_channel_delivery *delivery;
 } pm_channel;
+
+/* Fills *channel from the structure in `slot`. Returns false if that does not have the size of a channel. */
+bool pm_channel_at(pm_client *client, uint32_t slot, pm_channel *channel);
+
+/* Returns a receiver's bit in the masks of receivers. */
+static inline uint64_t pm_receiver_bit(uint32_t receiver) {
+	return 1ull << (receiver - 1);
+}
 
 /* Returns a row by its 1-based index. */
 static inline pm_channel_row *pm_channel_row_at(const pm_channel *channel, uint32_t index) {
@@ -106,6 +155,9 @@ static inline uint32_t pm_message_owner(uint32_t state) {
 static inline uint32_t pm_message_kind(uint32_t state) {
 	return state & 0xff;
 }
+static inline uint32_t pm_message_attempts(const pm_channel_row *row) {
+	return row->attempts & ~PM_MESSAGE_SUSPECT;
+}
 
 /* Returns the ref to the object that holds a row's message, without checking that the object still exists. */
 const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t index);
@@ -118,20 +170,32 @@ uint32_t pm_channel_message(const pm_channel *channel, uint32_t index);
 void pm_channel_begin(pm_channel *channel);
 void pm_channel_finish(pm_channel *channel);
 
-/* Adds a sealed object as the last message. There must be a free row. */
-void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t pending);
+/* Adds a sealed object as the last message, in row `header->free`, which must not be 0. In a queue, a `due_ms` other
+ * than 0 delays the message. */
+void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t due_ms);
 
-/* Removes the message in a row. */
+/* Makes the DELAYED message that is due first READY. There must be one. */
+void pm_channel_promote(pm_channel *channel);
+
+/* Removes the message in a row. Of the DELAYED ones, only the one that is due first can be removed. */
 void pm_channel_remove(pm_channel *channel, uint32_t index);
 
 /* Assigns a READY message to a receiver. */
 void pm_channel_fetch(pm_channel *channel, uint32_t index, uint32_t receiver);
 
-/* Requeues a FETCHED message or, if `leased` is set, a LEASED one. Returns false if the receiver has already taken
- * it. */
-bool pm_channel_return(pm_channel *channel, uint32_t index, bool leased);
+/* Requeues a FETCHED message. Returns false if the receiver has already handed it to the application. */
+bool pm_channel_return(pm_channel *channel, uint32_t index);
+
+/* Requeues a message that its receiver cannot change concurrently, and sets its `attempts`. A `due_ms` other than 0
+ * delays it. */
+void pm_channel_requeue(pm_channel *channel, uint32_t index, uint32_t attempts, uint64_t due_ms);
 
 /* Returns the first READY row, or 0. */
 uint32_t pm_channel_first_ready(pm_channel *channel);
+
+/* A move adds a message to the target and then removes it from the source. If the object in `slot` is a channel whose
+ * move was interrupted between these steps, removes the message. The store's recovery calls this before it counts
+ * references, so no process ever sees the message in both channels. */
+void pm_channel_finish_move(pm_client *client, uint32_t slot);
 
 #endif

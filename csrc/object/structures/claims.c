@@ -123,9 +123,10 @@ static void fill(const plasmid_store *store, pm_claim_record *claim, const pm_cl
 	claim->woken_ms = 0;
 }
 
-static uint32_t pid_of(const pm_client *client, const pm_claim_record *claim) {
+static plasmid_process process_of(const pm_client *client, const pm_claim_record *claim) {
 	uint32_t creator = claim == NULL ? 0 : pm_word_creator(claim->session);
-	return creator == 0 || creator > client->plan.max_clients ? 0 : pm_load(&client->records[creator - 1].pid);
+	return pm_process_of(client,
+	                     creator == 0 || creator > client->plan.max_clients ? NULL : &client->records[creator - 1]);
 }
 
 int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const pm_claim_request *request,
@@ -144,8 +145,8 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	bool is_next = found.first == NULL || (own != NULL && own->ticket < found.first->ticket);
 	bool owns = fits(&found, request) && (is_next || is_in_turn(store, table, request->key, now_ns));
 	bool joins = owns && request->joins && found.mine != NULL;
-	*claimed =
-			(plasmid_claimed){.row = request->row, .pid = pid_of(client, found.owner != NULL ? found.owner : found.first)};
+	const plasmid_process ahead = process_of(client, found.owner != NULL ? found.owner : found.first);
+	*claimed = (plasmid_claimed){.row = request->row, .pid = ahead.pid, .pid_namespace = ahead.pid_namespace};
 	/* Permits are free but an earlier waiter comes first. Wake that waiter, because the last owner may have died without
 	 * doing so. This also starts its WAKE_MS timeout, in case it is stopped. */
 	if (!owns && fits(&found, request) && found.first->woken_ms == 0)
@@ -230,9 +231,11 @@ int32_t pm_claim_list(pm_client *client, const pm_claim_table *table, plasmid_cl
 		const pm_claim_record *claim = &table->rows[i];
 		if (!is_valid(client, claim) || is_dead(client, claim))
 			continue;
+		const plasmid_process process = process_of(client, claim);
 		rows[count++] = (plasmid_claim_row){.token = claim->ticket,
 		                                    .key = claim->key,
-		                                    .pid = pid_of(client, claim),
+		                                    .pid = process.pid,
+		                                    .pid_namespace = process.pid_namespace,
 		                                    .permits = claim->permits,
 		                                    .owns = claim->owns != 0,
 		                                    .ms = now_ms - claim->since_ms};

@@ -80,13 +80,18 @@ static void raise(pm_limit_step *max, pm_limit_step *row, const instant *at) {
 	}
 }
 
-/* Returns the key's row. A new key gets a free row, or evicts the key with the fewest uses. */
-static pm_limit_step *row_of(pm_limit_group *group, uint64_t key, const instant *at) {
-	uint32_t best = 0;
-	uint64_t fewest = UINT64_MAX;
+/* Returns the key's row, or row 0, which has the counts that a new key starts from. */
+static pm_limit_step *find_row(pm_limit_group *group, uint64_t key) {
 	for (uint32_t i = 1; i <= PLASMID_LIMIT_GROUP_KEYS; i++)
 		if (group->keys[i] == key)
 			return group->rows[i];
+	return group->rows[0];
+}
+
+/* Gives a new key a free row, or evicts the key with the fewest uses. */
+static pm_limit_step *add_row(pm_limit_group *group, uint64_t key, const instant *at) {
+	uint32_t best = 0;
+	uint64_t fewest = UINT64_MAX;
 	for (uint32_t i = 1; i <= PLASMID_LIMIT_GROUP_KEYS && fewest != 0; i++) {
 		uint64_t uses = group->keys[i] == 0 ? 0 : sum_of(group->rows[i], at);
 		if (uses < fewest) {
@@ -127,12 +132,21 @@ bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *
 	uint64_t now = pm_monotonic_ms() + (pm_load_relaxed(&groups->keys[0]) >> 32);
 	const instant at =
 			instant_at(request->fake_ms == 0 ? now : catch_up(group, request->fake_ms, now), request->window_ms);
-	pm_limit_step *row = row_of(group, key, &at);
+	pm_limit_step *row = find_row(group, key);
+	if (row == group->rows[0] && request->action != PM_LIMIT_PEEK)
+		row = add_row(group, key, &at);
+	if (request->action == PM_LIMIT_RESET)
+		for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++)
+			set_step(&row[i], 0, 0);
 	uint64_t used = sum_of(row, &at), after = used + request->uses;
 	if (after > request->limit) {
 		limited->remaining = used < request->limit ? request->limit - (uint32_t)used : 0;
 		limited->retry_ms = time_until(row, after - request->limit, &at);
 		return false;
+	}
+	if (request->action != PM_LIMIT_TAKE) {
+		limited->remaining = request->limit - (uint32_t)used;
+		return true;
 	}
 	pm_limit_step *step = &row[at.step];
 	bool began = uses_of(step, &at) != 0 && age_of(step, &at) <= at.step_age_ms;

@@ -33,14 +33,21 @@ typedef struct pm_limit_group {
 
 _Static_assert(sizeof(pm_limit_group) == PLASMID_LIMIT_GROUP_BYTES, "group");
 
+typedef enum pm_limit_action {
+	PM_LIMIT_TAKE,
+	PM_LIMIT_PEEK,
+	PM_LIMIT_RESET
+} pm_limit_action;
+
 typedef struct pm_use_request {
+	pm_limit_action action;
 	uint64_t key;
 	uint32_t uses, limit, window_ms;
 	uint64_t fake_ms; /* the current time in tests; 0: use the real clock */
 } pm_use_request;
 
-/* Records the requested uses in the rate limiter in `slot`, if they stay within the limit. Returns whether they did;
- * see plasmid_limit. Requires the lock. */
+/* Applies a request to the rate limiter in `slot`. Returns whether the requested uses stay within the limit; see
+ * plasmid_limit. Requires the lock. */
 bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *request, plasmid_limited *limited);
 
 #endif

@@ -2,8 +2,8 @@
  *
  * These structs are stored in the payloads of objects, so the segment's fingerprint does not cover them, and adding
  * them to it would invalidate existing stores. Instead, a build in which one of these offsets differs does not compile.
- * A change needs a new version of the structure: see docs/format.md. spec/fingerprint.spec.ts checks that no field is
- * missing here. */
+ * A change needs a new version of the structure: see docs/internals/format.md. spec/fingerprint.spec.ts checks that
+ * no field is missing here. */
 #ifndef PM_OBJECT_STRUCTURE_FORMATS_H
 #define PM_OBJECT_STRUCTURE_FORMATS_H
 
@@ -21,6 +21,7 @@
 /* ---- channels, version 1 ---- */
 
 PM_FROZEN(PM_MESSAGE_READY == 1 && PM_MESSAGE_FETCHED == 2 && PM_MESSAGE_TAKEN == 3 && PM_MESSAGE_LEASED == 4);
+PM_FROZEN(PM_MESSAGE_DELAYED == 5 && PM_MESSAGE_SUSPECT == 0x80000000u);
 PM_FROZEN(PLASMID_CHANNEL_QUEUE == 0 && PLASMID_CHANNEL_FANOUT == 1);
 PM_FROZEN(PLASMID_CHANNEL_WAIT == 0 && PLASMID_CHANNEL_DROP == 1 && PLASMID_CHANNEL_ERROR == 2);
 
@@ -55,8 +56,10 @@ PM_FROZEN_FIELD(pm_message_part, bytes, 4, 4);
 PM_FROZEN_SIZE(pm_channel_row, 40);
 PM_FROZEN_FIELD(pm_channel_row, order, 0, 8);
 PM_FROZEN_FIELD(pm_channel_row, pending, 8, 8);
+PM_FROZEN_FIELD(pm_channel_row, due_ms, 8, 8);
 PM_FROZEN_FIELD(pm_channel_row, state, 16, 4);
 PM_FROZEN_FIELD(pm_channel_row, attempts, 20, 4);
+PM_FROZEN_FIELD(pm_channel_row, word, 16, 8);
 PM_FROZEN_FIELD(pm_channel_row, next, 24, 4);
 PM_FROZEN_FIELD(pm_channel_row, prev, 28, 4);
 PM_FROZEN_FIELD(pm_channel_row, part, 32, 8);
@@ -75,11 +78,28 @@ PM_FROZEN_FIELD(pm_channel_header, waiting_receivers, 76, 4);
 PM_FROZEN_FIELD(pm_channel_header, checked_ms, 80, 4);
 PM_FROZEN_FIELD(pm_channel_header, reserved, 84, 44);
 
+PM_FROZEN_SIZE(pm_channel_delivery, 640);
+PM_FROZEN_FIELD(pm_channel_delivery, lead_ms, 0, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, unused, 4, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, reboot_ms, 8, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, latest_ms, 16, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, expiry_ms, 24, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, isolating, 32, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, holds_suspect, 40, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, excused, 48, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, blocked, 56, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, move_row, 64, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, move_target_slot, 68, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, move_target_row, 72, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, delayed, 76, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, first_due, 80, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, reserved, 84, 556);
+
 PM_FROZEN_SIZE(pm_channel_memory, 20224);
 PM_FROZEN_FIELD(pm_channel_memory, header, 0, 128);
 PM_FROZEN_FIELD(pm_channel_memory, receivers, 128, 17920);
 PM_FROZEN_FIELD(pm_channel_memory, senders, 18048, 1536);
-PM_FROZEN_FIELD(pm_channel_memory, reserved, 19584, 640);
+PM_FROZEN_FIELD(pm_channel_memory, delivery, 19584, 640);
 PM_FROZEN(offsetof(pm_channel_memory, rows) == 20224);
 
 /* ---- claims (locks, semaphores and the computations of a cache), version 1 ---- */

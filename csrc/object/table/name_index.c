@@ -2,11 +2,14 @@
 
 #include <string.h>
 
+#include "base/interrupt.h"
 #include "base/failpoint.h"
 #include "platform/atomic.h"
 #include "base/mix.h"
 #include "base/racy.h"
 
+#define CHAIN_LOCKED 0x80000000u /* flag in the head of a chain; slots have at most 31 bits */
+#define CHAIN_CHECKS 64
 #define FIRST_BUCKETS 64u
 #define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
 
@@ -118,6 +121,55 @@ void pm_index_remove_name(pm_client *client, uint32_t slot) {
 	client->super->names--;
 }
 
+void pm_index_count_names(pm_client *client, uint32_t added) {
+	pm_superblock *super = client->super;
+	if (added == 0)
+		return;
+	super->names += added;
+	PM_VERIFY(super->names <= super->entries_used);
+	while (super->names > super->name_buckets && super->name_buckets < super->entries_reserved)
+		split_names(client);
+}
+
+static uint32_t *head_of(const pm_client *client, uint32_t hash) {
+	return &client->names[bucket_of(hash, buckets(client))];
+}
+
+bool pm_chain_lock(pm_client *client, uint32_t hash) {
+	uint32_t *head = head_of(client, hash);
+	for (int check = 0; check < CHAIN_CHECKS; check++) {
+		uint32_t first = pm_load_relaxed(head) & ~CHAIN_LOCKED;
+		if (pm_cas(head, &first, first | CHAIN_LOCKED))
+			return true;
+		pm_relax();
+	}
+	return false;
+}
+
+void pm_chain_unlock(pm_client *client, uint32_t hash) {
+	uint32_t *head = head_of(client, hash);
+	pm_store(head, pm_load_relaxed(head) & ~CHAIN_LOCKED);
+}
+
+void pm_chain_replace(pm_client *client, uint32_t hash, uint32_t old, uint32_t fresh) {
+	uint32_t *head = head_of(client, hash), *link = head;
+	uint32_t next = pm_load_relaxed(head) & ~CHAIN_LOCKED;
+	for (uint32_t steps = 0; old != 0 && next != old; steps++) {
+		PM_VERIFY(steps < client->plan.max_objects);
+		link = &pm_entry_linked(client, next)->name_next;
+		next = pm_load_relaxed(link);
+	}
+	if (old != 0)
+		next = pm_load_relaxed(&pm_entry_at(client, old)->name_next);
+	if (fresh != 0) {
+		pm_entry *entry = pm_entry_at(client, fresh);
+		pm_store_relaxed(&entry->name_hash, hash);
+		pm_store_relaxed(&entry->name_next, next);
+		next = fresh;
+	}
+	pm_store(link, link == head ? next | CHAIN_LOCKED : next);
+}
+
 /* Returns the slot that has this name, or 0, searching at most `max` entries of its bucket. If `heap` is NULL, compares
  * only hashes and lengths. */
 static inline __attribute__((always_inline)) uint32_t find_name(const pm_client *client, const uint8_t *heap,
@@ -127,7 +179,7 @@ static inline __attribute__((always_inline)) uint32_t find_name(const pm_client 
 	uint32_t heads = pm_load(&super->name_buckets);
 	if (heads == 0 || heads > client->plan.max_objects)
 		return 0;
-	uint32_t slot = pm_load(&client->names[bucket_of(hash, heads)]);
+	uint32_t slot = pm_load(&client->names[bucket_of(hash, heads)]) & ~CHAIN_LOCKED;
 	for (uint32_t steps = 0; slot != 0 && steps < max; steps++) {
 		if (slot > client->plan.max_objects)
 			return 0;
@@ -159,14 +211,14 @@ uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t h
 	return find_name(client, NULL, NULL, bytes, hash, MAX_STEPS);
 }
 
-bool pm_index_consistent(const pm_client *client) {
+bool pm_index_consistent(const pm_client *client, const uint32_t *interrupt) {
 	const pm_superblock *super = client->super;
 	uint32_t found = 0;
 	if (super->name_buckets > super->entries_reserved)
 		return false;
 	for (uint32_t i = 0; i < super->name_buckets; i++)
 		for (uint32_t slot = client->names[i]; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
-			if (slot > super->entries_used || found++ == super->names)
+			if (slot > super->entries_used || found++ == super->names || pm_interrupted(interrupt))
 				return false;
 			const pm_entry *entry = pm_entry_at(client, slot);
 			if (!entry->named || bucket_of(entry->name_hash, super->name_buckets) != i)

@@ -6,7 +6,7 @@
  * bucket, with one bit fewer if that bucket does not exist yet. A new bucket is split off the one with the same low
  * bits.
  *
- * Writers hold the lock. Readers may search without it, but a chain can change under them, so a miss is inconclusive
+ * Writers hold the lock, or lock one chain from their lane. Readers may search without it, but a chain can change under them, so a miss is inconclusive
  * and must be repeated under the lock. A hit is validated against the entry's word. */
 #ifndef PM_OBJECT_NAME_INDEX_H
 #define PM_OBJECT_NAME_INDEX_H
@@ -23,7 +23,20 @@ uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t byt
 void pm_index_add_name(pm_client *client, uint32_t slot, uint32_t hash);
 void pm_index_remove_name(pm_client *client, uint32_t slot);
 
-/* Returns the slot of the object that has this name, or of the draft that has reserved it, or 0. Requires the lock. */
+/* Adds the number of names that lanes have bound, modulo 2^32, and grows the index accordingly. */
+void pm_index_count_names(pm_client *client, uint32_t added);
+
+/* For a thread in a lane (object/lanes/lane.h): lock and unlock the chain of this hash. The lock is a bit in the chain's
+ * head, so it needs no cache line of its own. pm_chain_lock returns false if the chain stays locked for a moment. */
+bool pm_chain_lock(pm_client *client, uint32_t hash);
+void pm_chain_unlock(pm_client *client, uint32_t hash);
+
+/* Links `fresh` into the locked chain in place of `old`, with one store. Either may be 0. The caller updates their
+ * `named` flags and the count of names. */
+void pm_chain_replace(pm_client *client, uint32_t hash, uint32_t old, uint32_t fresh);
+
+/* Returns the slot of the object that has this name, or of the draft that has reserved it, or 0. Requires the lock, or
+ * that of the chain. */
 uint32_t pm_index_find_name(const pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash);
 
 /* Lock-free form of pm_index_find_name; a result of 0 is inconclusive. */
@@ -33,8 +46,8 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
 
 /* Checks that each bound name is in the right chain exactly once, and that the chains hold nothing else. Requires
- * the lock. Safe on corrupt tables. */
-bool pm_index_consistent(const pm_client *client);
+ * the lock. Safe on corrupt tables. Returns false if it is interrupted (base/interrupt.h). */
+bool pm_index_consistent(const pm_client *client, const uint32_t *interrupt);
 
 /* Returns a pointer to an object's name, which is entry->name_bytes long. Requires the lock. */
 static inline const uint8_t *pm_name_of(const pm_client *client, const pm_entry *entry) {

@@ -6,6 +6,8 @@
 #include "object/eviction/policy.h"
 #include "platform/prefetch.h"
 
+#define TOMBSTONE_BATCH 16u
+
 /* Takes a never-used slot. No integrity check covers such slots, so it is reinitialized in case a bit has flipped. */
 static uint32_t take_unused(pm_client *client) {
 	pm_superblock *super = client->super;
@@ -95,11 +97,24 @@ void pm_id_generate(pm_client *client, uint32_t id[4]) {
 	memcpy(id, bits, sizeof bits);
 }
 
-void pm_tombstone_add(pm_client *client, const uint32_t id[4]) {
-	pm_superblock *super = client->super;
+static void write_tombstone(pm_superblock *super, uint32_t position, const uint32_t id[4]) {
 	for (int i = 0; i < 4; i++)
-		pm_store_relaxed(&super->tombstones[super->tombstone_cursor % PM_TOMBSTONES][i], id[i]);
-	super->tombstone_cursor++;
+		pm_store_relaxed(&super->tombstones[position % PM_TOMBSTONES][i], id[i]);
+}
+
+void pm_tombstone_add(pm_client *client, const uint32_t id[4]) {
+	write_tombstone(client->super, client->super->tombstone_cursor++, id);
+}
+
+void pm_tombstone_add_shared(pm_client *client, const uint32_t id[4]) {
+	uint32_t *cursor = &client->super->tombstone_cursor;
+	/* Give up positions that were reserved long ago, because the ring would soon overwrite them. */
+	if (client->tombstone_next == client->tombstone_end ||
+	    pm_load_relaxed(cursor) - client->tombstone_next > PM_TOMBSTONES / 4) {
+		client->tombstone_next = pm_add(cursor, TOMBSTONE_BATCH);
+		client->tombstone_end = client->tombstone_next + TOMBSTONE_BATCH;
+	}
+	write_tombstone(client->super, client->tombstone_next++, id);
 }
 
 bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]) {

@@ -53,6 +53,8 @@ void pm_slots_forget_preallocated(pm_client *client, uint32_t record, uint32_t c
 void pm_id_generate(pm_client *client, uint32_t id[4]);
 
 void pm_tombstone_add(pm_client *client, const uint32_t id[4]);
+/* Like pm_tombstone_add, for a thread in a lane. It reserves several cells of the ring at a time. */
+void pm_tombstone_add_shared(pm_client *client, const uint32_t id[4]);
 bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]);
 
 #endif

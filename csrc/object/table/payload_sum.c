@@ -16,7 +16,7 @@ static uint32_t fold(uint64_t sum) {
 }
 
 uint64_t pm_sum_compute(pm_client *client, uint32_t start, uint64_t bytes) {
-	uint64_t at = (uint64_t)start * PM_GRANULE;
+	uint64_t at = pm_to_bytes(client, start);
 	pm_checksum sum;
 	if (bytes >= MAPPED_FROM)
 		pm_map_for_write(client, at, bytes);
@@ -35,7 +35,7 @@ void pm_sum_write(pm_client *client, uint32_t slot) {
 	uint64_t bytes = pm_load_relaxed(&entry->bytes), capacity = pm_capacity(client);
 	/* Check the bounds, because the entry may be corrupt. If it is, store no checksum and leave it to the seal to report
 	 * the corruption, because the caller may not hold the lock. */
-	if ((uint64_t)start * PM_GRANULE <= capacity && bytes <= capacity - (uint64_t)start * PM_GRANULE)
+	if (pm_to_bytes(client, start) <= capacity && bytes <= capacity - pm_to_bytes(client, start))
 		pm_sum_set(client, slot, pm_sum_compute(client, start, bytes));
 	else
 		pm_sum_clear(client, slot);

@@ -9,13 +9,12 @@ uint64_t pm_trailer_bytes(const pm_entry *entry) {
 	return entry->references * sizeof(pm_reference) + entry->name_capacity;
 }
 
-uint32_t pm_trailer_granules_for(uint64_t payload, uint64_t trailer) {
-	uint64_t before = pm_references_at(payload) % PM_GRANULE;
-	return trailer == 0 ? 0 : (uint32_t)(pm_align(before + trailer, PM_GRANULE) / PM_GRANULE);
+uint32_t pm_trailer_granules_for(const pm_client *client, uint64_t payload, uint64_t trailer) {
+	return trailer == 0 ? 0 : pm_granules_for(client, pm_within_granule(client, pm_references_at(payload)) + trailer);
 }
 
-uint32_t pm_trailer_granules(const pm_entry *entry) {
-	return pm_trailer_granules_for(entry->bytes, pm_trailer_bytes(entry));
+uint32_t pm_trailer_granules(const pm_client *client, const pm_entry *entry) {
+	return pm_trailer_granules_for(client, entry->bytes, pm_trailer_bytes(entry));
 }
 
 static uint64_t mix(uint64_t hash, uint64_t value) {
@@ -46,8 +45,8 @@ static bool is_in_file(const pm_client *client, uint32_t slot, uint32_t state, u
 		return false;
 	const pm_spill_file *file = &client->spill_files[number];
 	uint64_t at = pm_file_offset_bytes(file_offset);
-	return (file->state == state || file->state == or_state) && pm_entry_fits(pm_entry_at(client, slot)) &&
-	       at >= 2 * PM_GRANULE && at <= file->bytes && pm_entry_at(client, slot)->bytes <= file->bytes - at;
+	return (file->state == state || file->state == or_state) && pm_entry_fits(client, pm_entry_at(client, slot)) &&
+	       at >= 2 * PM_ALIGNMENT && at <= file->bytes && pm_entry_at(client, slot)->bytes <= file->bytes - at;
 }
 
 bool pm_disk_location_intact(const pm_client *client, uint32_t slot) {
@@ -62,7 +61,7 @@ bool pm_disk_location_intact(const pm_client *client, uint32_t slot) {
 
 bool pm_trailer_in_heap(const pm_client *client, uint32_t slot) {
 	uint64_t trailer = client->locations[slot].trailer;
-	uint32_t granules = pm_trailer_granules(pm_entry_at(client, slot));
+	uint32_t granules = pm_trailer_granules(client, pm_entry_at(client, slot));
 	if (trailer == 0)
 		return granules == 0;
 	return pm_packed_extent_granules(trailer) > 0 && pm_packed_extent_granules(trailer) >= granules &&

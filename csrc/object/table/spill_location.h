@@ -19,16 +19,16 @@ static inline uint64_t pm_file_offset_bytes(uint64_t file_offset) {
 	return file_offset & 0xffffffffffffull;
 }
 
-/* Returns the bytes that an object takes in a file: its header and its payload, each aligned to granules. */
+/* Returns the bytes that an object takes in a file: its header and its payload, each aligned. */
 static inline uint64_t pm_disk_bytes(const pm_entry *entry) {
-	return pm_align(entry->bytes, PM_GRANULE) + PM_GRANULE;
+	return pm_align(entry->bytes, PM_ALIGNMENT) + PM_ALIGNMENT;
 }
 
 /* Returns the heap granules that a spilled object needs for its refs and name, or 0 if it has neither. */
-uint32_t pm_trailer_granules(const pm_entry *entry);
+uint32_t pm_trailer_granules(const pm_client *client, const pm_entry *entry);
 
 /* Like pm_trailer_granules, given the payload size and the combined size of the refs and name (`trailer`), in bytes. */
-uint32_t pm_trailer_granules_for(uint64_t payload, uint64_t trailer);
+uint32_t pm_trailer_granules_for(const pm_client *client, uint64_t payload, uint64_t trailer);
 uint64_t pm_trailer_bytes(const pm_entry *entry);
 
 /* Returns the checksum that ties a disk location to its object. It covers the payload's checksum and the entry's

@@ -1,10 +1,11 @@
-/* absent.c - stubs for what WebAssembly lacks: signals, other processes and networking. */
+/* absent.c - stubs for what WebAssembly lacks: threads, signals, other processes and networking. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "platform/barrier.h"
+#include "platform/copy.h"
 #include "platform/datagram.h"
-#include "platform/nontemporal_copy.h"
+#include "platform/parallel.h"
 #include "platform/process.h"
 #include "platform/processor.h"
 #include "platform/random.h"
@@ -23,6 +24,25 @@ void pm_barrier_everywhere(void) {}
 
 void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 	memcpy(to, from, bytes);
+}
+
+void pm_copy_large(uint8_t *to, const uint8_t *from, uint64_t bytes) {
+	memcpy(to, from, bytes);
+}
+
+void pm_parallel(uint64_t from, uint64_t to, uint64_t slice_bytes, pm_slice_work *work, void *context) {
+	for (uint64_t bytes; from < to; from += bytes) {
+		bytes = slice_bytes - from % slice_bytes;
+		work(context, from, bytes < to - from ? bytes : to - from, true);
+	}
+}
+
+void pm_parallel_set_threads(uint32_t threads) {
+	(void)threads;
+}
+
+uint32_t pm_processor_count(void) {
+	return 1;
 }
 
 bool pm_has_avx2(void) {
@@ -69,6 +89,11 @@ void pm_process_at_exit(void (*callback)(void)) {
 
 void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = 1, .pid = host_pid()};
+}
+
+bool pm_process_is_stopped(const pm_process *process) {
+	(void)process;
+	return false;
 }
 
 bool pm_process_maps(const pm_process *process, pm_file_id file) {

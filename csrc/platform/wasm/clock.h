@@ -9,6 +9,9 @@ static inline uint64_t pm_monotonic_ns(void) {
 	return (uint64_t)(host_monotonic_ms() * 1e6);
 }
 
+#define pm_local_monotonic_ns pm_monotonic_ns
+#define pm_uptime_ns pm_monotonic_ns
+
 static inline uint64_t pm_unix_ms(void) {
 	return (uint64_t)host_unix_ms();
 }

@@ -171,6 +171,25 @@ int pm_memory_discard(void *at, uint64_t bytes) {
 	return -1;
 }
 
+int pm_memory_populate(void *at, uint64_t bytes) {
+	(void)at, (void)bytes;
+	return -1;
+}
+
+void pm_memory_advise_huge(void *at, uint64_t bytes) {
+	(void)at, (void)bytes;
+}
+
+bool pm_memory_faults_huge(void *at) {
+	(void)at;
+	return false;
+}
+
+bool pm_memory_seems_mapped(const void *at, uint64_t bytes) {
+	(void)at, (void)bytes;
+	return true;
+}
+
 int pm_memory_prefault(const void *at, uint64_t bytes) {
 	(void)at, (void)bytes;
 	return 0;

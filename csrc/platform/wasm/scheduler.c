@@ -88,10 +88,11 @@ int pm_futex_wake(uint32_t *word, int count) {
 	return 0;
 }
 
-void pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns) {
+bool pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns) {
 	(void)condition;
 	(void)mutex;
 	sleep(timeout_ns);
+	return true; /* callers must expect spurious wake-ups */
 }
 
 void pm_condition_broadcast(pm_condition *condition) {

@@ -101,7 +101,7 @@ static inline void pm_condition_destroy(pm_condition *condition) {
 	(void)condition;
 }
 
-void pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns);
+bool pm_condition_wait_within(pm_condition *condition, pm_mutex *mutex, uint64_t timeout_ns);
 
 static inline void pm_condition_wait(pm_condition *condition, pm_mutex *mutex) {
 	pm_condition_wait_within(condition, mutex, UINT64_MAX);

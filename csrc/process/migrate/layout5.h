@@ -28,11 +28,7 @@
 #define PM5_SPILL_PATH 256u
 #define PM5_SPILL_FILES 4096u
 #define PM5_TOMBSTONES 1024u
-#define PM5_EVENT_CELLS 16384u
-#define PM5_WAIT_BUCKETS 64u
 #define PM5_LOCK_BYTES_AT (1ull << 40) /* client i locks the file byte at this offset + i while attached */
-#define PM5_STATE_FREE 0u              /* `state` of an unused client record */
-#define PM5_STATE_SEALED 2u            /* state of a sealed entry, stored in the low byte of its `word` */
 
 typedef struct pm5_plan {
 	uint64_t magic;

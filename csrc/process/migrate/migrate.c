@@ -14,59 +14,68 @@
 #include "platform/bytelock.h"
 #include "platform/clock.h"
 #include "platform/file.h"
+#include "platform/page.h"
+#include "process/segment_plan.h"
 
-/* While a store is being converted, the `page` field of its header holds one of these steps instead of the page
- * size. */
+/* The steps of a conversion, which are stored in the low bits of the header's `page` field. */
 #define CONVERTING 1u
 #define MOVING 2u
 
 #define CLAIM_PAUSE_NS 1000000u
 #define CLAIM_NS 1000000000ull /* maximum wait for other processes to close the file before converting it */
 
+_Static_assert(offsetof(pm_plan, heap_at) == offsetof(pm6_plan, heap_at) && PM_MOVE_BYTES == 65536u,
+               "`move` also completes a conversion to layout 6");
+
+static uint32_t step_of(const pm_plan *plan) {
+	return plan->page % PM_PAGE;
+}
+
 bool pm_migrate_supports(const pm_plan *plan) {
-	return plan->magic == PM_MAGIC && (plan->version == PM5_VERSION || plan->page == CONVERTING || plan->page == MOVING);
+	bool is_interrupted = step_of(plan) == CONVERTING || step_of(plan) == MOVING;
+	return plan->magic == PM_MAGIC && (plan->version == PM5_VERSION || plan->version == PM6_VERSION ||
+	                                   (plan->version == PM_LAYOUT_VERSION && is_interrupted));
 }
 
 /* ---- excluding other processes ------------------------------------------------------------------ */
 
 /* Returns the pid of any client that has the store open (UINT32_MAX if its pid is unknown), or 0 if there is none. */
-static uint32_t holder_of(int fd, const pm5_plan *plan) {
-	for (uint32_t i = 0; i < plan->max_clients; i++) {
-		pm5_client client;
-		if (pm_bytelock_held(fd, PM5_LOCK_BYTES_AT + i, 1) == 0)
-			continue;
-		bool known = pm_file_read(fd, &client, sizeof client, plan->clients_at + i * sizeof client) == 0;
-		return known && client.pid != 0 ? client.pid : UINT32_MAX;
+static uint32_t holder_of(int fd, const pm_released *old) {
+	for (uint32_t i = 0; i < old->super.plan.max_clients; i++) {
+		pm6_client client;
+		if (pm_bytelock_held(fd, PM5_LOCK_BYTES_AT + i, 1) != 0)
+			return pm_released_client(fd, old, i, &client) == 0 && client.pid != 0 ? client.pid : UINT32_MAX;
 	}
 	return 0;
 }
 
-static int32_t in_use(const char *path, uint32_t pid) {
+static int32_t in_use(const char *path, const pm_released *old, uint32_t pid) {
 	char who[32] = "a process";
 	if (pid != UINT32_MAX && pid != 0)
 		snprintf(who, sizeof who, "process %u", pid);
-	return pm_fail(PLASMID_E_VERSION,
-	               "%s has layout %u and is open in %s, which runs an older version. It will be converted to layout %u "
-	               "when it is next opened with no such process using it",
-	               path, PM5_VERSION, who, PM_LAYOUT_VERSION);
+	return pm_fail(
+			PLASMID_E_VERSION,
+			"%s has layout %u and is open in %s, which runs an older version. Stop or upgrade the processes of that "
+			"version: the next open then converts the store to layout %u, with all its objects",
+			path, old->super.plan.version, who, PM_LAYOUT_VERSION);
 }
 
 /* Keeps processes of the older version out of the store by locking all client slots. Also takes a kernel file lease,
  * which fails if a process has opened the file but not yet locked a slot; that process would go on to use the old
  * tables. If the file system does not support leases, only the slot locks are used. */
-static int32_t exclude_others(int fd, const pm5_plan *plan, const char *path, uint64_t timeout_ns) {
+static int32_t exclude_others(int fd, const pm_released *old, const char *path, uint64_t timeout_ns) {
 	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < CLAIM_NS ? timeout_ns : CLAIM_NS);
 	for (;;) {
-		uint32_t pid = holder_of(fd, plan);
+		uint32_t pid = holder_of(fd, old);
 		if (pid != 0)
-			return in_use(path, pid);
+			return in_use(path, old, pid);
 		if (pm_bytelock_take_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS) == 0) {
 			if (pm_file_claim(fd) == 0 || errno != EAGAIN)
 				return 0;
 			pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 		}
 		if (pm_monotonic_ns() > deadline)
-			return in_use(path, holder_of(fd, plan));
+			return in_use(path, old, holder_of(fd, old));
 		pm_sleep_ns(CLAIM_PAUSE_NS);
 	}
 }
@@ -79,97 +88,111 @@ static int commit_step(int fd, uint32_t version, uint32_t page) {
 	return pm_file_write(fd, both, sizeof both, offsetof(pm_plan, version));
 }
 
-typedef struct range {
-	uint64_t from, to;
-} range;
+#define MAX_RANGES (PM_TABLE_RANGES + 4u)
 
-/* Reserves file space for the new tables, including the parts that the first client will rebuild. `reserve_range` is
- * pm_file_allocate or pm_file_reserve. */
-static int reserve(int fd, const pm5_superblock *old, const pm_plan *plan,
-                   int (*reserve_range)(int, uint64_t, uint64_t)) {
-	uint64_t slots = (uint64_t)old->entries_reserved + 1;
-	const range ranges[] = {
-			{plan->tables_at, plan->names_at},
-			{plan->names_at, plan->names_at + (slots - 1) * sizeof(uint32_t)},
-			{plan->entries_at, plan->entries_at + slots * sizeof(pm_entry)},
-			{plan->holder_bits_at, plan->holder_bits_at + slots * 2 * plan->holder_words * sizeof(uint64_t)},
-			{plan->nodes_at, plan->nodes_at + (uint64_t)old->nodes_reserved * sizeof(pm_extent)},
-			{plan->spill_at, plan->spill_at == 0 ? 0 : plan->locations_at},
-			{plan->locations_at, plan->locations_at == 0 ? 0 : plan->locations_at + slots * sizeof(pm_disk_location)},
-			{plan->file_bytes - PM_MOVE_BYTES, plan->file_bytes},
-	};
-	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++)
+/* Lists the parts of the file that the converted store needs, including those that the first client will rebuild.
+ * Returns their number. */
+static uint32_t ranges_of(const pm_released *old, const pm_plan *plan, pm_range ranges[MAX_RANGES]) {
+	const pm_table_rows rows = {.entries_to = old->super.entries_reserved,
+	                            .nodes_to = old->super.nodes_reserved,
+	                            .promises = old->super.promises != 0,
+	                            .sums = old->super.sums != 0};
+	uint32_t count = pm_plan_table_ranges(plan, &rows, ranges);
+	ranges[count++] = (pm_range){plan->tables_at, plan->names_at};
+	ranges[count++] = (pm_range){plan->file_bytes - PM_MOVE_BYTES, plan->file_bytes};
+	if (plan->spill_at != 0)
+		ranges[count++] = (pm_range){plan->spill_at, plan->locations_at};
+	if (rows.promises)
+		ranges[count++] = (pm_range){plan->promise_heads_at,
+		                             plan->promise_heads_at + pm_promise_heads(plan->first_objects) * sizeof(uint32_t)};
+	return count;
+}
+
+/* Reserves file space for the new tables. `reserve_range` is pm_file_allocate or pm_file_reserve. */
+static int reserve(int fd, const pm_released *old, const pm_plan *plan, int (*reserve_range)(int, uint64_t, uint64_t)) {
+	pm_range ranges[MAX_RANGES];
+	for (uint32_t i = 0, count = ranges_of(old, plan, ranges); i < count; i++)
 		if (reserve_range(fd, ranges[i].from & ~(uint64_t)(PM_PAGE - 1), pm_align(ranges[i].to, PM_PAGE)) != 0)
 			return -1;
 	return 0;
 }
 
 /* Rolls back to the old store, restoring its file length and version. */
-static void undo(int fd, const pm5_plan *old) {
+static void undo(int fd, const pm_released *old) {
 	int error = errno;
 	if (pm_file_resize(fd, old->file_bytes) == 0)
-		commit_step(fd, PM5_VERSION, PM5_PAGE);
+		commit_step(fd, old->super.plan.version, old->super.plan.page);
 	errno = error;
 }
 
-/* Copies the new superblock from the end of the file over the old one at the start. The source is never modified, so
- * this can safely be repeated after a crash. */
-static int move(int fd) {
-	pm_file_info info;
-	uint8_t *bytes = malloc(PM_MOVE_BYTES);
-	int r = bytes == NULL ? -1 : pm_file_stat(fd, &info);
-	uint64_t from = r == 0 ? info.bytes - PM_MOVE_BYTES : 0;
-	if (r == 0)
-		r = pm_file_read(fd, bytes, PM_MOVE_BYTES, from);
+/* Frees the old tables, which are before the heap or between it and the new ones. If the file system cannot punch
+ * holes, they remain and merely waste space. */
+static void free_old_tables(int fd, const pm_plan *plan) {
+	pm_file_punch(fd, PM_MOVE_BYTES, plan->heap_at);
+	if (plan->version == PM_LAYOUT_VERSION && plan->heap_at + plan->capacity_limit < plan->tables_at)
+		pm_file_punch(fd, plan->heap_at + plan->capacity_limit, plan->tables_at);
+}
+
+/* Copies the new superblock from `from`, the end of the file, over the old one at the start. The source is never
+ * modified, so this can safely be repeated after a crash. */
+static int copy_superblock(int fd, const uint8_t *bytes, uint64_t from) {
 	const pm_plan *plan = (const pm_plan *)(const void *)bytes;
 	const size_t header_bytes = offsetof(pm_plan, fingerprint);
-	/* If the file system cannot punch holes, the old tables remain and merely waste space. */
-	if (r == 0)
-		pm_file_punch(fd, PM_MOVE_BYTES, plan->heap_at);
-	if (r == 0)
-		r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
+	free_old_tables(fd, plan);
+	int r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
 	PM_FAILPOINT("migrate:moved");
 	/* Unlock the client slots first, because new clients may attach as soon as the step below is committed. The version
 	 * number already keeps clients of the older version out. */
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	if (r == 0)
 		r = commit_step(fd, plan->version, plan->page);
-	/* Free the temporary copy of the superblock at the end of the file, except for the last page, which pm_lock reads. */
+	/* Free the temporary copy of the superblock, except for the file's last page, which pm_lock reads. */
 	if (r == 0)
 		pm_file_punch(fd, from, from + PM_MOVE_BYTES - PM_PAGE);
+	return r;
+}
+
+/* Completes a conversion whose new tables are written. */
+static int32_t move(int fd, const char *path) {
+	pm_file_info info;
+	uint8_t *bytes = malloc(PM_MOVE_BYTES);
+	int32_t r = 0;
+	if (bytes == NULL || pm_file_stat(fd, &info) != 0 ||
+	    pm_file_read(fd, bytes, PM_MOVE_BYTES, info.bytes - PM_MOVE_BYTES) != 0)
+		r = pm_fail_errno("reading the store's new superblock");
+	else if (((const pm_plan *)(const void *)bytes)->magic != PM_MAGIC)
+		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s was cut off or extended while it was being converted", path);
+	else if (copy_superblock(fd, bytes, info.bytes - PM_MOVE_BYTES) != 0)
+		r = pm_fail_errno("replacing the store's superblock");
 	free(bytes);
 	return r;
 }
 
-static int32_t failed(const char *path, const char *what, uint64_t bytes) {
-	if (errno == ENOSPC || errno == EDQUOT)
-		return pm_fail(PLASMID_E_NO_SPACE,
-		               "the file system of %s has no space to convert the store from layout %u: the new tables need up "
-		               "to %llu KiB until the old ones are freed. The store is unchanged",
-		               path, PM5_VERSION, (unsigned long long)(bytes >> 10));
-	return pm_fail_errno(what);
+static int32_t failed(const char *path, const char *what, const pm_released *old, const pm_plan *plan) {
+	if (errno != ENOSPC && errno != EDQUOT)
+		return pm_fail_errno(what);
+	pm_range ranges[MAX_RANGES];
+	uint64_t bytes = 0;
+	for (uint32_t i = 0, count = ranges_of(old, plan, ranges); i < count; i++)
+		bytes += pm_align(ranges[i].to - ranges[i].from, PM_PAGE);
+	return pm_fail(PLASMID_E_NO_SPACE,
+	               "the file system of %s has no space to convert the store from layout %u: the new tables need up to "
+	               "%llu KiB until the old ones are freed. The store is unchanged",
+	               path, old->super.plan.version, (unsigned long long)(bytes >> 10));
 }
 
-static uint64_t bytes_of_tables(const pm5_superblock *old, const pm_plan *plan) {
-	uint64_t slot = sizeof(uint32_t) + sizeof(pm_entry) + 2 * plan->holder_words * sizeof(uint64_t) +
-	                (plan->locations_at != 0 ? sizeof(pm_disk_location) : 0);
-	return plan->names_at - plan->tables_at + old->entries_reserved * slot +
-	       old->nodes_reserved * (uint64_t)sizeof(pm_extent) + PM_MOVE_BYTES +
-	       (plan->locations_at != 0 ? plan->locations_at - plan->spill_at : 0);
-}
-
-static int32_t convert(int fd, const char *path, const pm5_superblock *old) {
+static int32_t convert(int fd, const char *path, const pm_released *old) {
 	pm_plan plan;
-	pm_migrate_plan(&old->plan, &plan);
+	pm_migrate_plan(old, &plan);
 	/* Reserve the space before changing anything. Some file systems cannot reserve space past the end of a file
 	 * (EOPNOTSUPP); for those, a second call reserves it after the file is resized. */
 	if (reserve(fd, old, &plan, pm_file_allocate) != 0 && errno != EOPNOTSUPP) {
-		int32_t r = failed(path, "reserving space for the store's new tables", bytes_of_tables(old, &plan));
-		(void)!pm_file_resize(fd, old->plan.file_bytes);
+		int32_t r = failed(path, "reserving space for the store's new tables", old, &plan);
+		(void)!pm_file_resize(fd, old->file_bytes);
 		return r;
 	}
 	PM_FAILPOINT("migrate:reserved");
-	int r = commit_step(fd, PM_LAYOUT_VERSION, CONVERTING);
+	int r = commit_step(fd, PM_LAYOUT_VERSION, plan.page | CONVERTING);
 	PM_FAILPOINT("migrate:marked");
 	if (r == 0)
 		r = pm_file_resize(fd, plan.file_bytes);
@@ -179,80 +202,39 @@ static int32_t convert(int fd, const char *path, const pm5_superblock *old) {
 	if (r == 0)
 		r = pm_migrate_tables(fd, old, &plan);
 	PM_FAILPOINT("migrate:written");
-	if (r != 0) {
-		undo(fd, &old->plan);
-		return failed(path, "writing the store's new tables", bytes_of_tables(old, &plan));
-	}
-	if (commit_step(fd, PM_LAYOUT_VERSION, MOVING) != 0 || move(fd) != 0)
-		return failed(path, "replacing the store's superblock", 0);
-	return 0;
-}
-
-/* ---- verifying ---------------------------------------------------------------------------------- */
-
-static int32_t verify(int fd, const char *path, const pm5_superblock *old) {
-	const pm5_plan *plan = &old->plan;
-	pm_file_info info;
-	if (pm_file_stat(fd, &info) != 0)
-		return pm_fail_errno("checking the store's file");
-	if (plan->fingerprint != PM5_FINGERPRINT)
-		return pm_fail(PLASMID_E_VERSION, "%s has layout %u of a build that was never released", path, plan->version);
-	if (!pm5_plan_is_valid(plan))
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the superblock of %s is wrong (layout %u)", path,
-		               plan->version);
-	if (info.bytes < plan->file_bytes)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s has %lld bytes, its superblock says %llu", path, (long long)info.bytes,
-		               (unsigned long long)plan->file_bytes);
-	if (old->entries_reserved > plan->max_objects || old->nodes_reserved > 2 * plan->max_objects + 8 ||
-	    (uint64_t)old->committed * PM5_GRANULE > plan->capacity)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the table sizes in the superblock of %s are out of bounds", path);
-	if (plan->spill_at == 0)
-		return 0;
-	pm5_spill spill;
-	if (pm_file_read(fd, &spill, sizeof spill, plan->spill_at) != 0)
-		return pm_fail_errno("reading the store's file");
-	if (pm5_spill_sum(&spill) != plan->spill_sum)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings of %s is wrong", path);
-	return 0;
-}
-
-/* Reads the old superblock into *old. If an earlier conversion was interrupted, sets *step to the step that it had
- * reached, and resets `version` and `page` in *old to their original values. Otherwise sets *step to 0. */
-static int32_t read_old(int fd, pm5_superblock *old, uint32_t *step) {
-	if (pm_file_read(fd, old, sizeof *old, 0) != 0)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store");
-	*step = old->plan.page == CONVERTING || old->plan.page == MOVING ? old->plan.page : 0;
-	if (*step != 0) {
-		old->plan.version = PM5_VERSION;
-		old->plan.page = PM5_PAGE;
-	}
-	return 0;
-}
-
-static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm5_superblock *old) {
-	uint32_t step;
-	int32_t r = read_old(fd, old, &step);
-	if (r != 0 || (step == 0 && old->plan.version != PM5_VERSION))
-		return r; /* the read failed, or another process has already converted the store */
-	if (step == MOVING)
-		return move(fd) == 0 ? 0 : failed(path, "replacing the store's superblock", 0);
-	r = verify(fd, path, old);
 	if (r == 0)
-		r = exclude_others(fd, &old->plan, path, timeout_ns);
+		r = commit_step(fd, PM_LAYOUT_VERSION, plan.page | MOVING);
+	if (r == 0)
+		return move(fd, path);
+	undo(fd, old);
+	return failed(path, "writing the store's new tables", old, &plan);
+}
+
+static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm_released *old) {
+	pm_plan header;
+	if (pm_file_read(fd, &header, sizeof header, 0) != 0)
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store");
+	if (!pm_migrate_supports(&header))
+		return 0; /* another process has converted the store */
+	if (step_of(&header) == MOVING)
+		return move(fd, path);
+	int32_t r = pm_released_read(fd, path, old);
+	if (r == 0 && old->super.plan.page < pm_page_bytes())
+		r = pm_pages_too_large(old->super.plan.page);
+	if (r == 0)
+		r = exclude_others(fd, old, path, timeout_ns);
 	/* Old clients could still write until they were excluded, so read the superblock again. */
 	if (r == 0)
-		r = read_old(fd, old, &step);
-	if (r == 0)
-		r = verify(fd, path, old);
+		r = pm_released_read(fd, path, old);
 	if (r != 0)
 		return r;
-	if (step == CONVERTING)
-		undo(fd, &old->plan);
+	if (step_of(&header) == CONVERTING)
+		undo(fd, old);
 	return convert(fd, path, old);
 }
 
 int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
-	pm5_superblock *old = malloc(sizeof *old);
+	pm_released *old = malloc(sizeof *old);
 	if (old == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while converting a store");
 	int32_t r = migrate(fd, path, timeout_ns, old);
@@ -264,17 +246,18 @@ int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
 
 /* ---- destroying an unconverted store ------------------------------------------------------------ */
 
-bool pm_migrate_destroy(int fd, pm_plan *plan, pm_spill *spill) {
+bool pm_migrate_destroy(int fd, const char *path, pm_plan *plan, pm_spill *spill) {
 	const uint32_t destroyed = PM_DESTROYED;
-	pm5_plan old;
-	pm5_spill from;
-	if (pm_file_read(fd, &old, sizeof old, 0) != 0 || !pm5_plan_is_valid(&old))
+	pm_released *old = malloc(sizeof *old);
+	if (old == NULL)
 		return false;
-	pm_file_write(fd, &destroyed, sizeof destroyed, offsetof(pm5_superblock, destroyed));
-	if (old.spill_at == 0 || pm_file_read(fd, &from, sizeof from, old.spill_at) != 0 ||
-	    pm5_spill_sum(&from) != old.spill_sum)
-		return false;
-	pm_migrate_plan(&old, plan);
-	pm_migrate_spill(&from, spill);
-	return true;
+	bool spills = pm_released_read(fd, path, old) == 0 && old->super.plan.spill_at != 0;
+	if (old->destroyed_at != 0)
+		pm_file_write(fd, &destroyed, sizeof destroyed, old->destroyed_at);
+	if (spills) {
+		pm_migrate_plan(old, plan);
+		pm_migrate_spill(&old->spill, spill);
+	}
+	free(old);
+	return spills;
 }

@@ -7,51 +7,77 @@
 #include "segment/capacity.h"
 #include "segment/entry.h"
 #include "segment/fingerprint.h"
-#include "process/migrate/released.h"
+#include "object/holders/pin.h"
+#include "object/lifecycle/promise.h"
 #include "process/segment_plan.h"
 #include "object/table/spill_location.h"
 #include "segment/table_offsets.h"
 #include "platform/file.h"
-#include "object/table/spill_location.h"
 #include "spill/directories.h"
 
 #define BATCH 512u /* records converted at a time, to bound memory use */
-#define GROWTH 16u /* a converted store can grow to this many times its capacity */
+#define GROWTH 16u /* a store of layout 5, which could not grow, can grow to this many times its capacity */
 
 _Static_assert(PLASMID_ABSENT == 0 && PLASMID_CREATED == 1 && PLASMID_SEALED == 2 && PLASMID_FREED == 3 &&
-                   PLASMID_GONE == 4 && PLASMID_SPILLED == 5,
-               "entries of layout 5 have these states");
+                   PLASMID_GONE == 4 && PLASMID_SPILLED == 5 && PLASMID_PROMISED == 6 && PM_PIN == PM6_STATE_PIN,
+               "entries of the released layouts have these states");
 
-void pm_migrate_plan(const pm5_plan *from, pm_plan *to) {
-	memset(to, 0, sizeof *to);
-	to->magic = PM_MAGIC;
-	to->version = PM_LAYOUT_VERSION;
-	to->page = PM_PAGE;
-	to->fingerprint = pm_fingerprint();
-	to->capacity = from->capacity;
-	/* Limit growth to a multiple of the current capacity, because the room for growth is a hole in the file (between the
-	 * heap and the tables) and adds to the file's apparent size. */
-	to->capacity_limit = from->capacity * GROWTH < PM_MAX_CAPACITY ? from->capacity * GROWTH : PM_MAX_CAPACITY;
-	to->first_objects = from->max_objects;
-	to->max_objects = pm_plan_slots(to, from->max_objects);
-	to->max_clients = from->max_clients;
-	to->holder_words = from->holder_words;
-	to->flags = from->flags | PLASMID_OPEN_LRU; /* layout 5 stores guaranteed LRU eviction order */
-	to->spill_directories = from->spill_folders;
-	to->generation = from->generation;
-	to->heap_at = from->heap_at;
-	to->tables_at = pm_align(from->heap_at + to->capacity_limit, PM_PAGE);
-	pm_plan_fit_limit(to);
+static void place_tables(const pm_released *old, pm_plan *plan) {
+	uint64_t heap_end = plan->heap_at + plan->capacity_limit;
+	plan->tables_at = pm_align(heap_end > old->file_bytes ? heap_end : old->file_bytes, PM_PAGE);
+	pm_plan_compute_offsets(plan);
+}
+
+void pm_migrate_plan(const pm_released *old, pm_plan *plan) {
+	const pm6_plan *from = &old->super.plan;
+	*plan = (pm_plan){.magic = PM_MAGIC,
+	                  .version = PM_LAYOUT_VERSION,
+	                  .page = from->page,
+	                  .granule_shift = __builtin_ctz(PM5_GRANULE),
+	                  .fingerprint = pm_fingerprint(),
+	                  .capacity = from->capacity,
+	                  .capacity_limit = from->capacity_limit,
+	                  .first_objects = from->first_objects,
+	                  .max_objects = from->max_objects,
+	                  .max_clients = from->max_clients,
+	                  .holder_words = (from->max_clients + 63) / 64,
+	                  .flags = from->flags,
+	                  .spill_directories = from->spill_folders,
+	                  .generation = from->generation,
+	                  .heap_at = from->heap_at};
+	if (from->version == PM5_VERSION) {
+		/* The room for growth is a hole in the file, between the heap and the tables. It adds to the file's apparent size, so
+		 * keep it in proportion. */
+		plan->capacity_limit = from->capacity * GROWTH < PM5_MAX_CAPACITY ? from->capacity * GROWTH : PM5_MAX_CAPACITY;
+		plan->max_objects = pm_plan_slots(plan, from->first_objects);
+		plan->flags |= PLASMID_OPEN_LRU; /* layout 5 guaranteed this eviction order */
+	}
+	place_tables(old, plan);
+	if (plan->file_bytes <= pm_file_max_bytes())
+		return;
+	/* The file would exceed the file size limit, so leave no room for growth. */
+	plan->capacity_limit = old->capacity;
+	uint32_t objects = pm_plan_objects(plan, old->capacity), for_nodes = old->super.nodes_reserved / 2;
+	plan->max_objects = objects > for_nodes ? objects : for_nodes;
+	place_tables(old, plan);
 }
 
 /* ---- records ------------------------------------------------------------------------------------ */
 
-static void convert_entry(const pm5_plan *plan, const pm5_entry *from, pm_entry *to) {
+/* Returns the new checksum of a record. If the old one was wrong, so is the result, and the damage is still found. */
+static uint32_t carry_check(bool was_intact, uint32_t check) {
+	return was_intact ? check : ~check;
+}
+
+static void convert_entry(const pm6_plan *plan, const pm5_entry *from, pm_entry *to) {
+	uint32_t state = (uint32_t)(from->word & 0xff);
+	bool is_preallocated = state == PLASMID_CREATED && (from->word & 0xff00) != 0;
 	memset(to, 0, sizeof *to);
-	to->word = pm_load(&from->word);
+	to->word = pm_word((uint32_t)(from->word >> 32), (uint16_t)(from->word >> 16), state) |
+	           (is_preallocated ? PM_WORD_PREALLOCATED : 0);
 	memcpy(to->id, from->id, sizeof to->id);
 	to->bytes = from->bytes;
-	to->start = plan->spill_at != 0 && from->granules > plan->capacity / PM5_GRANULE ? PM_ON_DISK : from->start;
+	to->start = from->start;
 	to->granules = from->granules;
 	to->inband = from->inband;
 	to->buffers = from->buffers;
@@ -60,27 +86,40 @@ static void convert_entry(const pm5_plan *plan, const pm5_entry *from, pm_entry 
 	to->creator_epoch = from->creator_epoch;
 	to->name_order = from->name_order;
 	to->stamp = from->stamp;
-	to->pins = from->pins;
+	to->pins = from->pins < PM_PEER_PIN ? from->pins : PM_PEER_PIN - 1;
 	to->name_bytes = from->name_bytes;
 	to->name_capacity = from->name_capacity;
 	to->made_s = from->made_s;
 	to->reserves = from->reserves;
-	to->cold = from->cold;
-	/* If the old checksum was wrong, write a wrong new one too, so that the damaged object is still detected later. */
-	uint32_t check = pm_entry_checksum(to);
-	to->check = from->check == pm5_entry_check(from) ? check : ~check;
+	/* An object that has already lost its name stays evictable, as it was. */
+	to->transient = from->name_bytes != 0;
+	if (plan->version == PM5_VERSION) {
+		if (plan->spill_at != 0 && from->granules > plan->capacity / PM5_GRANULE)
+			to->start = PM_ON_DISK;
+	} else {
+		to->name_pins = (from->bits & PM6_NAME_PINS) != 0;
+		to->expires = (from->bits & PM6_EXPIRES) != 0;
+		to->expires_at = from->cold;
+	}
+	to->check =
+			carry_check(pm_released_entry_intact(from), state == PM_PIN ? pm_pin_checksum(to) : pm_entry_checksum(to));
 }
 
 static void convert_location(const pm5_entry *old_entry, const pm5_location *from, const pm_entry *entry,
                              pm_disk_location *to) {
-	memset(to, 0, sizeof *to);
-	to->file_offset = from->file_offset;
-	to->sum = from->sum;
-	to->trailer = from->trailer;
-	to->used_version = from->used_version;
-	to->used = from->used;
-	uint32_t check = pm_disk_location_checksum(entry, to);
-	to->check = from->check == pm5_location_check(old_entry, from) ? check : ~check;
+	*to = (pm_disk_location){.file_offset = from->file_offset,
+	                         .sum = from->sum,
+	                         .trailer = from->trailer,
+	                         .used_version = from->used_version,
+	                         .used = from->used};
+	to->check = carry_check(pm_released_location_intact(old_entry, from), pm_disk_location_checksum(entry, to));
+}
+
+static void convert_promise(const pm5_entry *old_entry, const pm6_promise *from, const pm_entry *entry,
+                            pm_promise *to) {
+	*to = (pm_promise){.node = from->node, .slot = from->slot};
+	if (pm_released_promise_intact(old_entry, from))
+		to->check = pm_promise_checksum(entry, to);
 }
 
 void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
@@ -96,12 +135,6 @@ void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
 	to->path_hash = from->path_hash;
 }
 
-/* Keeps only the epoch (the slot's reuse counter), so that a {slot, epoch} pair never identifies two processes. */
-static void convert_client(const pm5_client *from, pm_client_record *to) {
-	memset(to, 0, sizeof *to);
-	to->epoch = from->epoch;
-}
-
 static void convert_file(const pm5_spill_file *from, pm_spill_file *to) {
 	memset(to, 0, sizeof *to);
 	to->number = from->number;
@@ -113,95 +146,90 @@ static void convert_file(const pm5_spill_file *from, pm_spill_file *to) {
 
 /* ---- tables ------------------------------------------------------------------------------------- */
 
+/* The records of BATCH slots. */
 typedef struct batch {
-	union {
+	struct {
 		pm5_entry entries[BATCH];
-		pm5_client clients[BATCH];
+		pm5_location locations[BATCH];
+		pm6_promise promises[BATCH];
 		pm5_spill_file files[BATCH];
-		pm5_spill spill;
 	} from;
-	pm5_location locations_from[BATCH];
-	union {
+	struct {
 		pm_entry entries[BATCH];
-		pm_client_record clients[BATCH];
+		pm_disk_location locations[BATCH];
+		pm_promise promises[BATCH];
 		pm_spill_file files[BATCH];
-		pm_spill spill;
 	} to;
-	pm_disk_location locations_to[BATCH];
+	uint64_t sums[BATCH];
 } batch;
 
-static int convert_clients(int fd, const pm5_plan *old, const pm_plan *plan, batch *b) {
-	for (uint32_t at = 0, count; at < plan->max_clients; at += count) {
-		count = plan->max_clients - at < BATCH ? plan->max_clients - at : BATCH;
-		if (pm_file_read(fd, b->from.clients, count * sizeof(pm5_client), old->clients_at + at * sizeof(pm5_client)) != 0)
+/* Read or write the rows [at, at + count) of the table at file offset `table`. */
+#define READ_ROWS(fd, rows, table, at, count) \
+	pm_file_read(fd, rows, (count) * sizeof *(rows), (table) + (at) * sizeof *(rows))
+#define WRITE_ROWS(fd, rows, table, at, count) \
+	pm_file_write(fd, rows, (count) * sizeof *(rows), (table) + (at) * sizeof *(rows))
+
+/* The epoch (the slot's reuse counter) is kept so that a {slot, epoch} pair never identifies two processes. A client
+ * that was killed keeps its state, so that it is reaped like any other. */
+static int convert_clients(int fd, const pm_released *old, const pm_plan *plan) {
+	for (uint64_t slot = 0; slot < plan->max_clients; slot++) {
+		pm6_client from;
+		if (pm_released_client(fd, old, (uint32_t)slot, &from) != 0)
 			return -1;
-		for (uint32_t i = 0; i < count; i++)
-			convert_client(&b->from.clients[i], &b->to.clients[i]);
-		if (pm_file_write(fd, b->to.clients, count * sizeof(pm_client_record),
-		                  plan->clients_at + at * sizeof(pm_client_record)) != 0)
+		const pm_client_record to = {
+				.epoch = from.epoch, .state = from.state, .pid = from.pid, .file = from.file, .opened_ms = from.opened_ms};
+		if (from.epoch != 0 && WRITE_ROWS(fd, &to, plan->clients_at, slot, 1) != 0)
 			return -1;
 	}
 	return 0;
 }
 
-static int convert_locations(int fd, const pm5_plan *old, const pm_plan *plan, batch *b, uint64_t at, uint32_t count) {
-	if (plan->locations_at == 0)
-		return 0;
-	if (pm_file_read(fd, b->locations_from, count * sizeof(pm5_location),
-	                 old->locations_at + at * sizeof(pm5_location)) != 0)
+static int convert_slots(int fd, const pm_released *old, const pm_plan *plan, batch *b, uint64_t at, uint64_t count) {
+	const pm6_plan *from = &old->super.plan;
+	bool spills = from->spill_at != 0, promises = old->super.promises != 0, sums = old->super.sums != 0;
+	if (READ_ROWS(fd, b->from.entries, from->entries_at, at, count) != 0 ||
+	    (spills && READ_ROWS(fd, b->from.locations, from->locations_at, at, count) != 0) ||
+	    (promises && READ_ROWS(fd, b->from.promises, from->promises_at, at, count) != 0) ||
+	    (sums && READ_ROWS(fd, b->sums, from->sums_at, at, count) != 0))
 		return -1;
-	for (uint32_t i = 0; i < count; i++)
-		convert_location(&b->from.entries[i], &b->locations_from[i], &b->to.entries[i], &b->locations_to[i]);
-	return pm_file_write(fd, b->locations_to, count * sizeof(pm_disk_location),
-	                     plan->locations_at + at * sizeof(pm_disk_location));
-}
-
-static int convert_entries(int fd, const pm5_superblock *from, const pm_plan *plan, batch *b) {
-	const pm5_plan *old = &from->plan;
-	uint64_t slots = (uint64_t)from->entries_reserved + 1;
-	for (uint64_t at = 0, count; at < slots; at += count) {
-		count = slots - at < BATCH ? slots - at : BATCH;
-		if (pm_file_read(fd, b->from.entries, count * sizeof(pm5_entry), old->entries_at + at * sizeof(pm5_entry)) != 0)
-			return -1;
-		for (uint32_t i = 0; i < count; i++)
-			convert_entry(old, &b->from.entries[i], &b->to.entries[i]);
-		if (pm_file_write(fd, b->to.entries, count * sizeof(pm_entry), plan->entries_at + at * sizeof(pm_entry)) != 0 ||
-		    convert_locations(fd, old, plan, b, at, (uint32_t)count) != 0)
-			return -1;
-		PM_FAILPOINT("migrate:batch");
+	for (uint32_t i = 0; i < count; i++) {
+		convert_entry(from, &b->from.entries[i], &b->to.entries[i]);
+		if (spills)
+			convert_location(&b->from.entries[i], &b->from.locations[i], &b->to.entries[i], &b->to.locations[i]);
+		if (promises)
+			convert_promise(&b->from.entries[i], &b->from.promises[i], &b->to.entries[i], &b->to.promises[i]);
 	}
+	if (WRITE_ROWS(fd, b->to.entries, plan->entries_at, at, count) != 0 ||
+	    (spills && WRITE_ROWS(fd, b->to.locations, plan->locations_at, at, count) != 0) ||
+	    (promises && WRITE_ROWS(fd, b->to.promises, plan->promises_at, at, count) != 0) ||
+	    (sums && WRITE_ROWS(fd, b->sums, plan->sums_at, at, count) != 0))
+		return -1;
+	PM_FAILPOINT("migrate:batch");
 	return 0;
 }
 
-static int convert_files(int fd, const pm5_plan *old, const pm_plan *plan, batch *b) {
+/* Converts the spill settings and the table of spill files, and sets the plan's `spill_sum`. */
+static int convert_spill(int fd, const pm_released *old, pm_plan *plan, batch *b) {
 	_Static_assert(PM_SPILL_FILES == PM5_SPILL_FILES && PM_SPILL_FILES % BATCH == 0, "rows of files");
-	for (uint32_t at = 0; at < PM_SPILL_FILES; at += BATCH) {
-		if (pm_file_read(fd, b->from.files, sizeof b->from.files, old->files_at + at * sizeof(pm5_spill_file)) != 0)
+	pm_spill spill;
+	pm_migrate_spill(&old->spill, &spill);
+	plan->spill_sum = pm_directories_checksum(&spill);
+	for (uint64_t at = 0; at < PM_SPILL_FILES; at += BATCH) {
+		if (READ_ROWS(fd, b->from.files, old->super.plan.files_at, at, BATCH) != 0)
 			return -1;
 		for (uint32_t i = 0; i < BATCH; i++)
 			convert_file(&b->from.files[i], &b->to.files[i]);
-		if (pm_file_write(fd, b->to.files, sizeof b->to.files, plan->files_at + at * sizeof(pm_spill_file)) != 0)
+		if (WRITE_ROWS(fd, b->to.files, plan->files_at, at, BATCH) != 0)
 			return -1;
 	}
-	return 0;
-}
-
-static int convert_spill(int fd, const pm5_plan *old, pm_plan *plan, batch *b) {
-	if (plan->spill_at == 0)
-		return 0;
-	if (pm_file_read(fd, &b->from.spill, sizeof b->from.spill, old->spill_at) != 0)
-		return -1;
-	pm_migrate_spill(&b->from.spill, &b->to.spill);
-	plan->spill_sum = pm_directories_checksum(&b->to.spill);
-	if (pm_file_write(fd, &b->to.spill, sizeof b->to.spill, plan->spill_at) != 0)
-		return -1;
-	return convert_files(fd, old, plan, b);
+	return pm_file_write(fd, &spill, sizeof spill, plan->spill_at);
 }
 
 /* Writes the new superblock to the end of the file. Sets its `damaged` flag, so that the first client to open the store
  * rebuilds the indexes and lists, which are not converted. */
-static int convert_superblock(int fd, const pm5_superblock *from, pm_plan *plan) {
+static int convert_superblock(int fd, const pm_released *old, pm_plan *plan) {
 	_Static_assert(PM_TOMBSTONES == PM5_TOMBSTONES, "tombstones");
+	const pm6_superblock *from = &old->super;
 	pm_superblock *to = aligned_alloc(64, sizeof *to);
 	if (to == NULL)
 		return -1;
@@ -218,7 +246,7 @@ static int convert_superblock(int fd, const pm5_superblock *from, pm_plan *plan)
 	to->entries_reserved = from->entries_reserved;
 	to->nodes_reserved = from->nodes_reserved;
 	to->committed = from->committed;
-	to->capacity = pm_capacity_word(plan->capacity);
+	to->capacity = pm_capacity_word(plan, old->capacity);
 	to->touched = from->touched;
 	to->trims = from->trims;
 	to->name_buckets = 1;
@@ -226,24 +254,29 @@ static int convert_superblock(int fd, const pm5_superblock *from, pm_plan *plan)
 	to->sealed_total = from->sealed_total;
 	to->evicted_total = from->evicted_total;
 	to->freed_total = from->freed_total;
+	to->sums = from->sums != 0 ? PM_SUMS : 0;
+	to->promises = from->promises != 0 ? PM_PROMISES : 0;
+	to->node = from->node != 0 ? PM_NODE : 0;
+	to->servers = from->servers;
+	to->promise_changes = from->promise_changes;
 	memcpy(to->tombstones, from->tombstones, sizeof to->tombstones);
 	int r = pm_file_write(fd, to, sizeof *to, plan->file_bytes - PM_MOVE_BYTES);
 	free(to);
 	return r;
 }
 
-int pm_migrate_tables(int fd, const pm5_superblock *from, const pm_plan *plan) {
+int pm_migrate_tables(int fd, const pm_released *old, const pm_plan *plan) {
 	pm_plan whole = *plan;
 	batch *b = malloc(sizeof *b);
 	if (b == NULL)
 		return -1;
-	int r = convert_clients(fd, &from->plan, plan, b);
+	int r = convert_clients(fd, old, plan);
+	for (uint64_t at = 0, slots = (uint64_t)old->super.entries_reserved + 1; r == 0 && at < slots; at += BATCH)
+		r = convert_slots(fd, old, plan, b, at, slots - at < BATCH ? slots - at : BATCH);
+	if (r == 0 && plan->spill_at != 0)
+		r = convert_spill(fd, old, &whole, b);
 	if (r == 0)
-		r = convert_entries(fd, from, plan, b);
-	if (r == 0)
-		r = convert_spill(fd, &from->plan, &whole, b);
-	if (r == 0)
-		r = convert_superblock(fd, from, &whole);
+		r = convert_superblock(fd, old, &whole);
 	free(b);
 	return r;
 }
