@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type Duration, parseDuration, parseTime } from "../src/base/duration.ts";
+import { type Duration, parseDuration, parseTime, parseWholeMs } from "../src/base/duration.ts";
 import { InvalidArgumentError } from "../src/base/errors.ts";
 
 test("a duration is a number of milliseconds, or text with a unit", () => {
@@ -28,4 +28,10 @@ test("an invalid duration is refused with the name of its option", () => {
 test("a number without a unit means seconds on the command line, in files and in URLs", () => {
   expect(["5", " 1.5 ", "200ms", "2m", "1h"].map(parseTime)).toEqual([5000, 1500, 200, 120_000, 3_600_000]);
   for (const wrong of ["", " ", ".", "-1", "1.2.3", "5 x", "80%"]) expect(parseTime(wrong)).toBeUndefined();
+});
+
+test("parseWholeMs rounds a string up, and checks the range of both forms", () => {
+  expect([20, "1.1s", "0.2ms", "2s"].map(time => parseWholeMs(time, "delayMs", 1, 2000))).toEqual([20, 1100, 1, 2000]);
+  for (const bad of [0, "0s", 2001, "3s", 1.5, Infinity, "5", "soon", null])
+    expect(() => parseWholeMs(bad as number, "delayMs", 1, 2000)).toThrow(/delayMs is .*from 1 to 2000.*"30s"/);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { hidePassword } from "../src/base/hide-password.ts";
-import { Connection } from "../src/cluster/directory/connection.ts";
+import { Connector } from "../src/cluster/directory/connector.ts";
 import { collectSettings, printSettings, resolveSettings, shownSettings } from "../src/server/settings/resolve.ts";
 import fc from "./support/fast-check.ts";
 
@@ -23,10 +23,13 @@ test("no part of a password is in the printed settings", () => {
     "rediss://:$@host",
     "redis://host?password=$",
     "redis::$@host",
+    "valkeys://:$@host",
+    "redis-sentinel://:$@one,two#main",
+    "rediss+sentinel://user:$@one,two/main?sentinel_password=$",
   );
   fc.assert(
     fc.property(password, place, (password, place) => {
-      const cluster = place.replace("$", () => password);
+      const cluster = place.replaceAll("$", () => password);
       const given = collectSettings({ cluster, stores: [cluster] }, undefined, {});
       expect(printSettings(given) + JSON.stringify(shownSettings(given))).not.toContain("Z");
     }),
@@ -43,5 +46,5 @@ test("a setting of the wrong type is not quoted with its password", () => {
 test("an error about the directory URL leaks no part of a password that is parsed as the host", async () => {
   using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: socket => void socket.end() } });
   const url = `redis://:p@127.0.0.1:${listener.port}#rest@directory:6379`;
-  await expect(Connection.open({ url })).rejects.toThrow("directory at directory:6379 ");
+  await expect(new Connector({ url }, "").open()).rejects.toThrow("directory at directory:6379 ");
 });

@@ -1,10 +1,10 @@
 // In more than linear time, each of these inputs takes minutes, or makes the regex engine give up and report no match.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { parseSize } from "../src/base/size.ts";
 import { attributedImports, rewrite } from "../src/capture/rewrite.ts";
 import { stripDocComments } from "../src/capture/shorten.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
-import { parseSize } from "../src/store/size.ts";
 import { temporaryFolder } from "./support/program.ts";
 
 const SPACES = " ".repeat(1_000_000);

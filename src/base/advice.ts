@@ -45,9 +45,9 @@ export const ADVICE = {
     http: "DELETE or unpin objects, or raise the capacity with `plasmid resize`.",
   },
   ERR_PLASMID_TABLE_FULL: {
-    api: "Drop refs, or raise the capacity with resize(), which also raises the object limit.",
-    cli: "Remove objects, or run `plasmid resize`, which also raises the object limit.",
-    http: "DELETE objects, or run `plasmid resize`, which also raises the object limit.",
+    api: "Drop refs, create the store with a larger maxObjects, or raise the capacity with resize(), which also raises the object limit.",
+    cli: "Remove objects, or run `plasmid resize`, which also raises the object limit (maxObjects).",
+    http: "DELETE objects, or run `plasmid resize`, which also raises the object limit (maxObjects).",
   },
   ERR_PLASMID_CAPACITY: {
     api: "Open it without a capacity to accept the existing one, or change it with resize().",

@@ -45,22 +45,25 @@ export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
+/** Bounds `warned`, because some subjects contain a name that the program chose. */
+const MAX_SUBJECTS = 4096;
+
 const warned = new Set<string>();
 
 /** Emits a warning once per `subject`. Used for bad arguments that earlier releases accepted and so must not throw. */
 export function warnOnce(subject: string, text: () => string): void {
-  if (warned.has(subject)) return;
+  if (warned.has(subject) || warned.size >= MAX_SUBJECTS) return;
   warned.add(subject);
   process.emitWarning(text(), "PlasmidWarning");
 }
 
 /**
  * Warns if a string or array was passed instead of an options object. Numbers are allowed, because `values.map(encode)`
- * passes the index. With `names`, also warns about misspelled options.
+ * passes the index. Also warns about options that are not in `names`.
  */
-export function checkOptions(options: unknown, example: string, names?: OptionNames): void {
+export function checkOptions(options: unknown, example: string, names: OptionNames): void {
   if (options === undefined || options === null || typeof options === "number") return;
-  if (isOptions(options)) names?.check(options);
+  if (isOptions(options)) names.check(options);
   else warnIgnoredOptions(options, example);
 }
 
@@ -73,9 +76,9 @@ export function warnIgnoredOptions(options: unknown, example: string): void {
  *
  * @throws InvalidArgumentError
  */
-export function checkOptionsStrict(options: unknown, example: string, names?: OptionNames): void {
+export function checkOptionsStrict(options: unknown, example: string, names: OptionNames): void {
   if (options === undefined || options === null) return;
-  if (isOptions(options)) names?.check(options);
+  if (isOptions(options)) names.check(options);
   else throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
 }
 

@@ -2,16 +2,10 @@ import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import * as exported from "./errors.ts";
 import { hideOwnFrames } from "./own-frames.ts";
+import { type ProcessId, pidLabel } from "./process-id.ts";
 import { formatBytes } from "./size-text.ts";
 
-/**
- * Where an error occurred. A field is absent if its value is not known.
- *
- * @example
- * ```ts
- * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Use 0 or more."); // throws an InvalidArgumentError
- * ```
- */
+/** Where an error occurred. A field is absent if its value is not known. */
 export interface FailureContext {
   /** Name of the store. */
   readonly store?: string;
@@ -21,16 +15,10 @@ export interface FailureContext {
   readonly cause?: unknown;
 }
 
-/**
- * What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers.
- *
- * @example `for (const { pid, leasedBytes } of store.holders()) console.log(pid, leasedBytes);`
- */
-export interface HolderSummary {
+/** What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers. */
+export interface HolderSummary extends Readonly<ProcessId> {
   /** The process id; 0 for pinned and contained objects, which belong to no process. */
   readonly pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  readonly elsewhere?: true;
   /** Number of objects that the process has views of; for pid 0: pinned objects. */
   readonly leasedCount: number;
   /** Their size in bytes. */
@@ -52,7 +40,15 @@ const FULL_STACK_CODES: ReadonlySet<string> = new Set(["ERR_PLASMID_CORRUPT", "E
  * Base class of all errors thrown by this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`),
  * which never changes. The message says what happened, where, and what to do.
  *
- * @example `if (error instanceof PlasmidError) console.error(error.code, error.message);`
+ * @example
+ * ```ts
+ * try {
+ *   store.pin("missing");
+ * } catch (error) {
+ *   if (!(error instanceof PlasmidError)) throw error;
+ *   console.error(error.code); // "ERR_PLASMID_NOT_FOUND"
+ * }
+ * ```
  */
 export class PlasmidError extends Error {
   /** Identifies the error class. Stable across versions. */
@@ -70,11 +66,7 @@ export class PlasmidError extends Error {
   }
 }
 
-/**
- * Base class of errors from store operations.
- *
- * @example `if (error instanceof StoreError) console.error(error.store, error.object);`
- */
+/** Base class of errors from store operations. */
 export abstract class StoreError extends PlasmidError {
   /** The name of the store, if known. */
   readonly store: string | undefined;
@@ -107,7 +99,7 @@ function toSentence(text: string): string {
 }
 
 /**
- * An argument has the wrong type or is out of range.
+ * An argument has the wrong type or is out of range, or a lease was used after its release.
  *
  * @example `Store.open("models", { capacity: "much" }); // throws an InvalidArgumentError`
  */
@@ -120,7 +112,7 @@ export class InvalidArgumentError extends StoreError {
 }
 
 /**
- * No object is bound to the name.
+ * No object is bound to the name. Put one first, or wait for it with `get`.
  *
  * @example `store.pin("nothing"); // throws an ObjectNotFoundError`
  */
@@ -133,7 +125,7 @@ export class ObjectNotFoundError extends StoreError {
 }
 
 /**
- * The call took longer than its `timeoutMs`.
+ * The call took longer than its timeout. Use a longer one, or check that the producer is still running.
  *
  * @example `await store.get("nothing", { timeoutMs: 10 }); // throws a TimedOutError`
  */
@@ -163,7 +155,7 @@ export class AbortedError extends StoreError {
 }
 
 /**
- * The name is bound to another object.
+ * The name is bound to another object. Pass `replace: true`, or free that object.
  *
  * @example
  * ```ts
@@ -180,7 +172,7 @@ export class NameTakenError extends StoreError {
 }
 
 /**
- * The object was created, but it is not sealed yet.
+ * The object was created, but it is not sealed yet. `get` waits for the seal.
  *
  * @example
  * ```ts
@@ -255,12 +247,14 @@ export class FreedError extends StoreError {
 }
 
 /**
- * The object is not in the store: it was evicted or aborted, or it never existed.
+ * The object is not in the store: it was evicted or aborted, or it never existed. Put it again, and retain it with a
+ * ref or a pin.
  *
  * @example
  * ```ts
- * const { ref } = store.allocate(Float64Array, 10);
- * Bun.gc(true);
+ * const draft = store.allocate(Float64Array, 10);
+ * const { ref } = draft;
+ * draft.abort();
  * await store.get(ref); // throws an ObjectLostError
  * ```
  */
@@ -277,7 +271,8 @@ export class ObjectLostError extends StoreError {
 }
 
 /**
- * The object does not fit, even after eviction, spilling and garbage collection.
+ * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, unpin or free
+ * objects, or call `store.resize`.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -320,11 +315,7 @@ export class StoreFullError extends StoreError {
   }
 }
 
-/**
- * The store has reached its object limit, and nothing can be evicted.
- *
- * @example `if (error instanceof TableFullError) console.table(error.holders);`
- */
+/** The store has reached its object limit, and nothing can be evicted. */
 export class TableFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_TABLE_FULL";
 
@@ -358,18 +349,14 @@ function describeHolders(holders: readonly HolderSummary[]): string {
       row.handledCount > 0 && `${handled} ${row.handledCount} (${formatBytes(row.handledBytes)})`,
       row.draftCount > 0 && `drafts ${row.draftCount} (${formatBytes(row.draftBytes)})`,
     ].filter(Boolean);
-    const process = row.pid === 0 ? "" : `pid ${row.pid}${row.elsewhere ? " in another pid namespace" : ""} `;
+    const process = row.pid === 0 ? "" : `pid ${pidLabel(row)} `;
     if (held.length > 0) parts.push(`${process}${held.join(", ")}`);
   }
   if (processes.length > MAX_LISTED_HOLDERS) parts.push(`and ${processes.length - MAX_LISTED_HOLDERS} more processes`);
   return parts.length === 0 ? "" : `Held objects: ${parts.join("; ")}. `;
 }
 
-/**
- * The store has reached its client limit.
- *
- * @example `if (error instanceof ClientsFullError) console.error("Close a process, or create the store with a larger maxClients.");`
- */
+/** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
 export class ClientsFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_CLIENTS_FULL";
 
@@ -384,9 +371,8 @@ export class ClientsFullError extends StoreError {
 }
 
 /**
- * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`.
- *
- * @example `if (error instanceof LockTimeoutError) console.error("Resume or kill the stopped process:", error.message);`
+ * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`. Resume or kill that
+ * process, then retry.
  */
 export class LockTimeoutError extends StoreError {
   declare readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
@@ -396,14 +382,7 @@ export class LockTimeoutError extends StoreError {
   }
 }
 
-/**
- * The caller would wait for itself: it requested a lock that it holds, or a value that it is computing.
- *
- * @example
- * ```ts
- * const error = new DeadlockError('the lock "migrate" is already held by this function', { store: "features" }, "Pass the held lock to the callee.");
- * ```
- */
+/** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
 export class DeadlockError extends StoreError {
   declare readonly code: "ERR_PLASMID_DEADLOCK";
 
@@ -412,11 +391,7 @@ export class DeadlockError extends StoreError {
   }
 }
 
-/**
- * The file is not a valid store, or its owner, mode or directory is unsafe.
- *
- * @example `if (error instanceof BadSegmentError) console.error("Move this file away:", error.message);`
- */
+/** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
 export class BadSegmentError extends StoreError {
   declare readonly code: "ERR_PLASMID_BAD_SEGMENT";
 
@@ -426,10 +401,8 @@ export class BadSegmentError extends StoreError {
 }
 
 /**
- * An incompatible version of plasmid created the store or a record in it, has the store open, or runs at the
- * other end of a task pool connection.
- *
- * @example `if (error instanceof VersionError) console.error("Stop the process named in the message:", error.message);`
+ * An incompatible version of Plasmid created the store or a record in it, has the store open, or runs at the other end
+ * of a task pool connection. Use the same version everywhere.
  */
 export class VersionError extends StoreError {
   declare readonly code: "ERR_PLASMID_VERSION";
@@ -444,7 +417,8 @@ export class VersionError extends StoreError {
 }
 
 /**
- * The store was destroyed.
+ * The store was destroyed, or its file was removed or truncated, for example by systemd's `RemoveIPC`. Close it and
+ * open a new one.
  *
  * @example
  * ```ts
@@ -488,9 +462,8 @@ export class StoreClosedError extends StoreError {
 }
 
 /**
- * The platform does not support the call, or the built library is missing.
- *
- * @example `if (error instanceof PlatformError) console.error("Stores are unavailable on this machine:", error.message);`
+ * The platform does not support the call, the native library is missing, or the store was created on a system with
+ * smaller memory pages.
  */
 export class PlatformError extends StoreError {
   declare readonly code: "ERR_PLASMID_PLATFORM";
@@ -500,11 +473,7 @@ export class PlatformError extends StoreError {
   }
 }
 
-/**
- * The store's file system is full.
- *
- * @example `if (error instanceof NoSpaceError) console.error("Free space in /dev/shm:", error.message);`
- */
+/** The store's file system is full. Use a smaller capacity, or enlarge `/dev/shm` (in Docker, with `--shm-size`). */
 export class NoSpaceError extends StoreError {
   declare readonly code: "ERR_PLASMID_NO_SPACE";
 
@@ -517,11 +486,7 @@ export class NoSpaceError extends StoreError {
   }
 }
 
-/**
- * A system call failed.
- *
- * @example `if (error instanceof SystemError) console.error(error.message, error.cause);`
- */
+/** A system call failed. The message names the call and the reason. */
 export class SystemError extends StoreError {
   declare readonly code: "ERR_PLASMID_SYSTEM";
 
@@ -531,7 +496,8 @@ export class SystemError extends StoreError {
 }
 
 /**
- * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one.
+ * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one. Open it
+ * without `capacity` to accept the existing one.
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
  */
@@ -544,7 +510,7 @@ export class CapacityError extends StoreError {
 }
 
 /**
- * The store already exists with different spill directories or limits.
+ * The store already exists with different spill directories or limits. Open it without `spill` to accept them.
  *
  * @example `Store.open(store.name, { spill: "/var/tmp" }); // throws a SpillOptionsError if the store does not spill there`
  */
@@ -556,11 +522,7 @@ export class SpillOptionsError extends StoreError {
   }
 }
 
-/**
- * An object could not be written to disk or read back. No object is lost, and the call can be retried.
- *
- * @example `if (error instanceof SpillError) console.error("The disk is full or failing:", error.cause);`
- */
+/** An object could not be written to disk or read back. No object is lost: check the disk, then retry. */
 export class SpillError extends StoreError {
   declare readonly code: "ERR_PLASMID_SPILL";
 
@@ -569,11 +531,7 @@ export class SpillError extends StoreError {
   }
 }
 
-/**
- * This `Store` has reached its subscription limit.
- *
- * @example `if (error instanceof SubscriptionsFullError) console.error("Let all readers share one subscription.");`
- */
+/** This `Store` has reached its limit of 1,024 subscriptions. Close some, or let readers share one. */
 export class SubscriptionsFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_SUBSCRIPTIONS_FULL";
 
@@ -588,9 +546,8 @@ export class SubscriptionsFullError extends StoreError {
 }
 
 /**
- * The cluster node that holds the object is unreachable, or this store's server is not running.
- *
- * @example `if (error instanceof NodeUnavailableError) console.error("Start plasmid serve:", error.message);`
+ * The cluster node that holds the object is unreachable, or this store's server is not running. Check `plasmid serve`
+ * on both machines, then retry.
  */
 export class NodeUnavailableError extends StoreError {
   declare readonly code: "ERR_PLASMID_NODE_UNAVAILABLE";
@@ -606,9 +563,8 @@ export class NodeUnavailableError extends StoreError {
 }
 
 /**
- * The cluster directory, which tracks nodes and published names, is unreachable.
- *
- * @example `if (error instanceof DirectoryUnavailableError) console.error("Is Redis or Valkey running?", error.message);`
+ * The cluster directory, which tracks nodes and published names, is unreachable. Check the Redis or Valkey server, then
+ * retry.
  */
 export class DirectoryUnavailableError extends StoreError {
   declare readonly code: "ERR_PLASMID_DIRECTORY_UNAVAILABLE";
@@ -649,11 +605,7 @@ export class BadNameError extends StoreError {
   }
 }
 
-/**
- * A forked child used the store of its parent.
- *
- * @example `if (error instanceof ForkedError) console.error("Start the child with Bun.spawn, and open the store there.");`
- */
+/** A forked child used the store of its parent. Open the store again in the child. */
 export class ForkedError extends StoreError {
   declare readonly code: "ERR_PLASMID_FORKED";
 
@@ -662,11 +614,7 @@ export class ForkedError extends StoreError {
   }
 }
 
-/**
- * An object whose bytes changed in memory after it was sealed.
- *
- * @example `const isLost = ({ recovered }: DamagedObject) => !recovered; // it must be put again`
- */
+/** An object whose bytes changed in memory after it was sealed. */
 export interface DamagedObject {
   /** Its ref as a string. */
   readonly ref: string;
@@ -680,11 +628,7 @@ export interface DamagedObject {
   readonly recovered: boolean;
 }
 
-/**
- * The store's tables or object payloads are damaged.
- *
- * @example `if (error instanceof CorruptError) console.error("Run: plasmid fsck", error.store);`
- */
+/** The store's tables or object payloads are damaged. Run `plasmid fsck`, and put the `damaged` objects again. */
 export class CorruptError extends StoreError {
   declare readonly code: "ERR_PLASMID_CORRUPT";
   /** The objects that `check({ payloads: true })` found. Empty if the tables are damaged. */
@@ -704,11 +648,7 @@ function repairAdvice(damaged: readonly DamagedObject[]): string {
   return lost === 1 ? "It is quarantined: put it again." : "They are quarantined: put them again.";
 }
 
-/**
- * This process is out of memory.
- *
- * @example `if (error instanceof OutOfMemoryError) store.close(); // releases memory`
- */
+/** This process is out of memory. */
 export class OutOfMemoryError extends StoreError {
   declare readonly code: "ERR_PLASMID_NO_MEMORY";
 

@@ -19,7 +19,7 @@ export function hidePassword(url: string): string {
 }
 
 /** Matches the scheme of a Redis or Valkey URL. No other kind of setting contains a secret. */
-const REDIS_SCHEME = /(?:redis|valkey)s?(?:\+\w{1,8})?:/i;
+const REDIS_SCHEME = /(?:redis|valkey)s?(?:[+-]\w{1,8})?:/i;
 
 /** Like `hidePassword`, for an argument or a setting that may end in a Redis URL: `--clustr=redis://:secret@host`. */
 export function hideRedisPassword(text: string): string {

@@ -1,48 +1,112 @@
-/** After the first calls, only one call in this many has its options checked, as a check slows a small put a little. */
-const SAMPLE_INTERVAL = 64;
-
 /** Maximum edit distance at which a name still counts as a typo. */
 const MAX_EDIT_DISTANCE = 2;
 
-/** Warns once about each misspelled option of a function. Throwing would break callers that pass extra properties. */
+/** Each function warns about at most this many options, in case a program passes data as options. */
+export const MAX_WARNINGS = 256;
+
+/** Longer names are truncated, both in the warning and in memory. */
+const MAX_NAME_LENGTH = 80;
+
+/** The number of positions for which `check` remembers the last name. */
+const RECENT_NAMES = 8;
+
+/** What other libraries call our options. All names are stems; see `stemOf`. */
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  ttl: ["maxage", "expire", "expires", "expiresin", "expiry", "timetolive"],
+  grace: ["stalewhilerevalidate", "swr"],
+  signal: ["abortsignal"],
+  directory: ["dir", "folder", "path"],
+  capacity: ["size", "maxsize"],
+  replace: ["overwrite"],
+  retries: ["retry", "maxretries"],
+  limit: ["max", "points"],
+  window: ["duration", "interval"],
+};
+
+/** Advice for options that a function lacks, by their stems. */
+type Hints = Readonly<Record<string, string>>;
+
+/** The options of one function. Warns once about each unknown option; throwing would break existing callers. */
 export class OptionNames<Options extends object = object> {
   readonly #call: string;
   readonly #names: ReadonlySet<string>;
+  readonly #hints: Hints;
   readonly #warned = new Set<string>();
-  readonly #checked: number;
-  #calls = 0;
+  /** The last name checked at each position. Most calls repeat them, and a comparison is cheaper than a lookup. */
+  readonly #recent: string[];
 
-  /**
-   * @param names one property per option, so that the compiler reports a missing one
-   * @param checked how many initial calls are checked before sampling starts
-   */
-  constructor(call: string, names: Record<keyof Options, 1>, checked = SAMPLE_INTERVAL) {
+  /** @param names one property per option, so that the compiler reports a missing one */
+  constructor(call: string, names: Record<keyof Options, 1>, hints: Hints = {}) {
+    const list = Object.keys(names);
     this.#call = call;
-    this.#checked = checked;
-    this.#names = new Set(Object.keys(names));
+    this.#names = new Set(list);
+    this.#hints = hints;
+    this.#recent = new Array(RECENT_NAMES).fill(list[0]);
+  }
+
+  /** Returns the options of another function, which accepts these and `more`. */
+  extend<All extends Options>(
+    call: string,
+    more: Record<Exclude<keyof All, keyof Options>, 1>,
+    hints = this.#hints,
+  ): OptionNames<All> {
+    const own = Object.fromEntries([...this.#names].map(name => [name, 1]));
+    return new OptionNames<All>(call, { ...own, ...more } as Record<keyof All, 1>, hints);
+  }
+
+  /** Copies the known options, so that passing them on causes no second warning about the others. */
+  pick(options: Options): Options {
+    return Object.fromEntries(Object.entries(options).filter(([name]) => this.#names.has(name))) as Options;
   }
 
   check(options: object): void {
-    if (this.#calls++ >= this.#checked && this.#calls % SAMPLE_INTERVAL !== 0) return;
-    for (const name in options) if (!this.#names.has(name)) this.#warn(name);
+    const recent = this.#recent;
+    let position = 0;
+    for (const name in options) {
+      if (position >= RECENT_NAMES || name !== recent[position]) this.#checkName(options, name, position);
+      position++;
+    }
   }
 
   /** Emits a warning, at most once per option. */
-  warnOnce(name: string, text: string): void {
-    if (this.#warned.has(name)) return;
+  warnOnce(name: string, text: () => string): void {
+    if (this.#warned.has(name) || this.#warned.size >= MAX_WARNINGS) return;
     this.#warned.add(name);
-    process.emitWarning(text, "PlasmidWarning");
+    const isLast = this.#warned.size === MAX_WARNINGS;
+    process.emitWarning(text() + (isLast ? " Further unknown options are not reported." : ""), "PlasmidWarning");
   }
 
-  #warn(name: string): void {
-    const meant = [...this.#names].find(known => isMisspelled(name, known));
-    if (meant !== undefined) this.warnOnce(name, `${this.#call} has no option "${name}". Did you mean "${meant}"?`);
+  #checkName(options: object, name: string, position: number): void {
+    if (this.#names.has(name)) {
+      if (position < RECENT_NAMES) this.#recent[position] = name;
+    } else if (Object.hasOwn(options, name)) {
+      // Inherited properties are not reported, such as `abort` if an AbortController serves as `{ signal }`.
+      this.#warnUnknown(name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}…` : name);
+    }
+  }
+
+  #warnUnknown(name: string): void {
+    this.warnOnce(name, () => `${this.#call} has no option ${JSON.stringify(name)}. ${this.#adviceFor(name)}`);
+  }
+
+  #adviceFor(name: string): string {
+    const stem = stemOf(name);
+    if (Object.hasOwn(this.#hints, stem)) return this.#hints[stem]!;
+    const names = [...this.#names];
+    const meant = names.find(known => stemOf(known) === stem) ?? names.find(known => isTypo(stem, stemOf(known)));
+    return meant === undefined ? `It is ignored; the options are ${names.join(", ")}.` : `Did you mean "${meant}"?`;
   }
 }
 
-/** Whether `name` is probably a typo of the option `known`. A missing `Ms` suffix always counts as one. */
-function isMisspelled(name: string, known: string): boolean {
-  return known === `${name}Ms` || editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
+/** Reduces equivalent names to one form, without case, separators or a unit: `ttlMs`, `TTL` and `max_age` to `ttl`. */
+function stemOf(name: string): string {
+  const bare = name.replace(/(?<=.)(Ms|_ms|Millis|Milliseconds|Secs?|Seconds)$/, "");
+  const stem = bare.toLowerCase().replace(/[-_]/g, "");
+  return Object.keys(SYNONYMS).find(ours => SYNONYMS[ours]!.includes(stem)) ?? stem;
+}
+
+function isTypo(name: string, known: string): boolean {
+  return editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
 }
 
 /** Counts the insertions, deletions, substitutions and adjacent swaps that turn `a` into `b`. */

@@ -1,13 +1,10 @@
-import { dirname } from "node:path";
-
-// bun-ignore TS100175: the path is only compared with stack frames.
-const SOURCES = dirname(import.meta.dir);
+import { PACKAGE_ROOT } from "./package-root.ts";
 
 /**
  * This package's source directory if it is installed in node_modules; stack frames from there are hidden. Undefined in
  * a checkout or bundle.
  */
-const INSTALLED = SOURCES.includes("/node_modules/") && SOURCES.endsWith("/src") ? `${SOURCES}/` : undefined;
+const INSTALLED = PACKAGE_ROOT.includes("/node_modules/") ? `${PACKAGE_ROOT}/src/` : undefined;
 
 /**
  * Removes this package's frames from an error's stack. Bun prints the source around the top frame, which is then the

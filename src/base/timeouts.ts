@@ -1,21 +1,25 @@
 /** Timeouts and intervals that specs can override. The others are in each subsystem's `timeouts.ts`. */
 export const DEFAULT_TIMEOUTS = {
-  /** Lifetime of a node's entry in the cluster directory (Redis), unless the node renews it. Timed by Redis. */
-  nodeLifeMs: 3000,
-  /** Interval between two renewals of a node's directory entry. */
+  /** The default of `--node-timeout`: the longest pause of a node that does not count as its death. */
+  nodeLifeMs: 10_000,
+  /** Interval between two renewals of a node's lease in the cluster directory (Redis). */
   renewalMs: 1000,
-  /**
-   * How long a node may be missing from the cluster directory before others give up its objects and release its refs.
-   * With the default `nodeLifeMs` and `renewalMs`, a server has at least 3 s to restart, and a dead node is given up
-   * within 5 s.
-   */
+  /** How long a node may be missing from the cluster directory before others give up its objects and release its refs. */
   nodeGoneMs: 1000,
+  /** How long objects stay pinned for other nodes without a server, in addition to the restart grace period. */
+  peerPinMs: 30_000,
+  /** How long other nodes keep asking for an object while a stopped process holds the lock of its store. */
+  lockedStoreMs: 30_000,
+  /** A connection between nodes is closed after this long without a request. */
+  idleLinkMs: 5000,
   /** Timeout for logging in to another node. */
   loginMs: 5000,
   /** Timeout for one object request to another node. */
   fetchAnswerMs: 2500,
-  /** How long a fetch retries an unresponsive node that the directory still lists. */
+  /** How long a listed node may leave requests unanswered. A fetch adds the node's timeout, as it may only be paused. */
   fetchSilenceMs: 5000,
+  /** Limit of that sum, for specs whose nodes have a long timeout. */
+  maxFetchSilenceMs: Number.MAX_SAFE_INTEGER,
   /** How long a fetched object waits for space in the store. */
   fetchSpaceMs: 10_000,
   /**

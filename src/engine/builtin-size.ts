@@ -40,9 +40,17 @@ export const areSizesKnown: boolean = [new Map(), new Date(0), { a: 1, b: 2 }].m
 export const MAX_SIZE = 150;
 
 /** The built-ins that an object may be, indexed by base size. The last entry also covers all larger sizes. */
-export const candidatesBySize: readonly (readonly BuiltinName[])[] = Array.from({ length: MAX_SIZE + 1 }, (_, size) =>
-  SIZES.filter(({ from, to }) => !areSizesKnown || (size >= from && size <= to)).map(({ name }) => name),
-);
+export const candidatesBySize: readonly (readonly BuiltinName[])[] = listCandidates();
+
+// Plain loops, because this runs in the interpreter when the codec is imported.
+function listCandidates(): BuiltinName[][] {
+  const lists = Array.from({ length: MAX_SIZE + 1 }, (): BuiltinName[] => []);
+  for (const { name, from, to } of SIZES) {
+    const last = areSizesKnown ? Math.min(to, MAX_SIZE) : MAX_SIZE;
+    for (let size = areSizesKnown ? from : 0; size <= last; size++) lists[size]!.push(name);
+  }
+  return lists;
+}
 
 /** Indexed by base size: 1 if no built-in has that size, so that an object of that size must be plain. */
 const isPlainSize = Uint8Array.from(candidatesBySize, names => (names.length === 0 ? 1 : 0));
@@ -59,7 +67,8 @@ export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
 
 /** Whether `keys` (at least one) may include indexes, which are listed first and don't count towards the size. */
 export function hasIndexes(keys: readonly string[]): boolean {
-  return keys[0]!.charCodeAt(0) < 0x3a;
+  const unit = keys[0]!.charCodeAt(0);
+  return unit >= 0x30 && unit <= 0x39;
 }
 
 /** Whether an object is certainly not a built-in, whatever its prototype. True for most objects. */
@@ -85,15 +94,16 @@ export function isEmptyObject(object: object): boolean {
   }
 }
 
+const SIGNATURE_BITS = 10;
 /** Signatures of objects that turned out to be plain although a built-in could have their size. */
-const plainSignatures = new Int32Array(1024);
+const plainSignatures = new Int32Array(1 << SIGNATURE_BITS);
 
 function signatureOf(bytes: number, names: number, last: string | symbol): number {
   return (bytes << 20) | (names << 10) | (typeof last === "string" ? last.length & 0x3ff : 0);
 }
 
-function slotOf(bytes: number, names: number): number {
-  return (bytes + names * 31) & (plainSignatures.length - 1);
+function slotOf(signature: number): number {
+  return Math.imul(signature, 0x9e3779b1) >>> (32 - SIGNATURE_BITS);
 }
 
 /**
@@ -101,7 +111,8 @@ function slotOf(bytes: number, names: number): number {
  * fixed-size built-in never matches, and a growing one only by rare coincidence.
  */
 export function hasPlainSignature(bytes: number, names: number, last: string | symbol): boolean {
-  return bytes <= 0xfff && names <= 0x3ff && plainSignatures[slotOf(bytes, names)] === signatureOf(bytes, names, last);
+  const signature = signatureOf(bytes, names, last);
+  return bytes <= 0xfff && names <= 0x3ff && plainSignatures[slotOf(signature)] === signature;
 }
 
 /**
@@ -118,7 +129,9 @@ export function hasNoNativeState(
   const last = keys[keys.length - 1]!;
   if (names > 0 && hasPlainSignature(bytes, names, last)) return true;
   if (nativeClassOf(object) !== null) return false;
-  if (names > 0 && bytes <= 0xfff && names <= 0x3ff)
-    plainSignatures[slotOf(bytes, names)] = signatureOf(bytes, names, last);
+  if (names > 0 && bytes <= 0xfff && names <= 0x3ff) {
+    const signature = signatureOf(bytes, names, last);
+    plainSignatures[slotOf(signature)] = signature;
+  }
   return true;
 }
