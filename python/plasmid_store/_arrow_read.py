@@ -1,4 +1,4 @@
-"""Builds a pyarrow.Table over the stored bytes of a table: see docs/format.md."""
+"""Builds a pyarrow.Table over the stored bytes of a table: see docs/internals/format.md."""
 
 from __future__ import annotations
 

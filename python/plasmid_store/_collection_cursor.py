@@ -1,4 +1,4 @@
-"""Bounds-checked access to the bytes of a collection. See "Collections" in docs/format.md."""
+"""Bounds-checked access to the bytes of a collection. See docs/internals/format.md."""
 
 from __future__ import annotations
 

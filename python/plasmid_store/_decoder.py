@@ -1,4 +1,4 @@
-"""Decodes a message. See docs/format.md."""
+"""Decodes a message. See docs/internals/format.md."""
 
 from __future__ import annotations
 
@@ -13,12 +13,10 @@ from . import _arrow, _instant
 from ._arrow_read import table_of_batches, table_of_stream
 from ._collections import CLASSES, open_collection
 from ._fault import DECODE_FAILURES, Fault, decode_error
+from ._input import DTYPES
+from ._lists import ListReader
+from ._tables import Tables
 from .types import MAX_SAFE_INTEGER, BigInt, Map, undefined
-
-_DTYPES = tuple(
-    np.dtype(code) for code in "i1 u1 u1 <i2 <u2 <i4 <u4 <f2 <f4 <f8 <i8 <u8 u1 u1".split()
-)
-"""numpy element types, indexed by the format's code for a typed array class."""
 
 _DATA_VIEW = 12
 _TENSOR_DTYPES = frozenset(
@@ -60,18 +58,15 @@ class _Name(tuple):  # type: ignore[type-arg]
     """The name of a class, and its module."""
 
 
-class Decoder:
+class Decoder(ListReader):
     """Decodes one message, given the buffers and refs that were stored with it."""
 
     def __init__(
         self, data: bytes, buffers: Sequence[np.ndarray] = (), refs: Sequence[object] = ()
     ) -> None:
-        self._data = data
-        self._at = 0
+        super().__init__(data)
         self._buffers = buffers
         self._refs = refs
-        self._objects: list[Any] = []
-        self._is_graph = False
 
     def decode(self) -> Any:
         """Returns the value. Raises DecodeError with the path of an unsupported value."""
@@ -82,40 +77,26 @@ class Decoder:
 
     def _message(self) -> Any:
         data = self._data
-        if len(data) > 5 and data[0] in (0xC7, 0xC8, 0xC9):
+        if len(data) > 3 and data[0] in (0xC7, 0xC8, 0xC9):
             size, code = self._header(self._uint(1))
-            self._is_graph = code == 127
-            if not self._is_graph:
+            if code == 127:
+                self._open(size)
+            else:
                 self._at = 0
-            elif size != len(data) - self._at or self._uint(1) != 1:
-                self._fail("a newer version wrote this graph")
         value = self._value()
         if self._at != len(data):
             self._fail("bytes follow the value")
         return value
 
-    def _fail(self, what: str) -> NoReturn:
-        raise Fault(what)
-
-    def _take(self, size: int) -> bytes:
-        end = self._at + size
-        if end > len(self._data):
-            self._fail("corrupt message: it is truncated")
-        part = self._data[self._at : end]
-        self._at = end
-        return part
-
-    def _uint(self, size: int) -> int:
-        if size == 1 and self._at < len(self._data):
-            self._at += 1
-            return self._data[self._at - 1]
-        return int.from_bytes(self._take(size), "big")
-
-    def _register(self, value: Any) -> Any:
-        """Registers an object as the target of later back references."""
-        if self._is_graph:
-            self._objects.append(value)
-        return value
+    def _open(self, size: int) -> None:
+        """Reads the version and flags in a message's header."""
+        is_whole = size == len(self._data) - self._at
+        version = self._uint(1)
+        flags = self._uint(1) if version == 2 else 1
+        if not is_whole or version not in (1, 2) or flags > 1:
+            self._fail("a newer version wrote this graph")
+        self._is_graph = flags == 1
+        self._tables = Tables() if version == 2 else None
 
     # ---- plain data ---------------------------------------------------------------------------
 
@@ -131,8 +112,13 @@ class Decoder:
         if lead < 0xC0:
             begin = self._at
             self._at = begin + (lead & 31)  # if this passes the end, `_message` fails later
-            return self._data[begin : self._at].decode()
+            text = self._data[begin : self._at].decode()
+            if self._tables is not None:
+                self._tables.strings.append(text)
+            return text
         if lead >= 0xE0:
+            if self._tables is not None and lead - 0xE0 < len(self._tables.slots):
+                return self._shaped(self._tables.slots[lead - 0xE0])
             return lead - 256
         if lead == 0xCB:
             return struct.unpack(">d", self._take(8))[0]
@@ -149,12 +135,14 @@ class Decoder:
             value = int.from_bytes(self._take(1 << (lead & 3)), "big", signed=lead >= 0xD0)
             return value if abs(value) <= MAX_SAFE_INTEGER else BigInt(value)
         if 0xD9 <= lead <= 0xDB:
-            return self._take(self._uint(1 << lead - 0xD9)).decode()
+            return self._numbered(self._take(self._uint(1 << lead - 0xD9)).decode())
         if 0xDC <= lead <= 0xDF:
             count = self._uint(4 if lead & 1 else 2)
             return self._array(count) if lead < 0xDE else self._map(count)
         if lead == 0xC1:
-            self._fail("corrupt message: MessagePack has no byte c1")
+            if self._tables is None:
+                self._fail("corrupt message: MessagePack has no byte c1")
+            return self._shaped(self._tables.shape(self._value()))
         return self._extension(lead)
 
     def _array(self, count: int) -> list[Any]:
@@ -167,14 +155,28 @@ class Decoder:
             raise
         return array
 
-    def _map(self, count: int) -> dict[Any, Any]:
+    def _map(self, count: int, numbers_keys: bool = False) -> dict[Any, Any]:
         value: dict[Any, Any] = self._register({})
+        read_key = self._value if numbers_keys else self._key
         key: Any = ""
         try:
             for _ in range(count):
-                key = self._value()
+                key = read_key()
                 if type(key) is not str:
                     return self._foreign_map(value, key, count)
+                value[key] = self._value()
+        except Fault as fault:
+            fault.add_key(key)
+            raise
+        if self._tables is not None:
+            self._tables.define(list(value))
+        return value
+
+    def _shaped(self, keys: tuple[str, ...]) -> dict[str, Any]:
+        value: dict[str, Any] = self._register({})
+        key = ""
+        try:
+            for key in keys:
                 value[key] = self._value()
         except Fault as fault:
             fault.add_key(key)
@@ -183,34 +185,13 @@ class Decoder:
 
     def _foreign_map(self, partial: dict[Any, Any], key: Any, count: int) -> dict[Any, Any]:
         """Reads the rest of a map with non-string keys, which only third-party encoders write."""
-        if self._is_graph:
+        if self._is_graph or self._tables is not None:
             self._fail("corrupt message: a key is not a string")
         entries = [*partial.items(), (key, self._value())]
         entries += [(self._value(), self._value()) for _ in range(count - len(entries))]
         return self._filled(Map(), entries)
 
-    def _string(self) -> str:
-        value = self._value()
-        return value if isinstance(value, str) else self._fail("corrupt message: expected a string")
-
-    def _container_length(self, fix: int, lead16: int) -> int:
-        """Reads an array or map header and returns its item count.
-
-        `fix` is 0x90 for an array and 0x80 for a map. The container gets no back-reference index.
-        """
-        lead = self._uint(1)
-        if fix <= lead < fix + 16:
-            return lead - fix
-        if lead not in (lead16, lead16 + 1):
-            self._fail("corrupt message: unexpected container type")
-        return self._uint(4 if lead & 1 else 2)
-
     # ---- extensions ---------------------------------------------------------------------------
-
-    def _header(self, lead: int) -> tuple[int, int]:
-        """Reads an extension's size and type."""
-        size = 1 << lead - 0xD4 if lead >= 0xD4 else self._uint(1 << lead - 0xC7)
-        return size, self._uint(1)
 
     def _extension(self, lead: int) -> Any:
         size, code = self._header(lead)
@@ -239,18 +220,18 @@ class Decoder:
         return BigInt(int.from_bytes(self._take(size), "big", signed=True))
 
     def _utf16_string(self, size: int) -> str:
-        return self._take(size).decode("utf-16-le", "surrogatepass")
+        return self._numbered(self._take(size).decode("utf-16-le", "surrogatepass"))
+
+    def _repeated_string(self, size: int) -> str:
+        if self._tables is None:
+            self._fail("corrupt message: a repeated string in format 1")
+        return self._tables.string(self._uint(size))
 
     def _back_reference(self, size: int) -> Any:
         known = self._object_at(self._uint(size))
         if isinstance(known, _Name):
             self._refuse(40)
         return known.value if isinstance(known, _Buffer) else known
-
-    def _object_at(self, number: int) -> Any:
-        if number >= len(self._objects) or self._objects[number] is None:
-            self._fail(f"corrupt message: back reference to unknown object {number}")
-        return self._objects[number]
 
     def _reference(self, size: int) -> Any:
         return self._refs[self._uint(size)]
@@ -327,7 +308,7 @@ class Decoder:
         return value
 
     def _null_object(self, _: int) -> dict[Any, Any]:
-        return self._map(self._container_length(0x80, 0xDE))
+        return self._map(self._container_length(0x80, 0xDE), numbers_keys=True)
 
     def _sparse(self, _: int) -> NoReturn:
         self._fail("a sparse array has no counterpart in Python: put a Map")
@@ -348,16 +329,16 @@ class Decoder:
 
     def _temporal(self, _: int) -> Any:
         self._container_length(0x90, 0xDC)
-        if self._string() != "Instant":
+        if self._value() != "Instant":
             self._fail("a Temporal value has no counterpart in Python: put an Instant or a string")
-        return self._register(_instant.value_of(_instant.parse(self._string())))
+        return self._register(_instant.value_of(_instant.parse(self._numbered(self._string()))))
 
     # ---- arrays and buffers -------------------------------------------------------------------
 
     def _own_view(self, kind: int, data: bytes) -> Any:
         """Returns a view of all of `data`, and registers it and its buffer for back references."""
         buffer = _Buffer(np.frombuffer(data, np.uint8))
-        value = self._register(_view(buffer, kind, 0, len(data) // _DTYPES[kind].itemsize))
+        value = self._register(_view(buffer, kind, 0, len(data) // DTYPES[kind].itemsize))
         self._register(buffer)
         return value
 
@@ -425,82 +406,6 @@ class Decoder:
         value = self._register(set())
         return self._filled_set(value, self._packed())
 
-    def _packed(self) -> list[Any]:
-        lead = self._data[self._at]
-        if not (0xC7 <= lead <= 0xC9 or 0xD4 <= lead <= 0xD8):
-            return [self._value() for _ in range(self._container_length(0x90, 0xDC))]
-        self._at += 1
-        size, code = self._header(lead)
-        if code == 6:
-            return self._packed_strings()
-        if code == 8:
-            return self._packed_records()
-        if code == 12:
-            return self._packed_arrays()
-        kind = self._uint(1)
-        items = np.frombuffer(self._take(size - 1), _DTYPES[kind])
-        if code == 5:
-            return _numbers(items)
-        if code == 7:
-            scale = 10**9 if kind == 6 else 10**6
-            dates = [None if at != at else int(at) * scale for at in items.tolist()]
-            return [self._register(_instant.value_of(date)) for date in dates]
-        if code == 9:
-            none = np.iinfo(items.dtype).max
-            return [None if n == none else self._object_at(n) for n in items.tolist()]
-        self._fail(f"a newer version wrote this list (extension type {code})")
-
-    def _lengths(self) -> list[int | None]:
-        kind, count = self._uint(1), self._value()
-        dtype = _DTYPES[kind]
-        lengths = np.frombuffer(self._take(count * dtype.itemsize), dtype)
-        none = np.iinfo(dtype).max
-        return [None if length == none else length for length in lengths.tolist()]
-
-    def _packed_strings(self) -> list[str | None]:
-        lengths, text = self._lengths(), self._string()
-        texts: list[str | None] = []
-        at = 0
-        # Lengths are in UTF-16 code units. Without surrogate pairs, the string can be sliced
-        # directly.
-        if not text or max(text) <= "\uffff":
-            for length in lengths:
-                texts.append(None if length is None else text[at : at + length])
-                at += length or 0
-            return texts
-        units = text.encode("utf-16-le", "surrogatepass")
-        for length in lengths:
-            part = units[at : at + 2 * (length or 0)]
-            texts.append(None if length is None else part.decode("utf-16-le", "surrogatepass"))
-            at += len(part)
-        return texts
-
-    def _packed_records(self) -> list[dict[str, Any]]:
-        keys = [self._string() for _ in range(self._container_length(0x90, 0xDC))]
-        count = self._value()
-        if count * len(keys) > len(self._data) - self._at:
-            self._fail("corrupt message: the record count exceeds the data")
-        records = [self._register(dict.fromkeys(keys)) for _ in range(count)]
-        for key in keys:
-            column = self._packed()
-            if len(column) != count:
-                self._fail("corrupt message: a column's length differs from the record count")
-            for record, value in zip(records, column):
-                record[key] = value
-        return records
-
-    def _packed_arrays(self) -> list[list[Any] | None]:
-        lengths = self._lengths()
-        arrays = [None if length is None else self._register([]) for length in lengths]
-        elements, at = self._packed(), 0
-        for array, length in zip(arrays, lengths):
-            if array is not None and length is not None:
-                array.extend(elements[at : at + length])
-                at += length
-        if at != len(elements):
-            self._fail("corrupt message: packed array lengths do not match their elements")
-        return arrays
-
 
 def _read_embedded(data: bytes, buffers: Sequence[np.ndarray], refs: Sequence[object]) -> Any:
     """Decodes a message inside a collection, which completes the path of any Fault."""
@@ -526,21 +431,9 @@ def _hashable(value: Any) -> Any:
     return value
 
 
-def _numbers(items: np.ndarray) -> list[Any]:
-    """Converts packed numbers to a list. Whole floats become ints, as in an unpacked list."""
-    values: list[Any] = items.tolist()
-    if items.dtype.kind != "f":
-        return values
-    whole = (items == np.rint(items)) & (np.abs(items) <= MAX_SAFE_INTEGER)
-    whole &= (items != 0) | ~np.signbit(items)
-    if not whole.any():
-        return values
-    return [int(value) if is_whole else value for value, is_whole in zip(values, whole.tolist())]
-
-
 def _view(buffer: _Buffer, kind: int, offset: int, length: int | None) -> Any:
     """Returns an array over part of a buffer, or a memoryview for a DataView."""
-    dtype = _DTYPES[kind]
+    dtype = DTYPES[kind]
     end = buffer.data.size if length is None else offset + length * dtype.itemsize
     if length is None:
         end -= (end - offset) % dtype.itemsize
@@ -574,6 +467,7 @@ _READERS: dict[int, Any] = {
     3: Decoder._back_reference,
     4: Decoder._reference,
     11: Decoder._extras,
+    13: Decoder._repeated_string,
     16: Decoder._invalid_date,
     **{code: _buffer_value(read) for code, read in _BUFFERS.items()},
     19: lambda decoder, _: decoder._buffer_view(tracks_length=False),

@@ -1,4 +1,4 @@
-"""Encodes a value as a message. See docs/format.md."""
+"""Encodes a value as a message. See docs/internals/format.md."""
 
 from __future__ import annotations
 

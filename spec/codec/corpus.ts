@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { capture, encode, encodeAsync } from "../../src/codec/index.ts";
+import { Point } from "./sample-classes.ts";
 import { samples } from "./samples.ts";
 
 /** Functions, of which the decoder must not evaluate anything. */
@@ -22,9 +23,9 @@ export const BUFFERS = [new ArrayBuffer(64), new Uint8Array(600).subarray(8, 520
 export const REFERENCES = [{ ref: 0 }];
 export const SHARED = [new SharedArrayBuffer(8)];
 
-/** Returns the bytes in docs/format.md; each line is a message. */
+/** Returns the bytes in docs/internals/format.md; each line is a message. */
 function documented(): Uint8Array[] {
-  const text = readFileSync(new URL("../../docs/format.md", import.meta.url), "utf8");
+  const text = readFileSync(new URL("../../docs/internals/format.md", import.meta.url), "utf8");
   const lines = text.matchAll(/(?:^| {2,})((?:[0-9a-f]{2} )*[0-9a-f]{2})(?: {2}=> .*)?$/gm);
   return [...lines].map(line => Uint8Array.fromHex(line[1]!.replaceAll(" ", "")));
 }
@@ -41,8 +42,25 @@ function linked(): Uint8Array[] {
   ];
 }
 
+/** Messages with shapes and repeated strings: a tree, a graph, and one that needs the explicit stack. */
+function repetitive(): Uint8Array[] {
+  const text = "text";
+  const row = () => [
+    { a: text, b: -32 },
+    new Point(text, { a: 1, b: new Map([[text, /text/]]) }),
+    Object.freeze(Object.assign(Object.create(null), { a: 1 })),
+  ];
+  // The encoder ignores repeats within the first kilobyte of a message.
+  const start = "s".repeat(1024);
+  const rows = [start, start, row(), row()];
+  let deep: unknown = rows;
+  for (let i = 0; i < 127; i++) deep = [deep];
+  return [rows, [rows, rows], deep].map(value => encode(value));
+}
+
 /**
- * Returns messages with all extension types: each sample, each line of docs/format.md, and all samples twice in one graph. Some of them are
+ * Returns messages with all extension types: each sample, each line of docs/internals/format.md, and all samples twice
+ * in one graph. Some of them are
  * code, which the default decoder refuses.
  */
 export async function corpus(): Promise<Uint8Array[]> {
@@ -52,6 +70,7 @@ export async function corpus(): Promise<Uint8Array[]> {
     ...samples.map(({ make }) => encode(make(), { errorStacks: false })),
     ...documented(),
     ...linked(),
+    ...repetitive(),
     ...code(),
     await encodeAsync(blobs),
     encode([twice, twice]),
@@ -75,5 +94,5 @@ export const INTERESTING = [
   0x00, 0x01, 0x02, 0x03, 0x04, 0x05, 0x06, 0x07, 0x08, 0x09, 0x10, 0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x17, 0x18,
   0x19, 0x1a, 0x1b, 0x28, 0x50, 0x51, 0x7f, 0x80, 0x81, 0x8f, 0x90, 0x91, 0x9f, 0xa0, 0xa1, 0xbf, 0xc0, 0xc1, 0xc4,
   0xc5, 0xc6, 0xc7, 0xc8, 0xc9, 0xca, 0xcb, 0xcf, 0xd3, 0xd4, 0xd5, 0xd6, 0xd7, 0xd8, 0xd9, 0xda, 0xdb, 0xdc, 0xdd,
-  0xde, 0xdf, 0xe0, 0xff,
+  0xde, 0xdf, 0xe0, 0xe1, 0xff, 0x0d,
 ];

@@ -11,8 +11,10 @@ import {
 } from "../../src/codec/index.ts";
 import { treeLines } from "../../src/codec/inspect/print-tree.ts";
 import { type Part, readTree } from "../../src/codec/inspect/tree.ts";
+import { formatOf } from "../../src/codec/wire/header.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { overflowingValues, repetitiveSamples } from "./repetitive-samples.ts";
 
 const whole = { depth: Number.POSITIVE_INFINITY, items: Number.POSITIVE_INFINITY };
 
@@ -70,7 +72,7 @@ describe("explain", () => {
   test("prints fewer than 40 lines for an array of 100,000 elements", () => {
     const text = String(explain(Array.from({ length: 100_000 }, (_, i) => (i % 2 ? [i] : `${i}`))));
     expect(text.split("\n").length).toBeLessThan(40);
-    expect(text).toContain("… 99,990 more");
+    expect(text).toContain("… 49,990 more");
   });
 });
 
@@ -119,13 +121,55 @@ describe("the tree of a message", () => {
   }
 
   test("names each packed property with its type and number of elements", () => {
-    const lines = [...treeLines(readTree(encode(records), { depth: 3, items: 9 }))];
-    expect(lines[0]).toBe(`$ array: ${encode(records).length} bytes`.replace(/(\d)(\d{3}) /, "$1,$2 "));
+    const message = encode(records, { format: 1 });
+    const lines = [...treeLines(readTree(message, { depth: 3, items: 9 }))];
+    expect(lines[0]).toBe(`$ array: ${message.length} bytes`.replace(/(\d)(\d{3}) /, "$1,$2 "));
     expect(lines.filter(line => line.includes("packed")).map(line => line.trim().split(":")[0])).toEqual([
       "[].name strings, packed, 100 elements",
       "[].when Dates, packed, 100 elements Uint32Array",
       "[].x numbers, packed, 100 elements Float64Array",
     ]);
+  });
+
+  test("has the same paths and previews in both formats, however shapes and strings are referred to", () => {
+    const leaves = (part: Part, path: string): string[] =>
+      part.parts.length === 0
+        ? [`${path} ${part.preview}`]
+        : part.parts.flatMap(child => leaves(child, path + child.step));
+    const isPacked = (bytes: Uint8Array) =>
+      /by column|dictionary|packed|split/.test([...treeLines(readTree(bytes, whole))].join());
+    // An instance's class is written only with its keys.
+    const listed = (bytes: Uint8Array) =>
+      leaves(readTree(bytes, whole).root, "$").filter(line => !line.includes(".constructor"));
+    let compared = 0;
+    for (const { name, make } of repetitiveSamples) {
+      const message = encode(make());
+      expect([name, formatOf(message), sumFits(readTree(message, whole).root)]).toEqual([name, 2, true]);
+      if (isPacked(message)) continue;
+      expect(listed(message)).toEqual(listed(encode(make(), { format: 1 })));
+      compared++;
+    }
+    expect(compared).toBeGreaterThan(6);
+  });
+
+  test("follows the numbers of shapes and strings when they start again", () => {
+    const [shapes, strings] = overflowingValues() as unknown[][];
+    const tail = [{ "a key of the last object": "the last string" }, { "a key of the last object": "the last string" }];
+    const { root } = readTree(encode([shapes, strings, ...tail, ...structuredClone(tail)]), { depth: 2, items: 9 });
+    for (const { parts } of root.parts.slice(2))
+      expect(parts).toMatchObject([{ step: '["a key of the last object"]', preview: '"the last string"' }]);
+  });
+
+  test("causes only DecodeErrors for invalid bytes of format 2", () => {
+    const messages = repetitiveSamples.map(({ make }) => encode(make()));
+    const property = fc.property(fc.constantFrom(...messages), fc.nat(), fc.nat(255), (bytes, at, byte) => {
+      try {
+        readTree(bytes.with(at % bytes.length, byte), whole);
+      } catch (error) {
+        expect(error).toBeInstanceOf(DecodeError);
+      }
+    });
+    fc.assert(property, { numRuns: scaled(300, 5000) });
   });
 
   test("can be printed for a value of 100,000 levels", () => {

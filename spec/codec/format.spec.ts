@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { decode, encode, register, unregister } from "../../src/codec/index.ts";
+import { formatOf, type MessageFormat } from "../../src/codec/wire/header.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { expectSame } from "./same.ts";
 import { holed } from "./values.ts";
 
-const DOCUMENT = readFileSync(new URL("../../docs/format.md", import.meta.url), "utf8");
+const DOCUMENT = readFileSync(new URL("../../docs/internals/format.md", import.meta.url), "utf8");
 const EXAMPLE = /^(\S.*?) {2,}((?:[0-9a-f]{2} ?)+)$/gm;
 const READ_ONLY = /^((?:[0-9a-f]{2} )+) *=> +(.+)$/gm;
 
@@ -37,7 +38,7 @@ const scope = {
 beforeAll(() => void register("Point", Point));
 afterAll(() => unregister("Point"));
 
-describe("docs/format.md", () => {
+describe("docs/internals/format.md", () => {
   const examples = [...DOCUMENT.matchAll(EXAMPLE)];
 
   test("has examples", () => expect(examples.length).toBeGreaterThan(18));
@@ -46,7 +47,8 @@ describe("docs/format.md", () => {
     test(`${expression} is encoded as ${hex}`, () => {
       const value = evaluate(expression!);
       const bytes = Uint8Array.fromHex(hex!.replaceAll(" ", ""));
-      expect(encode(value, { code: true, errorStacks: false }).toHex()).toBe(bytes.toHex());
+      const format = formatOf(bytes) as MessageFormat;
+      expect(encode(value, { code: true, errorStacks: false, format }).toHex()).toBe(bytes.toHex());
       if (typeof value === "function") expect(String(decode(bytes, { code: true }))).toBe(String(value));
       else expectSame(decode(bytes), value);
     });

@@ -184,3 +184,24 @@ describe("nesting depth", () => {
     ]);
   });
 });
+
+test("sharing survives in graphs of hundreds of similar objects, with few or many repeats", () => {
+  const node = fc.record({ kind: fc.nat(3), parent: fc.nat(), size: fc.constantFrom(0, 0, 0, 0, 0, 0, 0, 0, 2, 70) });
+  const links = fc.array(fc.tuple(fc.nat(), fc.nat()), { maxLength: 120, size: "max" });
+  fc.assert(
+    fc.property(fc.array(node, { minLength: 1, maxLength: 100, size: "max" }), links, (nodes, links) => {
+      const holders: unknown[][] = [[]];
+      const all: object[] = [];
+      for (const { kind, parent, size } of nodes) {
+        const make = () => [{ a: 1, b: 2 }, [1, 2], new Date(0), {}][kind]!;
+        const [children, members] = [[], Array.from({ length: size }, make)];
+        holders[parent % holders.length]!.push({ children, members });
+        holders.push(children);
+        all.push(children, members, ...members);
+      }
+      for (const [from, to] of links) holders[from % holders.length]!.push(all[to % all.length]);
+      expectSame(ROUND(holders[0]), holders[0]);
+    }),
+    { numRuns: scaled(40, 1000) },
+  );
+}, 120_000);

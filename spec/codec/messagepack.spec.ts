@@ -61,9 +61,10 @@ describe("plain data is encoded as plain MessagePack", () => {
     const pages: unknown[] = [];
     for (let i = 0; i < rows.length; i += 50) pages.push({ rows: rows.slice(i, i + 50), more: [] });
     const document = [pages.slice(0, 50), pages.slice(50, 100), pages.slice(100, 150), pages.slice(150)];
-    const bytes = encode(document);
+    const bytes = encode(document, { format: 1 });
     expect(bytes).toEqual(msgpack.encode(document));
     expectSame(decode(bytes), document);
+    expectSame(decode(encode(document)), document);
     expectSame(decode(msgpack.encode(rows)), rows);
   });
 });

@@ -39,7 +39,7 @@ describe("the public MessagePack test suite", () => {
   test("has more than 80 values", () => expect(groups.flatMap(([, exams]) => exams).length).toBeGreaterThan(80));
 
   for (const [name, exams] of groups) {
-    // Extension types below 128 belong to the application: those of this codec are in docs/format.md.
+    // Extension types below 128 belong to the application: those of this codec are in docs/internals/format.md.
     if (name.includes("ext")) continue;
     for (const exam of exams) {
       const value = examined(exam);

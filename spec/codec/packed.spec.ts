@@ -19,11 +19,12 @@ function list<T>(count: number, make: (i: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i));
 }
 
-function roundTrip(value: unknown, packed = true): Uint8Array {
-  const bytes = encode(value);
+/** Checks a round trip in both formats, and whether format 1 packs the value. */
+function roundTrip(value: unknown, packed = true): void {
+  const bytes = encode(value, { format: 1 });
   expect(PACKED.includes(codeOf(bytes))).toBe(packed);
   expectSame(decode(bytes), value);
-  return bytes;
+  expectSame(decode(encode(value)), value);
 }
 
 const number = fc.oneof(fc.double(), fc.integer(), fc.constantFrom(-0, Number.NaN, 2 ** 53, -(2 ** 31), 2 ** 31));
@@ -193,8 +194,18 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
 
   test("arrays below 64 elements, and records with one key or different key orders, are not packed", () => {
     expect(encode(list(MIN - 1, i => i + 0.5))[0]).toBe(0xdc);
-    expect(encode(list(MIN, i => (i === 60 ? { b: 1, a: 1 } : { a: 1, b: 1 })))[0]).toBe(0xdc);
-    expect(encode(list(MIN, () => ({ a: 1 })))[0]).toBe(0xdc);
+    expect(
+      encode(
+        list(MIN, i => (i === 60 ? { b: 1, a: 1 } : { a: 1, b: 1 })),
+        { format: 1 },
+      )[0],
+    ).toBe(0xdc);
+    expect(
+      encode(
+        list(MIN, () => ({ a: 1 })),
+        { format: 1 },
+      )[0],
+    ).toBe(0xdc);
   });
 });
 
@@ -366,7 +377,10 @@ describe("the decoder of packed data", () => {
   }
 
   test("refuses non-ASCII strings if the sum of their lengths is wrong, or their bytes are not UTF-8", () => {
-    const bytes = encode(list(3000, i => `né😀${i % 10}`));
+    const bytes = encode(
+      list(3000, i => `né😀${i % 10}`),
+      { format: 1 },
+    );
     const lengths = bytes.indexOf(5, 20);
     expect(() => decode(bytes.with(lengths + 2000, 4))).toThrow(/their declared lengths/);
     expect(() => decode(bytes.with(lengths + 2000, 6))).toThrow(/their declared lengths/);

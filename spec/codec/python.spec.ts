@@ -7,6 +7,7 @@ import { fixedSeed, seeded } from "../support/random.ts";
 import { graph } from "./arbitraries.ts";
 import { corpus, generator, INTERESTING } from "./corpus.ts";
 import { type Description, describeValue } from "./describe.ts";
+import { overflowingValues } from "./repetitive-samples.ts";
 import { freshVectors, keptVectors, type Vector } from "./vectors.ts";
 
 const python = findPython();
@@ -22,7 +23,7 @@ function ask(questions: readonly (Pick<Vector, "bytes" | "buffers"> | string)[])
   return lines.map(line => JSON.parse(line) as Description);
 }
 
-describe.skipIf(python === undefined)("a Python decoder written from docs/format.md", () => {
+describe.skipIf(python === undefined)("a Python decoder written from docs/internals/format.md", () => {
   test("reads all stored and current vectors, and refuses those with code", () => {
     const vectors = [...keptVectors(), ...freshVectors()];
     const answers = ask(vectors);
@@ -31,6 +32,11 @@ describe.skipIf(python === undefined)("a Python decoder written from docs/format
       else expect([name, answers[i]]).toEqual([name, value]);
     }
   });
+
+  test("reads messages with more shapes and strings than the tables hold", () => {
+    const values = overflowingValues();
+    expect(ask(values.map(value => encode(value).toHex()))).toEqual(values.map(value => describeValue(value)));
+  }, 30_000);
 
   const graphs = scaled(100, 500);
   test(`reads ${graphs} random graphs as the codec does`, () => {

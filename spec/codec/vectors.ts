@@ -1,8 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { forgetClasses } from "../../src/codec/functions/class-ids.ts";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
+import { formatOf } from "../../src/codec/wire/header.ts";
 import { codeSamples } from "./code-samples.ts";
 import { type Description, describeValue } from "./describe.ts";
+import { repetitiveSamples } from "./repetitive-samples.ts";
 import { samples } from "./samples.ts";
 
 /** A message as it was once written, and what it means for ever. */
@@ -22,12 +24,15 @@ const withBlobs = await encodeAsync([
   new File([new Uint8Array([1, 2])], "two.bin", { type: "a/b", lastModified: 5 }),
 ]);
 
-const FOLDER = new URL("./vectors/v1/", import.meta.url);
+/** The directory of the vectors of one message format. */
+const directoryOf = (format: number) => new URL(`./vectors/v${format}/`, import.meta.url);
 
-/** All that were kept. */
-export function keptVectors(): Vector[] {
-  const files = readdirSync(FOLDER).filter(file => file.endsWith(".json"));
-  return files.sort().map(file => JSON.parse(readFileSync(new URL(file, FOLDER), "utf8")) as Vector);
+/** All that were kept, or those of one format. */
+export function keptVectors(format?: number): Vector[] {
+  if (format === undefined) return [...keptVectors(1), ...keptVectors(2)];
+  const directory = directoryOf(format);
+  const files = readdirSync(directory).filter(file => file.endsWith(".json"));
+  return files.sort().map(file => JSON.parse(readFileSync(new URL(file, directory), "utf8")) as Vector);
 }
 
 /** Vectors of today: each sample, and all of them twice; stacks of errors, which tell where they were made, left out. */
@@ -37,7 +42,7 @@ export function freshVectors(): Vector[] {
   const out = new Float64Array([1, 2, 3]);
   const outOfBand = encode([out, out.subarray(1)], { buffers, bufferThreshold: 8 });
   return [
-    ...samples.map(({ name, make }) => vector(name, encode(make(), { errorStacks: false }))),
+    ...[...samples, ...repetitiveSamples].map(({ name, make }) => vector(name, encode(make(), { errorStacks: false }))),
     vector("Blobs", withBlobs),
     ...codeSamples.map(({ name, make }) => vector(name, encode(make(), { code: true }), { code: true })),
     vector("all samples twice", encode([all, all], { errorStacks: false })),
@@ -58,14 +63,14 @@ export function meaning({ bytes, buffers, code }: Pick<Vector, "bytes" | "buffer
 }
 
 /** Keeps the vectors of today that are not kept yet, by the bytes; never changes one. How many were added. */
-export function keepVectors(): number {
-  mkdirSync(FOLDER, { recursive: true });
-  const kept = keptVectors();
+export function keepVectors(format: number): number {
+  mkdirSync(directoryOf(format), { recursive: true });
+  const kept = keptVectors(format);
   const known = new Set(kept.map(({ bytes }) => bytes));
   const names = new Set(kept.map(({ name }) => name));
   let added = 0;
   for (const one of freshVectors()) {
-    if (known.has(one.bytes)) continue;
+    if (known.has(one.bytes) || formatOf(Uint8Array.fromHex(one.bytes)) !== format) continue;
     let name = one.name;
     for (let n = 2; names.has(name); n++) name = `${one.name} (${n})`;
     names.add(name);
@@ -73,7 +78,7 @@ export function keepVectors(): number {
       .replaceAll(/[^A-Za-z0-9]+/g, "-")
       .replaceAll(/^-|-$/g, "")
       .toLowerCase()}.json`;
-    writeFileSync(new URL(file, FOLDER), `${JSON.stringify({ ...one, name })}\n`, { flag: "wx" });
+    writeFileSync(new URL(file, directoryOf(format)), `${JSON.stringify({ ...one, name })}\n`, { flag: "wx" });
     added++;
   }
   return added;

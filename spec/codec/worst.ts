@@ -39,6 +39,23 @@ const packed = (...payload: Uint8Array[]) => extension(0x19, ...payload);
 /** How many parts a long one has. */
 const MANY = 8000;
 
+const ROWS = 60_000;
+const COLUMN = list(Array<Buffer>(ROWS).fill(ONE));
+/** Pairs of pairs, `depth` levels deep. */
+const tuples = (depth: number): Buffer =>
+  depth === 0 ? COLUMN : extension(124, byte(2), uint(ROWS), tuples(depth - 1), tuples(depth - 1));
+/** Split lists that each pass on all their elements. */
+const splits = (depth: number): Buffer =>
+  depth === 0 ? COLUMN : extension(125, uint(ROWS), Buffer.alloc(ROWS / 8), splits(depth - 1), EMPTY);
+
+const LONGEST_ENTRY = text("x".repeat(254));
+/** A dictionary of two equal strings, which a Set has to compare for each index. */
+const EQUAL_ENTRIES = extension(
+  123,
+  list([LONGEST_ENTRY, LONGEST_ENTRY]),
+  extension(5, byte(1, 0), Buffer.alloc(MANY, 1)),
+);
+
 export interface Worst {
   readonly short: readonly Uint8Array[];
   readonly long?: readonly Uint8Array[];
@@ -46,7 +63,7 @@ export interface Worst {
   readonly large?: readonly Uint8Array[];
 }
 
-/** By the names of docs/format.md: MessagePack's own types. */
+/** By the names of docs/internals/format.md: MessagePack's own types. */
 export const plain: Readonly<Record<string, Worst>> = {
   array: { short: [EMPTY, byte(0x91, 0xd4, 0, 1)] },
   object: {
@@ -57,6 +74,46 @@ export const plain: Readonly<Record<string, Worst>> = {
   text: { short: [text(""), text("ab")], long: [text("é".repeat(MANY))] },
   bin: { short: [byte(0xc4, 0), byte(0xc4, 1, 7)] },
   number: { short: [byte(0xcb, 0, 0, 0, 0, 0, 0, 0, 1), byte(0xcf, ...new Array<number>(8).fill(255))] },
+};
+
+/** An object with these keys, then `levels` shaped objects that each have the next as their first value. */
+function shapedChain(keys: readonly string[], levels: number): Buffer {
+  const values = Buffer.alloc(1 + levels * (keys.length - 1), 1);
+  const first = map(keys.flatMap(key => [text(key), ONE]));
+  return list([first, bytesOf([0xc1, 0], Buffer.alloc(levels - 1, 0xe0), values)]);
+}
+
+const times = (count: number, item: Buffer) => Array<Buffer>(count).fill(item);
+const FIRST_STRING = byte(0xd4, 13, 0);
+/** About the longest string that every reference may stand for. It starts like an index. */
+const LONG_TEXT = text("1".repeat(750));
+
+/** The forms of format 2 that refer to the tables of a message. */
+export const tables: Readonly<Record<string, Worst>> = {
+  "shaped object": {
+    short: [
+      ...[["a"], ["31", "a"], ["999", "99999"], ["__proto__"]].map(keys => shapedChain(keys, 100)),
+      list([extension(23, map([text("a"), ONE])), bytesOf([0xc1, 0], Buffer.alloc(100, 0xe0), ONE)]),
+    ],
+    long: [
+      shapedChain(["1".repeat(255), "a"], MANY),
+      list([map(named(4096)), ...times(20, bytesOf([0xc1, 0], Buffer.alloc(4096, 1)))]),
+      // Each shape is used just often enough to get generated code.
+      list(
+        Array.from({ length: 100 }, (_, i) => [
+          map([text(`shape ${i}`), ONE]),
+          bytesOf([0xc1, i], Buffer.alloc(200, 0xe0 + (i % 24)), ONE),
+        ]).flat(),
+      ),
+    ],
+  },
+  "repeated string": {
+    short: [list([text(""), ...times(100, FIRST_STRING)])],
+    long: [
+      list([LONG_TEXT, extension(22, list([LONG_TEXT, ...times(MANY, FIRST_STRING)]))]),
+      list([LONG_TEXT, ...times(MANY, extension(23, map([FIRST_STRING, ONE])))]),
+    ],
+  },
 };
 
 /** By extension type. */
@@ -111,6 +168,9 @@ export const extensions: Readonly<Record<number, Worst>> = {
       packed(extension(7, byte(6))),
       packed(extension(8, list([text("a"), text("b")]), byte(0), EMPTY, EMPTY)),
       packed(extension(12, byte(1, 0), EMPTY)),
+      packed(extension(123, EMPTY, EMPTY)),
+      packed(extension(124, byte(2, 0), EMPTY, EMPTY)),
+      packed(extension(125, byte(0), EMPTY, EMPTY)),
     ],
     long: [
       packed(extension(5, byte(1), Buffer.alloc(MANY))),
@@ -121,14 +181,19 @@ export const extensions: Readonly<Record<number, Worst>> = {
         extension(8, list(named(MANY).filter((_, i) => i % 2 === 0)), ONE, ...Array<Buffer>(MANY).fill(list([ONE]))),
       ),
       packed(extension(12, byte(1), uint(MANY), Buffer.alloc(MANY), EMPTY)),
+      packed(EQUAL_ENTRIES),
+      packed(extension(124, uint(MANY), ONE, ...Array<Buffer>(MANY).fill(list([ONE])))),
     ],
-    large: ["b", "31", "999"].map(name => {
-      const column = list(Array<Buffer>(60_000).fill(ONE));
-      return packed(extension(8, list([text("a"), text(name)]), uint(60_000), column, column));
-    }),
+    large: [
+      ...["b", "31", "999"].map(name =>
+        packed(extension(8, list([text("a"), text(name)]), uint(ROWS), COLUMN, COLUMN)),
+      ),
+      packed(tuples(3)),
+      packed(splits(8)),
+    ],
   },
   26: { short: [extension(26, extension(5, byte(1)), EMPTY)] },
-  27: { short: [extension(27, extension(5, byte(1)))] },
+  27: { short: [extension(27, extension(5, byte(1)))], long: [extension(27, EQUAL_ENTRIES)] },
   42: {
     short: ["Error", "AggregateError"].map(name => extension(42, map([NIL, text(name)]))),
     long: [extension(42, map([NIL, text("Error"), text("message"), text("a\n".repeat(MANY))]))],
@@ -170,11 +235,14 @@ export const extensions: Readonly<Record<number, Worst>> = {
   255: { short: [byte(0xd6, 255, 0, 0, 0, 1)] },
 };
 
-/** So many of one, in an array; a graph if they are to be numbered. */
-export function repeated(item: Uint8Array, size: number, isGraph: boolean): Uint8Array {
+export type Header = "none" | "format 2" | "graph";
+
+/** Returns a message of about `size` bytes: an array of copies of `item`. */
+export function repeated(item: Uint8Array, size: number, header: Header): Uint8Array {
   const count = Math.max(1, Math.floor(size / item.length));
   const body = Buffer.alloc(5 + count * item.length);
   body.set([0xdd, ...be32(count)]);
   for (let i = 0; i < count; i++) body.set(item, 5 + i * item.length);
-  return isGraph ? bytesOf([0xc9, ...be32(body.length + 1), 0x7f, 1], body) : body;
+  if (header === "none") return body;
+  return bytesOf([0xc9, ...be32(body.length + 2), 0x7f, 2, header === "graph" ? 1 : 0], body);
 }

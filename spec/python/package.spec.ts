@@ -59,3 +59,17 @@ print(plasmid_store.Store.open("${store.name}").get("x").sum(), library_path())`
   },
   60_000,
 );
+
+pythonTest("the build hooks take the keyword arguments of PEP 517 and PEP 660", () => {
+  using folder = temporaryFolder("hooks");
+  const program = `
+import backend, sys
+wheel = dict(wheel_directory=sys.argv[1], config_settings=None, metadata_directory=None)
+print(backend.build_wheel(**wheel), backend.build_editable(**wheel))
+print(backend.build_sdist(sdist_directory=sys.argv[1], config_settings=None))`;
+  const wheel = `plasmid_store-${version}-py3-none-any.whl`;
+  expect(run([python!, "-B", "-c", program, folder.path], join(root, "python"))).toEqual({
+    code: 0,
+    output: `${wheel} ${wheel}\nplasmid_store-${version}.tar.gz\n`,
+  });
+});

@@ -1,5 +1,8 @@
 import { expect } from "bun:test";
+import { NPM_DATA } from "../../perf/codec/npm-data.ts";
+import { decode, encode } from "../../src/codec/index.ts";
 import { corpus, generator, INTERESTING } from "../codec/corpus.ts";
+import { overflowingValues } from "../codec/repetitive-samples.ts";
 import { freshVectors, keptVectors, meaning, type Vector } from "../codec/vectors.ts";
 import { seeded } from "../support/random.ts";
 import { pythonTest, runPython } from "./python.ts";
@@ -43,6 +46,8 @@ const changed = new Map([
   ["filled array with holes", "undefined for holes"],
   ["holes", "undefined for holes"],
   ["filled object without prototype", "an ordinary object"],
+  ["shaped objects without prototype", "ordinary objects"],
+  ["shaped objects with extras", "not frozen"],
   ["packed Set", "in another order"],
   ["resizable ArrayBuffer", "not resizable"],
   ["view that follows its buffer", "not resizable"],
@@ -66,6 +71,19 @@ pythonTest("every vector is read and written again, or is refused with its path"
   }
   expect(same).toBeGreaterThan(60);
 });
+
+pythonTest(
+  "real data is read, and so are messages with more shapes and strings than the tables hold",
+  async () => {
+    const values = [...overflowingValues(), ...(await Promise.all(Object.values(NPM_DATA).map(({ make }) => make())))];
+    const answers = await recode(values.map(value => ({ bytes: encode(value).toHex() })));
+    for (const [i, { bytes, error }] of answers.entries()) {
+      expect(error).toBeUndefined();
+      expect(JSON.stringify(decode(Uint8Array.fromHex(bytes))) === JSON.stringify(values[i])).toBe(true);
+    }
+  },
+  60_000,
+);
 
 pythonTest(
   "damaged messages give a value or a DecodeError",

@@ -17,11 +17,7 @@ import {
 // biome-ignore lint/suspicious/noExplicitAny: the library's own types must not be needed without it
 type Constructor = new (...args: any[]) => any;
 
-/**
- * The exports of apache-arrow that are used here.
- *
- * @example `const arrow: ApacheArrow = await import("apache-arrow");`
- */
+/** The exports of apache-arrow that are used here. */
 export interface ApacheArrow {
   readonly Table: Constructor;
   readonly RecordBatch: Constructor;

@@ -18,11 +18,7 @@ type AnyFunction = (...args: any[]) => any;
 // biome-ignore lint/suspicious/noExplicitAny: as above
 type Constructor = new (...args: any[]) => any;
 
-/**
- * The exports of flechette that are used here.
- *
- * @example `const flechette: Flechette = await import("@uwdata/flechette");`
- */
+/** The exports of flechette that are used here. */
 export interface Flechette {
   readonly Table: Constructor;
   readonly Column: Constructor;

@@ -1,7 +1,9 @@
 /** Arrow tables that are read from a store without copying. */
 
 import { ADVICE } from "../base/advice.ts";
+import { checkOptions } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { registerModule } from "../codec/index.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
@@ -15,6 +17,15 @@ export type { ApacheArrow } from "./apache.ts";
 export type { Flechette, FlechetteOptions } from "./flechette.ts";
 
 let reader: Library | undefined;
+
+const OPTION_NAMES = new OptionNames<FlechetteOptions>("useArrow", {
+  useDate: 1,
+  useDecimalInt: 1,
+  useBigInt: 1,
+  useBigIntTimestamp: 1,
+  useMap: 1,
+  useProxy: 1,
+});
 
 /**
  * Enables stores and the codec to encode and decode the tables of apache-arrow or flechette. If called for both
@@ -31,6 +42,7 @@ let reader: Library | undefined;
  * ```
  */
 export function useArrow(library: ApacheArrow | Flechette, options: FlechetteOptions = {}): void {
+  checkOptions(options, "{ useDate: true }", OPTION_NAMES);
   const used = adapt(library, options);
   reader = used;
   Object.defineProperty(used.prototype, Symbol.for("plasmid.reduce"), {
@@ -56,7 +68,7 @@ function adapt(library: ApacheArrow | Flechette, options: FlechetteOptions): Lib
 }
 
 /**
- * @internal Rebuilds an encoded table (see docs/format.md).
+ * @internal Rebuilds an encoded table (see docs/internals/format.md).
  *
  * @throws InvalidArgumentError if `useArrow` was not called, or the batches are invalid.
  */
@@ -67,7 +79,7 @@ export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): 
 }
 
 /**
- * @internal Rebuilds a table that was encoded as an IPC stream or file (see docs/format.md).
+ * @internal Rebuilds a table that was encoded as an IPC stream or file (see docs/internals/format.md).
  *
  * @throws InvalidArgumentError if `useArrow` was not called, or the data is unsupported; RangeError if it is corrupt.
  */

@@ -19,7 +19,7 @@ export interface ElementsConstructor {
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): Elements;
 }
 
-/** The encoded form of a column's name and type (see docs/format.md). */
+/** The encoded form of a column's name and type (see docs/internals/format.md). */
 export interface StoredField {
   readonly name: string;
   readonly format: string;

@@ -29,7 +29,7 @@ export class Cache {
   write(name: string, bytes: Uint8Array): void {
     this.#tryWrite(directory => {
       if (this.#writes++ % PRUNE_EVERY === 0) prune(directory);
-      const temporary = join(directory, `.${process.pid}-${this.#writes}-${name}`);
+      const temporary = join(directory, `.${crypto.randomUUID()}-${name}`);
       writeFileSync(temporary, bytes, { mode: 0o600, flag: "wx" });
       renameSync(temporary, join(directory, name));
     });

@@ -63,7 +63,7 @@ const MAX_STALE = 1000;
 const source = import.meta.dir.slice(0, import.meta.dir.lastIndexOf("/"));
 
 /** The module that exports `capture`. */
-export const runtime = `${source}/codec/functions/runtime.ts`;
+export const runtime = `${source}/codec/functions/runtime.js`;
 
 /** Replaces a module's cached source once Bun has loaded it, so that a second load rereads the file. */
 export const CONSUMED = new Uint8Array();

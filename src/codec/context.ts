@@ -39,6 +39,10 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
 
 /** An encoder that can write nested values. Each method returns the position after its output. */
 export interface ValueEncoder extends EncodeContext {
+  /** Number of objects whose data for a reducer or serializer is being written. */
+  readonly openCustom: number;
+  /** Notified of each back reference, once the message has packed rows. */
+  openRows: { noteReference(number: number, openCustom: number): void } | null;
   write(value: unknown, p: number, depth: number): number;
   writeObject(value: object, p: number, depth: number): number;
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
@@ -60,8 +64,11 @@ export interface DecodeContext extends BackReferenceReader {
 export interface ValueDecoder extends DecodeContext {
   /** Maximum recursion depth. */
   readonly recursion: number;
+  /** The shapes in `slots` have taken the first bytes of as many negative integers. Null in format 1. */
+  readonly shapes: { readonly slots: readonly unknown[] } | null;
   read(depth: number): unknown;
   readList(depth: number): unknown[];
-  readRest(object: Record<string, unknown>, i: number, count: number, depth: number): object;
+  readRest(object: Record<string, unknown>, keys: string[], count: number, depth: number): object;
+  endMap(keys: readonly string[]): void;
   failDepth(): never;
 }

@@ -1,11 +1,7 @@
 import { checkOptions } from "../base/arguments.ts";
-import { Decoder, type DecoderOptions } from "./decoder.ts";
+import { DECODER_OPTION_NAMES, Decoder, type DecoderOptions } from "./decoder.ts";
 
-/**
- * The options of `decode`.
- *
- * @example `decode(bytes, { maxDepth: 100, maxElements: 1_000_000 });`
- */
+/** The options of `decode`. */
 export interface DecodeOptions extends DecoderOptions {
   /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays view this memory. Default: none. */
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
@@ -14,6 +10,8 @@ export interface DecodeOptions extends DecoderOptions {
   /** The `shared` list filled by `encode`. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
+
+const OPTION_NAMES = DECODER_OPTION_NAMES.extend<DecodeOptions>("decode", { buffers: 1, references: 1 });
 
 let cachedDecoder: Decoder | null = null;
 
@@ -27,8 +25,8 @@ let cachedDecoder: Decoder | null = null;
 export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
   if (!(bytes instanceof Uint8Array)) throw new TypeError("decode() needs a Uint8Array; wrap other buffers in one");
   if (options !== undefined && options !== null) {
-    checkOptions(options, "{ buffers }");
-    return new Decoder(options).decode(bytes, options.buffers, options.references);
+    checkOptions(options, "{ buffers }", OPTION_NAMES);
+    return new Decoder(options, true).decode(bytes, options.buffers, options.references);
   }
   const decoder = cachedDecoder ?? new Decoder();
   cachedDecoder = null;

@@ -1,31 +1,32 @@
-import { showValue, warnOnce } from "../base/arguments.ts";
+import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { type Duration, tryParseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import type { Callable, Name } from "./classes/callable.ts";
 import { showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";
 import { type ResolveOptions, resolveName } from "./classes/resolver.ts";
-import type { Composite } from "./extension.ts";
+import { CompositeReader } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
 import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
 import { signatureOf } from "./jit/shape-profile.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, readerByCode } from "./registry/by-code.ts";
-import { BackReferenceReader, BufferPart } from "./tables/back-reference-reader.ts";
-import { allowSlots, detectFrozenPrototype, isSpecialKey, setProperty } from "./types/property.ts";
+import { compositeOf } from "./registry/code-support.ts";
+import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
+import { BufferPart } from "./tables/back-reference-reader.ts";
+import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failPart, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
-import { isStoredError } from "./wire/errors.ts";
 import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
-import type { StepTable } from "./wire/locate.ts";
+import type { PathContext } from "./wire/locate.ts";
 import { isAsciiAt } from "./wire/text.ts";
 
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
  * to the message size.
- *
- * @example `const decoder = new Decoder({ maxDepth: 100, unknown: "keep" });`
  */
 export interface DecoderOptions extends ResolveOptions {
   /** Maximum nesting depth. Default: unlimited; deep values don't overflow the call stack. */
@@ -35,10 +36,11 @@ export interface DecoderOptions extends ResolveOptions {
   /** Maximum number of resizable buffers. Default: 4096, because creating one costs as much as copying 100 KB. */
   maxResizable?: number;
   /**
-   * Time budget in milliseconds for values whose estimated cost is superlinear, such as RegExps with many named groups,
-   * Headers with many names, and URLs with long non-ASCII hosts. Default: 100, plus 0.5 per KB of message.
+   * Time budget for values whose estimated cost is superlinear, such as RegExps with many named groups, Headers with many
+   * names, and URLs with long non-ASCII hosts: milliseconds, or a string like `"1s"`. Default: 100, plus 0.5 per KB of
+   * message.
    */
-  maxWorkMs?: number;
+  maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
    * trusted senders. Default: false, which rejects such messages.
@@ -47,6 +49,18 @@ export interface DecoderOptions extends ResolveOptions {
   /** The SharedArrayBuffers that the message's indexes point to. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
+
+export const DECODER_OPTION_NAMES = new OptionNames<DecoderOptions>("Decoder", {
+  maxDepth: 1,
+  maxElements: 1,
+  maxResizable: 1,
+  maxWorkMs: 1,
+  code: 1,
+  shared: 1,
+  resolve: 1,
+  imports: 1,
+  unknown: 1,
+});
 
 /**
  * Decodes many messages with the same options. An error in one message does not affect the next.
@@ -59,7 +73,7 @@ export interface DecoderOptions extends ResolveOptions {
  * for (const message of [bytes, bytes]) console.log(decoder.decode(message));
  * ```
  */
-export class Decoder extends BackReferenceReader {
+export class Decoder extends CompositeReader {
   /** @internal */
   readonly maxDepth: number;
   /** @internal */
@@ -71,8 +85,12 @@ export class Decoder extends BackReferenceReader {
   readonly options: DecoderOptions | undefined;
   private active = false;
 
-  constructor(options?: DecoderOptions) {
+  constructor(options?: DecoderOptions);
+  /** @internal For options whose names the caller has checked. */
+  constructor(options: DecoderOptions | undefined, isChecked: true);
+  constructor(options?: DecoderOptions, isChecked = false) {
     super();
+    if (!isChecked) checkOptions(options, "{ maxDepth: 100 }", DECODER_OPTION_NAMES);
     this.options = options;
     this.maxDepth = readLimit(options, "maxDepth") ?? Number.POSITIVE_INFINITY;
     this.maxElements = readLimit(options, "maxElements") ?? Number.POSITIVE_INFINITY;
@@ -121,16 +139,17 @@ export class Decoder extends BackReferenceReader {
   ): unknown {
     if (!(end <= source.length)) throw new RangeError(`end offset ${end} is outside the ${source.length}-byte source`);
     if (this.active) {
-      return new Decoder(this.options).decodeFrom(source, start, end, buffers, references);
+      return new Decoder(this.options, true).decodeFrom(source, start, end, buffers, references);
     }
     this.active = true;
     this.open(source, start, end);
     if (this.budget > this.maxElements) this.budget = this.maxElements;
     allowSlots(end - start);
+    this.format = 1;
     this.buffers = buffers;
     this.references = references;
     try {
-      if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.openGraph();
+      if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
       if (this.p !== end) this.fail("trailing bytes after the value");
       return value;
@@ -139,18 +158,20 @@ export class Decoder extends BackReferenceReader {
     } finally {
       this.active = false;
       this.objects = null;
+      this.shapes = null;
+      this.releaseStrings();
       this.buffers = null;
       this.references = null;
     }
     return this.decodeFrom(source, start, end, buffers, references);
   }
 
-  protected stepTable(): StepTable {
-    return compositeByCode;
+  protected pathContext(): PathContext {
+    return { steps: compositeByCode, references: this.shapes?.log ?? [], strings: this.unambiguousStrings() };
   }
 
-  /** Skips the `EXT_GRAPH` header, if present, and enables back references. */
-  private openGraph(): void {
+  /** Reads the `EXT_GRAPH` header, if present, which sets the format and enables back references. */
+  private readHeader(): void {
     const start = this.p;
     const size = this.readExtSize(this.readByte());
     if (this.p >= this.end || this.bytes[this.p] !== c.EXT_GRAPH) {
@@ -161,10 +182,14 @@ export class Decoder extends BackReferenceReader {
     if (size !== this.end - this.p)
       this.fail(`the graph header declares ${size} bytes, but ${this.end - this.p} remain`, start);
     const version = this.readByte();
-    if (version !== c.FORMAT_VERSION) {
-      this.fail(`format version ${version}; this decoder supports ${c.FORMAT_VERSION}`, this.p - 1);
+    if (version !== 1 && version !== 2) {
+      this.fail(`format version ${version}; this decoder supports 1 and 2`, this.p - 1);
     }
-    this.objects = [];
+    this.format = version;
+    const flags = version === 1 ? c.FLAG_GRAPH : this.readByte();
+    if (flags > c.FLAG_GRAPH) this.fail(`unknown header flags ${flags}`, this.p - 1);
+    if (flags === c.FLAG_GRAPH) this.objects = [];
+    if (version === 2) this.shapes = new ReadShapes();
   }
 
   /** @internal Reads any value. `depth` is the current recursion depth. */
@@ -174,8 +199,11 @@ export class Decoder extends BackReferenceReader {
     if (lead < 0x80) return lead;
     if (lead < 0x90) return this.readObject(lead & 0x0f, depth);
     if (lead < 0xa0) return this.readArray(lead & 0x0f, depth);
-    if (lead < 0xc0) return this.readString(lead & 0x1f);
-    if (lead >= 0xe0) return lead - 0x100;
+    if (lead < 0xc0) return this.trackString(this.readString(lead & 0x1f));
+    if (lead >= c.FIRST_SLOT) {
+      const shape = this.shapeInSlot(lead);
+      return shape === null ? lead - 0x100 : this.readShaped(shape, depth);
+    }
     switch (lead) {
       case c.NIL:
         return null;
@@ -210,11 +238,11 @@ export class Decoder extends BackReferenceReader {
       case c.INT64:
         return this.readI64();
       case c.STR8:
-        return this.readString(this.readByte());
+        return this.trackString(this.readString(this.readByte()));
       case c.STR16:
-        return this.readString(this.readU16());
+        return this.trackString(this.readString(this.readU16()));
       case c.STR32:
-        return this.readString(this.readU32());
+        return this.trackString(this.readString(this.readU32()));
       case c.ARRAY16:
         return this.readArray(this.readU16(), depth);
       case c.ARRAY32:
@@ -223,11 +251,48 @@ export class Decoder extends BackReferenceReader {
         return this.readObject(this.readU16(), depth);
       case c.MAP32:
         return this.readObject(this.readU32(), depth);
-      case 0xc1:
-        return this.fail("reserved MessagePack byte 0xc1", this.p - 1);
-      default:
-        return this.readExt(lead, depth);
+      case c.SHAPE:
+        return this.readShaped(this.readShape(), depth);
+      case c.FIXEXT1:
+        if (this.bytes[this.p] !== c.EXT_REPEATED_STRING) break;
+        return this.repeatedString(this.readU16() & 0xff, this.p - 3);
+      case c.FIXEXT2:
+        if (this.bytes[this.p] !== c.EXT_REPEATED_STRING) break;
+        this.p++;
+        return this.repeatedString(this.readU16(), this.p - 4);
     }
+    return this.readExt(lead, depth);
+  }
+
+  /** @internal Returns the shape that a byte from `FIRST_SLOT` refers to, or null if it is a negative integer. */
+  shapeInSlot(lead: number): ReadShape | null {
+    const { shapes } = this;
+    const slot = lead - c.FIRST_SLOT;
+    return shapes !== null && slot < shapes.slots.length ? shapes.slots[slot]! : null;
+  }
+
+  /** @internal Reads the rest of a long reference to a shape. */
+  readShape(): ReadShape {
+    return this.shapes?.readLongReference(this) ?? this.fail("reserved MessagePack byte 0xc1", this.p - 1);
+  }
+
+  private readShaped(shape: ReadShape, depth: number): unknown {
+    if (depth >= this.recursion) return readIteratively(this, openFrame.shaped(this, shape), depth);
+    const { keys, type } = shape;
+    this.claim(keys.length);
+    if (type !== null) return this.readShapedComposite(shape, type, depth + 1);
+    const code = shape.code!;
+    const reader = this.objects === null ? code.reader : code.graphReader;
+    if (reader !== null) return reader(this, depth + 1);
+    code.countRead();
+    const object = this.track<Record<string, unknown>>({});
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i]!;
+      const value = this.read(depth + 1);
+      if (isSpecialKey(key)) setProperty(object, key, value);
+      else object[key] = value;
+    }
+    return object;
   }
 
   private readArray(count: number, depth: number): unknown[] {
@@ -263,6 +328,7 @@ export class Decoder extends BackReferenceReader {
       const code = this.readerOf(count);
       if (code !== null) return code(this, depth + 1);
     }
+    const keys: string[] | null = this.shapes === null ? null : new Array(count);
     let previous = keyHeads[count & 15]!;
     for (let i = 0; i < count; i++) {
       const p = this.p;
@@ -274,7 +340,7 @@ export class Decoder extends BackReferenceReader {
         previous = guess;
         key = guess.text;
       } else {
-        const found = this.findKey(size);
+        const found = count > MAX_CACHED_KEYS ? null : this.findKey(size);
         key = found === null ? this.readKey() : found.text;
         if (found !== null) {
           previous.next = found.slot;
@@ -282,10 +348,12 @@ export class Decoder extends BackReferenceReader {
         }
       }
       if (key === null) return this.readMixedKeyMap(object, count - i, depth + 1);
+      if (keys !== null) keys[i] = key;
       const value = this.read(depth + 1);
-      if (isSpecialKey(key)) setProperty(object, key, value);
+      if (maybeSpecialKeyAt(this.bytes, p)) setProperty(object, key, value);
       else object[key] = value;
     }
+    if (keys !== null) this.endMap(keys);
     return object;
   }
 
@@ -295,18 +363,25 @@ export class Decoder extends BackReferenceReader {
   }
 
   /**
-   * Reads an object's properties from index `i` on; the fallback when a generated reader finds an unexpected key.
+   * Reads an object's properties after `keys`; the fallback when a generated reader finds an unexpected key.
    *
    * @returns the object, or a Map if a key is not a string.
    * @internal
    */
-  readRest(object: Record<string, unknown>, i: number, count: number, depth: number): object {
-    for (; i < count; i++) {
+  readRest(object: Record<string, unknown>, keys: string[], count: number, depth: number): object {
+    while (keys.length < count) {
       const key = this.readKey();
-      if (key === null) return this.readMixedKeyMap(object, count - i, depth);
+      if (key === null) return this.readMixedKeyMap(object, count - keys.length, depth);
+      keys.push(key);
       setProperty(object, key, this.read(depth));
     }
+    this.endMap(keys);
     return object;
+  }
+
+  /** @internal Call at the end of each plain object that was read with its keys. */
+  endMap(keys: readonly string[]): void {
+    this.shapes?.define(keys);
   }
 
   /** Reads a key of `size` bytes via the key cache. Returns null and consumes nothing for an uncacheable key. */
@@ -335,6 +410,7 @@ export class Decoder extends BackReferenceReader {
     }
     this.p = start;
     if (this.objects !== null) this.fail("object keys must be strings in a message with back references");
+    if (this.format === 2) this.fail("object keys must be strings in a message of format 2");
     return null;
   }
 
@@ -363,17 +439,21 @@ export class Decoder extends BackReferenceReader {
     const reader = readerByCode[code];
     if (reader !== undefined) {
       value = reader(this, size);
+      if (code === c.EXT_WIDE_TEXT) this.trackString(value as string);
     } else {
       switch (code) {
         case c.EXT_BACK_REFERENCE:
           value = this.readBackReference(size);
           if (value instanceof BufferPart) failPart(this, start);
           break;
+        case c.EXT_REPEATED_STRING:
+          value = this.repeatedString(this.readIndex(size), start);
+          break;
         case c.EXT_REFERENCE:
           value = this.readReference(size);
           break;
         default: {
-          const type = compositeByCode[code];
+          const type = compositeOf(code);
           if (type === undefined) {
             const packed = packedReaders.get(code);
             if (packed === undefined) return this.failType(code, start);
@@ -393,7 +473,7 @@ export class Decoder extends BackReferenceReader {
   /** @internal */
   failType(code: number, at: number): never {
     if (code === c.EXT_GRAPH) return this.fail("a graph header is valid only at the start of a message", at);
-    if ((code >= c.EXT_NUMBERS && code <= c.EXT_BACK_REFERENCES) || code === c.EXT_ARRAYS) {
+    if (c.isList(code)) {
       return this.fail(`a packed list, extension type ${code}, outside of a packed container`, at);
     }
     return this.fail(`unknown extension type ${code < 0x80 ? code : code - 0x100}`, at);
@@ -407,86 +487,6 @@ export class Decoder extends BackReferenceReader {
   /** @internal Throws because packed (columnar) containers, which are only read recursively, are nested too deeply. */
   failDepth(): never {
     return this.fail(`a packed container is nested deeper than ${this.recursion}`);
-  }
-
-  private readComposite(type: Composite, depth: number): object {
-    const start = this.p;
-    const slot = this.reserveFor(type);
-    const count = this.readPartCount(type);
-    const parts: unknown[] = new Array(count);
-    let object: object | null = null;
-    for (let i = 0; i < count; i++) {
-      if (i === type.partsToCreate) object = this.create(type, parts.slice(0, i), slot, start);
-      parts[i] = this.read(depth);
-    }
-    object ??= this.create(type, parts, slot, start);
-    this.fill(type, object, parts, start);
-    return object;
-  }
-
-  /** @internal Reads the header of a composite's payload and returns its number of parts. */
-  readPartCount(type: Composite): number {
-    const start = this.p;
-    const lead = this.readByte();
-    const fix = type.pairs ? c.FIXMAP : c.FIXARRAY;
-    const lead16 = type.pairs ? c.MAP16 : c.ARRAY16;
-    let count = 0;
-    if (lead >= fix && lead < fix + 16) count = lead - fix;
-    else if (lead === lead16) count = this.readU16();
-    else if (lead === lead16 + 1) count = this.readU32();
-    else this.fail(`extension type ${type.code} must contain ${type.pairs ? "a map" : "an array"}`, start);
-    const parts = type.pairs ? count * 2 : count;
-    this.claim(parts);
-    type.guard?.(this);
-    return parts;
-  }
-
-  /** @internal Reserves an object's back-reference number. Returns -1 for a type that only wraps another object. */
-  reserveFor(type: Composite): number {
-    return type.code < c.FIRST_NUMBERED ? -1 : this.reserve();
-  }
-
-  /** @internal */
-  create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
-    let object: object | null = null;
-    try {
-      if (parts.length >= type.partsToCreate) object = type.create(parts, this);
-    } catch (error) {
-      this.failParts(type, at, error, this.refersBefore(parts, slot) ? MAYBE_INCOMPLETE : "");
-    }
-    if (object === null) return this.failParts(type, at);
-    if (slot >= 0) this.settle(slot, object);
-    return object;
-  }
-
-  /** @internal */
-  fill(type: Composite, object: object, parts: readonly unknown[], at: number): void {
-    let isValid = false;
-    try {
-      isValid = type.fill(object, parts, this);
-    } catch (error) {
-      this.failParts(type, at, error);
-    }
-    if (!isValid) this.failParts(type, at);
-  }
-
-  /** Whether `parts` refer to an earlier object, which may be an ancestor that is still being decoded. */
-  private refersBefore(parts: readonly unknown[], slot: number): boolean {
-    const earlier = new Set(this.objects?.slice(0, Math.max(slot, 0)));
-    const open: unknown[] = [...parts];
-    for (let i = 0; i < open.length && i < MAX_SCANNED_PARTS && earlier.size > 0; i++) {
-      const part = open[i];
-      if (typeof part !== "object" || part === null) continue;
-      if (earlier.has(part)) return true;
-      if (!ArrayBuffer.isView(part)) open.push(...Object.values(part).slice(0, MAX_SCANNED_PARTS));
-    }
-    return false;
-  }
-
-  private failParts(type: Composite, at: number, error?: unknown, hint = ""): never {
-    if ((error !== undefined && error === this.failure) || isStoredError(error)) throw error;
-    if (error === undefined) this.fail(`invalid contents for extension type ${type.code}`, at);
-    this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);
   }
 
   /** @internal Returns the SharedArrayBuffer at `index`. `at` is the byte offset to report in errors. */
@@ -512,12 +512,10 @@ export class Decoder extends BackReferenceReader {
   }
 }
 
-const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
+/** The keys of a larger object bypass the key cache. They would evict each other, and a miss costs more than no cache. */
+const MAX_CACHED_KEYS = 256;
 
-/** Maximum number of values that `refersBefore` scans to improve an error message. */
-const MAX_SCANNED_PARTS = 1000;
-const MAYBE_INCOMPLETE =
-  "; its data refers to objects that may not be complete yet, because they contain this one; store the references and read them later";
+const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
 
 type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
 
@@ -525,6 +523,8 @@ type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
 function readLimit(options: DecoderOptions | undefined, name: Limit): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
+  const ms = name === "maxWorkMs" ? tryParseDuration(limit) : undefined;
+  if (ms !== undefined) return ms;
   const number = Number(limit);
   if (number < 0) throw new InvalidArgumentError(`${name} is ${showValue(limit)}`, {}, "pass a non-negative number");
   const isIgnored = Number.isNaN(number);

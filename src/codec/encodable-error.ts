@@ -1,4 +1,3 @@
-import { EventEmitter } from "node:events";
 import { customOf } from "./classes/serializers.ts";
 import { nativeAncestor } from "./classes/unsupported-reasons.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";
@@ -71,6 +70,7 @@ class Copier {
     const builtIn = Object.getPrototypeOf(copy) as object;
     Object.setPrototypeOf(copy, prototype);
     if (this.#encodablePrototypes.getOrInsertComputed(prototype, () => this.#isEncodable(copy))) return copy;
+    const { EventEmitter } = process.getBuiltinModule("node:events");
     // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
   }

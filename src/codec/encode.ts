@@ -1,11 +1,13 @@
 import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { OptionNames } from "../base/option-names.ts";
+import type { Size } from "../base/size.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
-import { Encoder } from "./encoder.ts";
+import { checkFormat, ENCODING_NAMES, Encoder, thresholdOf } from "./encoder.ts";
 import { StandardWriter } from "./standard.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
-import { DEFAULT_BUFFER_THRESHOLD } from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
+import type { MessageFormat } from "./wire/header.ts";
 
 /**
  * The options of `encode`.
@@ -24,8 +26,8 @@ export interface EncodeOptions {
    * whole list. Default: none.
    */
   buffers?: Uint8Array[];
-  /** Minimum size in bytes of a buffer that goes into `buffers`. Default: 512. */
-  bufferThreshold?: number;
+  /** Minimum size of a buffer that goes into `buffers`, in bytes or as a string like `"4KiB"`. Default: 512. */
+  bufferThreshold?: Size;
   /**
    * Called for each large buffer; return false to copy it into the message. It may be called twice for a buffer and
    * must return the same result. Ignored without `buffers`. Default: no filter.
@@ -58,14 +60,27 @@ export interface EncodeOptions {
    * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
+  /**
+   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
+   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   */
+  format?: MessageFormat;
+  /**
+   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
+   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
+   */
+  identity?: boolean;
 }
+
+const OPTION_NAMES = new OptionNames<EncodeOptions>("encode", { ...ENCODING_NAMES, buffers: 1, standard: 1 });
 
 /** Cached encoder. Null while in use, so a reentrant `encode` from a getter creates its own. */
 let cachedEncoder: Encoder | null = null;
-let cachedBufferEncoder: Encoder | null = null;
+/** Like `cachedEncoder`, for calls with options, which each call sets. */
+let cachedOptionsEncoder: Encoder | null = null;
 
 /**
- * Encodes a value. Plain data becomes MessagePack; docs/format.md describes the extensions for all other values.
+ * Encodes a value. The message is MessagePack, with extension types for what MessagePack lacks.
  *
  * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
  * for an invalid option; any error thrown by a getter.
@@ -97,15 +112,17 @@ export async function encodeAsync(value: unknown, options?: EncodeOptions): Prom
 }
 
 /** @internal Like `encodeAsync`, but returns chunks that alias large buffers. Synchronous unless there are Blobs. */
-export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
+export function encodePieces(value: unknown, format: MessageFormat): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
   const toPieces = (value: unknown) => {
     const encoder = cachedEncoder ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     cachedEncoder = null;
     encoder.attachment = blobs;
+    encoder.format = format;
     try {
       return encoder.encodePieces(value);
     } finally {
+      encoder.format = checkFormat(undefined);
       encoder.attachment = null;
       cachedEncoder = encoder;
     }
@@ -115,7 +132,7 @@ export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[
 
 // Rejects `encode(value, buffers)`, which would otherwise leave the list empty without an error.
 function validateOptions(options: EncodeOptions): EncodeOptions {
-  checkOptions(options, "{ buffers }");
+  checkOptions(options, "{ buffers }", OPTION_NAMES);
   const { buffers, shared } = options;
   if (isList(buffers) && isList(shared)) return options;
   return { ...options, buffers: listOf("buffers", buffers), shared: listOf("shared", shared) };
@@ -137,14 +154,15 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
     if (buffers === undefined && references === undefined && code !== true) return new StandardWriter().encode(value);
     throw new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions");
   }
-  const threshold = options.bufferThreshold ?? DEFAULT_BUFFER_THRESHOLD;
-  const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : threshold;
-  if (buffers?.length === 0 && blobs === null && isBuffersOnly(options)) {
-    return encodeOutOfBand(value, buffers, bufferThreshold);
-  }
-  const encoder = new Encoder({ bufferThreshold, bufferFilter, references, code, errorStacks, plainErrors, shared });
-  encoder.attachment = blobs;
+  const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : thresholdOf(options.bufferThreshold);
   const startLength = buffers?.length ?? 0;
+  if (startLength === 0 && blobs === null && allowsReuse(options)) {
+    return encodeCached(value, options, buffers, bufferThreshold);
+  }
+  const { format, identity } = options;
+  const fixed = { bufferFilter, references, code, errorStacks, plainErrors, shared };
+  const encoder = new Encoder({ ...fixed, bufferThreshold, format, identity });
+  encoder.attachment = blobs;
   if (buffers !== undefined && startLength > 0) encoder.before = BufferList.of(buffers);
   const message = encoder.encode(value);
   // A message with Blob placeholders is discarded, and the value is encoded again after the reads.
@@ -162,22 +180,29 @@ function appendBuffers(buffers: Uint8Array[], startLength: number, added: readon
 }
 
 /** Whether the options allow reusing a cached encoder: none of those that only the constructor can set is given. */
-function isBuffersOnly({ bufferFilter, references, code, errorStacks, plainErrors, shared }: EncodeOptions): boolean {
+function allowsReuse({ bufferFilter, references, code, errorStacks, plainErrors, shared }: EncodeOptions): boolean {
   if (bufferFilter !== undefined || references !== undefined || shared !== undefined) return false;
   return code === undefined && errorStacks === undefined && plainErrors === undefined;
 }
 
 /** Encodes with the cached encoder, and moves its out-of-band buffers to `buffers` so that it does not retain them. */
-function encodeOutOfBand(value: unknown, buffers: Uint8Array[], bufferThreshold: number): Uint8Array<ArrayBuffer> {
-  const encoder = cachedBufferEncoder ?? new Encoder();
-  cachedBufferEncoder = null;
+function encodeCached(
+  value: unknown,
+  options: EncodeOptions,
+  buffers: Uint8Array[] | undefined,
+  bufferThreshold: number,
+): Uint8Array<ArrayBuffer> {
+  const encoder = cachedOptionsEncoder ?? new Encoder();
+  encoder.format = checkFormat(options.format);
+  encoder.identity = options.identity !== false;
+  cachedOptionsEncoder = null;
   encoder.bufferThreshold = bufferThreshold;
   try {
     const message = encoder.encode(value);
-    appendBuffers(buffers, 0, encoder.buffers);
+    if (buffers !== undefined) appendBuffers(buffers, 0, encoder.buffers);
     return message;
   } finally {
-    encoder.buffers.length = 0;
-    cachedBufferEncoder = encoder;
+    if (encoder.buffers.length > 0) encoder.buffers.length = 0;
+    cachedOptionsEncoder = encoder;
   }
 }

@@ -1,3 +1,7 @@
+import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+import { type Size, tryParseSize } from "../base/size.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import { findHidden } from "./graph/hidden.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
@@ -8,18 +12,16 @@ import { writeInline } from "./types/view-forms.ts";
 import { isPlainBytes } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
+import type { MessageFormat } from "./wire/header.ts";
 import { FULL } from "./wire/output.ts";
 
-/**
- * The options of an `Encoder`.
- *
- * @example `const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });`
- */
+/** The options of an `Encoder`. */
 export interface EncoderOptions {
   /**
-   * Minimum size in bytes of a buffer that goes into `encoder.buffers`. Default: 512; `Infinity` copies all buffers.
+   * Minimum size of a buffer that goes into `encoder.buffers`, in bytes or as a string like `"4KiB"`. Default: 512;
+   * `Infinity` copies all buffers.
    */
-  bufferThreshold?: number;
+  bufferThreshold?: Size;
   /** Called for each large buffer, possibly twice; return false to copy it into the message. Default: no filter. */
   bufferFilter?: (bytes: Uint8Array) => boolean;
   /** Accepts store refs and lists them in `encoder.references`. Default: false. */
@@ -37,7 +39,32 @@ export interface EncoderOptions {
   plainErrors?: boolean;
   /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
+  /**
+   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
+   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   */
+  format?: MessageFormat;
+  /**
+   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
+   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
+   */
+  identity?: boolean;
 }
+
+/** The options that `Encoder` and `encode` have in common. */
+export const ENCODING_NAMES = {
+  bufferThreshold: 1,
+  bufferFilter: 1,
+  references: 1,
+  code: 1,
+  errorStacks: 1,
+  plainErrors: 1,
+  shared: 1,
+  format: 1,
+  identity: 1,
+} as const;
+
+const OPTION_NAMES = new OptionNames<EncoderOptions>("Encoder", { ...ENCODING_NAMES, acceptReferences: 1 });
 
 /**
  * Encodes many values with the same options, reusing its memory between calls.
@@ -58,6 +85,10 @@ export class Encoder extends ValueWriter {
   declare buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   declare references: object[];
+  /** The newest format that messages may have. */
+  declare format: MessageFormat;
+  /** Whether shared objects and cycles are preserved. */
+  declare identity: boolean;
   /** Whether store refs are accepted. */
   acceptReferences: boolean;
   /** Whether functions and classes may be encoded as source text. */
@@ -73,13 +104,16 @@ export class Encoder extends ValueWriter {
 
   constructor(options?: EncoderOptions) {
     super(stringsExceed);
-    this.bufferThreshold = options?.bufferThreshold ?? c.DEFAULT_BUFFER_THRESHOLD;
+    checkOptions(options, "{ code: true }", OPTION_NAMES);
+    this.bufferThreshold = thresholdOf(options?.bufferThreshold);
     this.bufferFilter = options?.bufferFilter ?? null;
     this.acceptReferences = options?.acceptReferences ?? options?.references !== undefined;
     this.code = options?.code === true;
     this.errorStacks = options?.errorStacks !== false;
     this.plainErrors = options?.plainErrors === true;
     this.shared = options?.shared ?? null;
+    this.format = checkFormat(options?.format);
+    this.identity = options?.identity !== false;
     this.options = options;
     this.referenceEncoder = options?.references ?? null;
   }
@@ -153,6 +187,7 @@ export class Encoder extends ValueWriter {
   private run(value: unknown): number {
     if (ArrayBuffer.isView(value) && isPlainBytes(value) && value.length < this.bufferThreshold)
       return this.writeOnlyBytes(value);
+    const { format } = this;
     try {
       return this.attempt(value);
     } catch (error) {
@@ -160,6 +195,8 @@ export class Encoder extends ValueWriter {
       if (isHiddenValueError(error)) this.hidden = findHidden(this, value);
       // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
       if (this.hidden === null && !isRemovedValueError(error)) throw error;
+      // Or it is bad only in the order of format 2, which may enter a cycle at a reducer instead of at its argument.
+      if (isRemovedValueError(error)) this.format = 1;
     }
     // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.
     this.ownChunks.clear();
@@ -167,6 +204,7 @@ export class Encoder extends ValueWriter {
       return this.attempt(value);
     } finally {
       this.hidden = null;
+      this.format = format;
     }
   }
 
@@ -192,8 +230,7 @@ export class Encoder extends ValueWriter {
         end = this.write(value, 0, 0);
       }
       if (this.usedRanges.unsettled) end = this.rewriteViews(end);
-      this.headBytes = 0;
-      return this.hasBackReferences ? this.wrapGraph(end) : end;
+      return this.addHeader(end);
     } catch (error) {
       throw (error instanceof TypeError ? explainRevoked(this, value, error) : null) ?? error;
     } finally {
@@ -205,8 +242,8 @@ export class Encoder extends ValueWriter {
   }
 
   private encodeReentrant(value: unknown): Uint8Array<ArrayBuffer> {
-    const { bufferThreshold, acceptReferences } = this;
-    const other = new Encoder({ ...this.options, bufferThreshold, acceptReferences });
+    const { bufferThreshold, acceptReferences, format, identity } = this;
+    const other = new Encoder({ ...this.options, bufferThreshold, acceptReferences, format, identity });
     other.attachment = this.attachment;
     other.copiesShared = this.copiesShared;
     const message = other.encode(value);
@@ -214,4 +251,21 @@ export class Encoder extends ValueWriter {
     this.references = other.references;
     return message;
   }
+}
+
+/** @internal Returns the value of the `format` option, or its default. */
+export function checkFormat(format: MessageFormat | undefined): MessageFormat {
+  const version = format ?? c.FORMAT_VERSION;
+  if (version === 1 || version === 2) return version;
+  throw new InvalidArgumentError(`format is ${showValue(format)}`, {}, "pass 1 or 2");
+}
+
+/** Returns `bufferThreshold` in bytes. Only warns about a malformed string, because earlier releases accepted any. */
+export function thresholdOf(threshold: Size | undefined): number {
+  if (typeof threshold !== "string") return threshold ?? c.DEFAULT_BUFFER_THRESHOLD;
+  const bytes = tryParseSize(threshold) ?? Number(threshold);
+  if (!Number.isNaN(bytes)) return bytes;
+  const advice = 'Use a number of bytes or a string like "4KiB".';
+  warnOnce("bufferThreshold", () => `bufferThreshold is ${showValue(threshold)}, and is ignored. ${advice}`);
+  return c.DEFAULT_BUFFER_THRESHOLD;
 }

@@ -54,6 +54,12 @@ export interface Composite<T extends object = object> extends ObjectType {
   readonly partsToCreate: number;
   /** Whether the first part is the value itself, to be written as its underlying built-in type (array, Map, etc.). */
   readonly wraps?: boolean;
+  /** Whether the first part is application code, to which the decoder passes the other parts. */
+  readonly isCustom?: boolean;
+  /** Whether parts may be repeated strings. Not for a type that parses them, which would take unbounded time. */
+  readonly repeatsStrings?: boolean;
+  /** If the object defines a shape: the index of its first key. The part before that, if any, is its class. */
+  readonly firstKey?: number;
   /** Splits a value into parts. Throws UnsupportedValue, or TypeError if it only inherits from the class. */
   parts(value: T, encoder: EncodeContext): readonly unknown[];
   /** Called before the first part is read, to reject the input early. */

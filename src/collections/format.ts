@@ -1,4 +1,4 @@
-// The stored form of a collection. docs/format.md specifies it.
+// The stored form of a collection. docs/internals/format.md specifies it.
 
 export const VERSION = 1;
 

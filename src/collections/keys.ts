@@ -1,8 +1,4 @@
-/**
- * A key of a SharedMap, or a member of a SharedSet.
- *
- * @example `const key: Key = "sku-17";`
- */
+/** A key of a SharedMap, or a member of a SharedSet. */
 export type Key = string | number | bigint;
 
 export function isKey(value: unknown): value is Key {

@@ -1,8 +1,4 @@
-/**
- * One step of a path for `getIn`: a property name, an array index, or a key of a nested map.
- *
- * @example `const path: Step[] = ["variants", 0, "price"];`
- */
+/** One step of a path for `getIn`: a property name, an array index, or a key of a nested map. */
 export type Step = string | number | bigint;
 
 /** An array, typed array or SharedList. */
@@ -49,11 +45,7 @@ type ChildOf<T, S> = unknown extends T
           ? T[string & keyof T] | undefined
           : undefined;
 
-/**
- * The type of the part of a `T` that the path `P` leads to.
- *
- * @example `const net: ValueAt<{ price: { net: number } }, ["price", "net"]> = 3;`
- */
+/** The type of the part of a `T` that the path `P` leads to. */
 export type ValueAt<T, P extends readonly Step[]> = P extends readonly []
   ? T
   : P extends readonly [infer S, ...infer Rest extends readonly Step[]]
@@ -67,11 +59,7 @@ type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
     : readonly [StepsOf<T>, ...Step[]]
   : readonly Step[];
 
-/**
- * The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step.
- *
- * @example `const path: PathIn<{ price: number }, ["price"]> = ["price"];`
- */
+/** The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step. */
 export type PathIn<T, P extends readonly Step[]> = P extends Corrected<T, P> ? P : Corrected<T, P>;
 
 /** The method through which a path continues into a nested collection. Registered, so copies of the package agree. */

@@ -2,11 +2,7 @@ import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 
-/**
- * The options for building a SharedMap or SharedSet.
- *
- * @example `SharedSet.from(["pear", "apple"], { sorted: true });`
- */
+/** The options for building a SharedMap or SharedSet. */
 export interface CollectionOptions {
   /**
    * Iterates in key order, and enables `range`, `floor`, `ceiling` and `withPrefix`. Numbers and BigInts come first, by

@@ -1,6 +1,6 @@
 import { decodeText } from "../base/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
-import { decode, encode } from "../codec/index.ts";
+import { decode, encode, type MessageFormat } from "../codec/index.ts";
 import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
@@ -41,6 +41,19 @@ export const isNumeric = (value: unknown): value is TensorData =>
   ArrayBuffer.isView(value) && !(value instanceof DataView);
 const utf8 = new TextEncoder();
 
+/** Plasmid's own encoding. It writes messages of at most this `format`, and reads all. */
+export function encodedForm(format: MessageFormat): Form {
+  return {
+    name: "encoded",
+    type: "application/x-plasmid",
+    fits: () => true,
+    write: value => encode(value, { format }),
+    pieces: value => encodePieces(value, format),
+    // Keep instances of unknown classes as opaque values, because this process doesn't have the application's classes.
+    read: body => decode(body, { unknown: "keep" }),
+  };
+}
+
 /** All formats, in order of preference. */
 export const FORMS: readonly Form[] = [
   { name: "raw", type: "application/octet-stream", fits: isBinary, write: bytesOf, read: body => body },
@@ -74,13 +87,6 @@ export const FORMS: readonly Form[] = [
     pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0]),
     read: fromArrow,
   },
-  {
-    name: "encoded",
-    type: "application/x-plasmid",
-    fits: () => true,
-    write: value => encode(value),
-    pieces: encodePieces,
-    // Keep instances of unknown classes as opaque values, because this process doesn't have the application's classes.
-    read: body => decode(body, { unknown: "keep" }),
-  },
+  // Whoever reads a file or a response may run an earlier release.
+  encodedForm(1),
 ];

@@ -1,6 +1,6 @@
 import type { OpaqueValue } from "../codec/index.ts";
 
-/** The extension type code with which the codec encodes a class instance (see docs/format.md). */
+/** The extension type code with which the codec encodes a class instance (see docs/internals/format.md). */
 const INSTANCE = 41;
 
 /** Returns the properties or collection entries of an object whose class is not registered in this process. */

@@ -23,7 +23,7 @@ export interface JsonOptions {
 }
 
 /**
- * Converts any value to its closest JSON representation. docs/output.md lists the conversions.
+ * Converts any value to its closest JSON representation. docs/reference/data-formats.md lists the conversions.
  *
  * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep;
  * DecodeError if a collection is damaged

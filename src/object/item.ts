@@ -1,5 +1,6 @@
 import { type Pointer, ptr } from "bun:ffi";
 import { EncodeError } from "../codec/wire/errors.ts";
+import { ItemFlag } from "../native/code.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -68,6 +69,12 @@ export class Items {
     for (const [i, bytes] of lengths.entries()) setU64(spans, i * Span.size + Span.bytes, bytes);
     setU64(this.words, Item.buffers, this.#address(spans));
     this.words[Item.bufferCount >> 2] = lengths.length;
+  }
+
+  /** Sets whether the first and only item is created in a spill file instead of in memory. */
+  setOnDisk(onDisk: boolean): void {
+    const at = Item.flags >> 2;
+    this.words[at] = (this.words[at]! & ~ItemFlag.ON_DISK) | (onDisk ? ItemFlag.ON_DISK : 0);
   }
 
   /** The address of the first reserved buffer, and the `plasmid_release` argument for it. Set by `plasmid_create`. */

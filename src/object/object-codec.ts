@@ -2,7 +2,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import type { Blobs } from "../codec/blobs.ts";
 import { provideModule } from "../codec/classes/module-name.ts";
 import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
-import { Decoder, Encoder } from "../codec/index.ts";
+import { Decoder, Encoder, type MessageFormat } from "../codec/index.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
@@ -24,13 +24,23 @@ const KEEP_FROM_BYTES = 1 << 14;
 const NONE: never[] = [];
 
 // A reader often imports only the type of a collection, which leaves a bundler no reason to include the module.
-provideModule("plasmid-store/collections", () => require("../collections/index.ts"));
+provideModule(
+  "plasmid-store/collections",
+  () => (require("../collections/namespace.ts") as typeof import("../collections/namespace.ts")).collections,
+);
 
 /** Given a message in scratch memory, returns one that stays valid for as long as the caller needs it. */
 export type Keep = (message: Uint8Array) => Uint8Array;
 
 /** What a store accepts: plain values; values that include functions and classes; or only `EncodedValue`s. */
 export type CodecMode = "values" | "code" | "messages";
+
+export interface CodecSettings {
+  readonly mode: CodecMode;
+  /** The default of the option `identity`. */
+  readonly identity: boolean;
+  readonly format: MessageFormat;
+}
 
 /** A decoded value and its buffers, each of which holds a lease. */
 export interface ValueWithBuffers {
@@ -59,17 +69,19 @@ export class ObjectCodec {
   readonly #privatized: Uint32Array;
   readonly #home: RefHome;
   readonly #mode: CodecMode;
+  readonly #identity: boolean;
   #encoder: Encoder;
   #decoder: Decoder;
   #cloneDecoder: CloneDecoder | undefined;
   #depth = 0;
 
-  constructor(segment: Segment, home: RefHome, mode: CodecMode) {
+  constructor(segment: Segment, home: RefHome, { mode, identity, format }: CodecSettings) {
     this.#segment = segment;
     this.#privatized = segment.privatized;
     this.#home = home;
     this.#mode = mode;
-    this.#encoder = newEncoder(mode);
+    this.#identity = identity;
+    this.#encoder = newEncoder(mode, format);
     this.#decoder = newDecoder(mode, false);
   }
 
@@ -94,7 +106,7 @@ export class ObjectCodec {
     const savedCounts = counts.slice();
     const encoder = this.#encoder;
     const decoder = this.#decoder;
-    this.#encoder = newEncoder(this.#mode);
+    this.#encoder = newEncoder(this.#mode, encoder.format);
     this.#decoder = newDecoder(this.#mode, this.#runsNoCode);
     this.busy = false;
     this.#depth++;
@@ -114,9 +126,9 @@ export class ObjectCodec {
    * Encodes a value. A value without buffers or refs that fits into `target` (part of the exchange area) is left there
    * for `plasmid_put_small`, and its length in bytes is returned. Any other value is returned as an `EncodedValue`.
    */
-  encodeSmall(value: unknown, target = this.#segment.data): number | EncodedValue {
+  encodeSmall(value: unknown, target = this.#segment.data, identity?: boolean): number | EncodedValue {
     if (value instanceof Snapshot) return smallOrWhole(value, target);
-    const encoder = this.#encoder;
+    const encoder = this.#encoderWith(identity);
     this.busy = true;
     try {
       const encoded = encoder.encodeIntoOwn(value, target);
@@ -187,8 +199,9 @@ export class ObjectCodec {
     name?: Uint8Array,
     blobs: Blobs | null = null,
     keep: Keep | null = null,
+    identity?: boolean,
   ): EncodedObject {
-    const encoder = this.#encoder;
+    const encoder = this.#encoderWith(identity);
     this.busy = true;
     encoder.attachment = blobs;
     try {
@@ -199,6 +212,11 @@ export class ObjectCodec {
       encoder.attachment = null;
       this.busy = false;
     }
+  }
+
+  #encoderWith(identity: boolean | undefined): Encoder {
+    this.#encoder.identity = typeof identity === "boolean" ? identity : this.#identity;
+    return this.#encoder;
   }
 
   #encodeAndKeep(value: unknown, keep: Keep): Uint8Array {
@@ -358,9 +376,14 @@ function newDecoder(mode: CodecMode, keepsUnknown: boolean): Decoder {
   });
 }
 
-function newEncoder(mode: CodecMode): Encoder {
+function newEncoder(mode: CodecMode, format: MessageFormat): Encoder {
   if (mode === "messages") return new MessageEncoder();
-  const encoder = new Encoder({ bufferThreshold: BUFFER_THRESHOLD, acceptReferences: true, code: mode === "code" });
+  const encoder = new Encoder({
+    bufferThreshold: BUFFER_THRESHOLD,
+    acceptReferences: true,
+    code: mode === "code",
+    format,
+  });
   encoder.copiesShared = true;
   return encoder;
 }

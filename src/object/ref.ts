@@ -1,4 +1,5 @@
 import { checkOptions, showValue } from "../base/arguments.ts";
+import type { Duration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
@@ -53,8 +54,8 @@ export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
  * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
-  /** The pin expires after this many milliseconds. Default: no limit. */
-  ttlMs?: number;
+  /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
+  ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
    * process.

@@ -1,10 +1,6 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 
-/**
- * The typed arrays that hold the elements of a Tensor.
- *
- * @example `const data: TensorData = new Float32Array(6);`
- */
+/** The typed arrays that hold the elements of a Tensor. */
 export type TensorData =
   | Int8Array
   | Uint8Array
@@ -19,18 +15,10 @@ export type TensorData =
   | Float32Array
   | Float64Array;
 
-/**
- * The element type of a Tensor's typed array.
- *
- * @example `const element: ElementOf<BigInt64Array> = 1n;`
- */
+/** The element type of a Tensor's typed array. */
 export type ElementOf<A extends TensorData> = A[number];
 
-/**
- * The type of a Tensor's elements, named as in numpy.
- *
- * @example `const mask = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
- */
+/** The type of a Tensor's elements, named as in numpy. */
 export type DType =
   | "bool"
   | "int8"

@@ -28,7 +28,11 @@ const dtypes = new Map(DTYPES.map(dtype => [codeOf(dtype), dtype]));
  *
  * @throws InvalidArgumentError if the bytes are not a `.npy` file, or the dtype has no typed array: objects, records,
  * strings, dates, complex numbers, or big-endian numbers.
- * @example `const weights = fromNpy(await Bun.file("weights.npy").bytes());`
+ * @example
+ * ```ts
+ * await Bun.write("weights.npy", toNpy(tensor));
+ * const weights = fromNpy(await Bun.file("weights.npy").bytes());
+ * ```
  */
 export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
   const bytes = file instanceof ArrayBuffer ? new Uint8Array(file) : file;

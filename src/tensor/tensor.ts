@@ -9,11 +9,7 @@ import { checkShape, checkStrides, isLaidOut, reshaped, rowMajor, show, sizeOf, 
  */
 export type Range = number | readonly [start?: number, end?: number, step?: number] | null;
 
-/**
- * Nested arrays with one level per dimension of a Tensor.
- *
- * @example `const nested: Nested<number> = [[1, 2], [3, 4]];`
- */
+/** Nested arrays with one level per dimension of a Tensor. */
 export type Nested<T> = T | Nested<T>[];
 
 /**
@@ -123,7 +119,7 @@ export class Tensor<A extends TensorData = TensorData> {
    * Returns a view with the dimensions permuted. Without arguments, reverses them.
    *
    * @throws InvalidArgumentError if `axes` is not a permutation of the Tensor's axes.
-   * @example `image.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
+   * @example `tensor.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
    */
   transpose(...axes: number[]): Tensor<A> {
     const order = axes.length === 0 ? [...this.shape.keys()].reverse() : axes;
@@ -200,7 +196,7 @@ export class Tensor<A extends TensorData = TensorData> {
     return nest(0, 0);
   }
 
-  /** @internal Serializes the Tensor (see docs/format.md). A view that skips most of its data is copied first. */
+  /** @internal Serializes the Tensor. A view that skips most of its data is copied first. */
   [Symbol.for("plasmid.reduce")](): unknown {
     const span = spanOf(this.shape, this.strides);
     const { data, shape, strides, dtype } = span > 2 * this.size ? this.copy() : this;

@@ -3,8 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { decode } from "../../../src/codec/index.ts";
 import { packedReaders } from "../../../src/codec/packed/containers.ts";
 import { compositeByCode, readerByCode } from "../../../src/codec/registry/by-code.ts";
+import { codeSupport } from "../../../src/codec/registry/code-support.ts";
 import { scaled } from "../../support/long.ts";
-import { extensions, plain, repeated, type Worst } from "../worst.ts";
+import { extensions, type Header, plain, repeated, tables, type Worst } from "../worst.ts";
 
 /**
  * Built-in objects take more memory than their encoding. A DataView with its buffer takes 410 bytes and is encoded in 4, an array 74 in 1, a
@@ -52,13 +53,13 @@ function expectWithin(limit: number, measure: () => number): void {
   expect(least).toBeLessThanOrEqual(limit);
 }
 
-function check({ short, long = [], large = [] }: Worst, inGraph = true): void {
+function check({ short, long = [], large = [] }: Worst, headers: Header[] = ["format 2", "graph"]): void {
   for (const [i, item] of [...short, ...large, ...long].entries()) {
-    for (const isGraph of inGraph ? [false, true] : [false]) {
+    for (const header of headers) {
       const takesMemory = i < short.length + large.length;
-      const message = repeated(item, i < short.length ? MESSAGE_BYTES : 1, isGraph);
+      const message = repeated(item, i < short.length ? MESSAGE_BYTES : 1, header);
       // A small message warms up the decoder.
-      decode(repeated(item, 1, isGraph), { shared, buffers });
+      decode(repeated(item, 1, header), { shared, buffers });
       if (takesMemory) expectWithin(MOST_BYTES, () => memoryOf(message) / message.length);
       expectWithin(MOST_US, () => timeOf(message) / Math.max(message.length, 20_000));
     }
@@ -66,6 +67,7 @@ function check({ short, long = [], large = [] }: Worst, inGraph = true): void {
 }
 
 test("the table of worst cases has all extension types of the format", () => {
+  codeSupport();
   const codes = new Set(packedReaders.keys());
   for (const table of [compositeByCode, readerByCode]) {
     for (const [code, type] of table.entries()) if (type !== undefined) codes.add(code);
@@ -74,8 +76,11 @@ test("the table of worst cases has all extension types of the format", () => {
   expect(missing).toEqual([]);
 });
 
-// A foreign map cannot be in a graph, where all keys of objects are strings.
+// A foreign map cannot be in a graph or in format 2, where all keys of objects are strings.
 for (const [name, worst] of Object.entries(plain))
-  test(`${name}: decoding takes limited time and memory per byte`, () => check(worst, name !== "foreign map"));
+  test(`${name}: decoding takes limited time and memory per byte`, () =>
+    check(worst, name === "foreign map" ? ["none"] : ["none", "format 2", "graph"]));
+for (const [name, worst] of Object.entries(tables))
+  test(`${name}: decoding takes limited time and memory per byte`, () => check(worst));
 for (const [code, worst] of Object.entries(extensions))
   test(`extension type ${code}: decoding takes limited time and memory per byte`, () => check(worst));

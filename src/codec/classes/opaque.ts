@@ -24,11 +24,11 @@ export class OpaqueName implements Name {
 export class OpaqueValue {
   /** The name of its class, or of the function that builds it. */
   readonly class: Name;
-  /** Its extension type (see docs/format.md). */
+  /** Its MessagePack extension type. */
   readonly type: number;
   /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** Its subclass, frozen or sealed state and extra properties (extension type 11 in docs/format.md), or null. */
+  /** Its subclass, frozen or sealed state and extra properties (extension type 11), or null. */
   around: readonly unknown[] | null = null;
 
   constructor(type: number, name: Name, parts: readonly unknown[]) {

@@ -2,11 +2,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Callable } from "./callable.ts";
 import { canReregister, findNamed, register, registeredName, unregister } from "./names.ts";
 
-/**
- * A class, abstract or not.
- *
- * @example `const type: Class<Date> = Date;`
- */
+/** A class, abstract or not. */
 export type Class<T = unknown> = abstract new (...args: never[]) => T;
 
 /**

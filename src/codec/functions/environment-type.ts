@@ -2,7 +2,7 @@ import * as types from "node:util/types";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
-import { adopt, environmentOf, isScope } from "./capture.ts";
+import { adopt, environmentOf, isScope } from "./captured.ts";
 import { Bindings, BuiltEnvironment, Environment, isObject } from "./environment.ts";
 import { isVariableName } from "./factory.ts";
 import { Imported } from "./runtime.ts";

@@ -1,5 +1,4 @@
 import { isNative } from "../../base/is-native.ts";
-import { sourceOf } from "./source.ts";
 
 const known = new WeakMap<object, boolean>();
 
@@ -16,8 +15,7 @@ export function hasPrivateState(type: object): boolean {
 
 function declaresPrivate(type: object): boolean {
   if (typeof type !== "function" || isNative(type as never)) return false;
-  // The regular expression avoids parsing classes that contain no private names.
-  return (
-    /#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type)) && sourceOf(type).hasPrivateState
-  );
+  // The regular expression avoids loading the parser for classes that contain no private names.
+  if (!/#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type))) return false;
+  return (require("./source.ts") as typeof import("./source.ts")).sourceOf(type).hasPrivateState;
 }

@@ -1,8 +1,4 @@
-/**
- * Returns the current values of a function's outer variables, by name.
- *
- * @example `const captures: Captures = () => ({ rows });`
- */
+/** Returns the current values of a function's outer variables, by name. */
 export type Captures = () => object;
 
 // Modules rewritten by the loader plugin import this file at startup, so it has no imports. The rest of the codec loads

@@ -3,7 +3,7 @@ import { isFromPackage } from "../../engine/package-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import type { DecodeContext } from "../context.ts";
 import { builtinName } from "./builtin.ts";
-import { captured } from "./capture.ts";
+import { captured } from "./captured.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
 import { type Environment, isObject } from "./environment.ts";
 import { injectedHelpers, isVariableName } from "./factory.ts";

@@ -1,13 +1,19 @@
 import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { packedReaders } from "../packed/containers.ts";
-import { compositeByCode } from "../registry/by-code.ts";
+import { compositeOf } from "../registry/code-support.ts";
+import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import { setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 
 /** The non-recursive methods of `Decoder`, which the iterative reader calls. */
 interface IterativeDecoder extends ValueDecoder {
   readonly maxDepth: number;
+  readonly shapes: ReadShapes | null;
+  shapeInSlot(lead: number): ReadShape | null;
+  readShape(): ReadShape;
+  defineShape(type: Composite, parts: readonly unknown[]): void;
+  checkPart(type: Composite): void;
   skipHole(): boolean;
   reserveFor(type: Composite): number;
   readPartCount(type: Composite): number;
@@ -49,6 +55,8 @@ class ObjectFrame implements Frame {
   private key: unknown = undefined;
   private map: Map<unknown, unknown> | null = null;
   private awaitsKey = false;
+  /** The keys so far, in format 2. */
+  private keys: string[] | null = null;
 
   constructor(
     private readonly object: Record<string, unknown>,
@@ -64,8 +72,14 @@ class ObjectFrame implements Frame {
     if (this.left === 0) return false;
     this.left--;
     if (this.map === null) {
-      this.key = decoder.readKey();
-      if (this.key !== null) return true;
+      const key = decoder.readKey();
+      this.key = key;
+      if (key !== null) {
+        if (decoder.shapes === null) return true;
+        this.keys ??= [];
+        this.keys.push(key);
+        return true;
+      }
       this.map = new Map(Object.entries(this.object));
     }
     this.awaitsKey = true;
@@ -78,8 +92,38 @@ class ObjectFrame implements Frame {
     else setProperty(this.object, this.key as string, child);
   }
 
-  close(): unknown {
+  close(decoder: IterativeDecoder): unknown {
+    if (this.keys !== null) decoder.shapes?.define(this.keys);
     return this.map ?? this.object;
+  }
+}
+
+class ShapedFrame implements Frame {
+  private next = 0;
+  /** The parts so far, if the object is a composite. */
+  private readonly parts: unknown[] | null;
+
+  constructor(
+    private readonly shape: ReadShape,
+    private readonly object: object,
+    private readonly start: number,
+  ) {
+    this.parts = shape.type === null ? null : shape.head.slice();
+  }
+
+  advance(): boolean {
+    return this.next < this.shape.keys.length;
+  }
+
+  put(child: unknown): void {
+    const key = this.shape.keys[this.next++]!;
+    if (this.parts !== null) this.parts.push(key, child);
+    else setProperty(this.object as Record<string, unknown>, key, child);
+  }
+
+  close(decoder: IterativeDecoder): unknown {
+    if (this.parts !== null) decoder.fill(this.shape.type!, this.object, this.parts, this.start);
+    return this.object;
   }
 }
 
@@ -100,7 +144,9 @@ class CompositeFrame implements Frame {
     if (parts.length === type.partsToCreate && this.object === null) {
       this.object = decoder.create(type, parts, this.slot, this.start);
     }
-    return parts.length < this.count;
+    if (parts.length === this.count) return false;
+    decoder.checkPart(type);
+    return true;
   }
 
   put(child: unknown): void {
@@ -111,6 +157,7 @@ class CompositeFrame implements Frame {
     const { type, parts, start, end } = this;
     const object = this.object ?? decoder.create(type, parts, this.slot, start);
     decoder.fill(type, object, parts, start);
+    decoder.defineShape(type, parts);
     if (decoder.p !== end) decoder.fail("extension contents don't match the declared size", start);
     return object;
   }
@@ -126,6 +173,13 @@ export const openFrame = {
   object(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count * 2);
     return new ObjectFrame(decoder.track({}), count);
+  },
+
+  shaped(decoder: IterativeDecoder, shape: ReadShape): Frame {
+    const { keys, type, head } = shape;
+    decoder.claim(keys.length);
+    const object = type === null ? decoder.track({}) : decoder.create(type, head, decoder.reserve(), decoder.p);
+    return new ShapedFrame(shape, object, decoder.p);
   },
 
   composite(decoder: IterativeDecoder, type: Composite, end: number): Frame {
@@ -174,11 +228,13 @@ function openNext(decoder: IterativeDecoder): Frame | null {
   if (lead === c.ARRAY32) return openFrame.array(decoder, decoder.readU32());
   if (lead === c.MAP16) return openFrame.object(decoder, decoder.readU16());
   if (lead === c.MAP32) return openFrame.object(decoder, decoder.readU32());
+  const shape = lead === c.SHAPE ? decoder.readShape() : lead >= c.FIRST_SLOT ? decoder.shapeInSlot(lead) : null;
+  if (shape !== null) return openFrame.shaped(decoder, shape);
   if (c.isExt(lead)) {
     const size = decoder.readExtSize(lead);
     const code = decoder.readByte();
     if (packedReaders.has(code)) decoder.failDepth();
-    const type = compositeByCode[code];
+    const type = compositeOf(code);
     if (type !== undefined) {
       if (size > decoder.end - decoder.p) decoder.truncated();
       return openFrame.composite(decoder, type, decoder.p + size);

@@ -1,11 +1,15 @@
 import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { baseTypeOf } from "../registry/base.ts";
+import { everySecond } from "../shapes/keys.ts";
+import { kindAmong, PLAIN, type WrittenShapes } from "../shapes/written-shapes.ts";
 import { membersOf } from "../types/collections.ts";
 import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
 
 /** The non-recursive methods of `ValueWriter`, which the iterative writer calls. */
 interface IterativeEncoder extends EncodeContext {
+  readonly shapes: WrittenShapes;
+  openCustom: number;
   typeIn(value: object): Leaf | Composite | null;
   partsOf(type: Composite, value: object): readonly unknown[];
   writeShallow(value: unknown, p: number): number;
@@ -16,17 +20,26 @@ interface IterativeEncoder extends EncodeContext {
 }
 
 /** A container being written. For maps, `children` includes the keys. */
-interface Frame {
-  readonly children: readonly unknown[];
+class Frame {
   /** The child count written to the header. A getter may change the array's length later. */
   readonly count: number;
-  next: number;
-  /** Offset of the extension header, whose size is patched at the end; -1 for a plain array or map. */
-  readonly start: number;
-  /** Whether the first child is the object itself, to be written as its underlying built-in type (array, Map, etc.). */
-  readonly wraps: boolean;
+  next = 0;
+  /** The extension type, or null for a plain array, a plain map or a shaped object. */
+  type: Composite | null = null;
+  /** Offset of the extension header, whose size is patched at the end. */
+  start = -1;
   /** Number of children that must be written before a back reference to the object is allowed; -1 if none. */
-  readonly createdAfter: number;
+  createdAfter = -1;
+  /** The shape that the object defines at its end, if any. */
+  shape: { readonly keys: readonly string[]; readonly kind: number } | null = null;
+  isPlainMap = false;
+
+  constructor(
+    readonly object: object,
+    readonly children: readonly unknown[],
+  ) {
+    this.count = children.length;
+  }
 }
 
 /**
@@ -35,39 +48,56 @@ interface Frame {
  */
 export function writeIteratively(encoder: IterativeEncoder, root: object, type: Composite | null, p: number): number {
   const stack: Frame[] = [];
+  // Without `identity`, nothing else would stop a cycle.
+  const ancestors = encoder.identity ? null : new Set([root]);
   let frame: Frame | undefined = open(root, type);
   while (frame !== undefined) {
     if (frame.next === frame.createdAfter) encoder.endCreate();
+    if (frame.next === 1 && frame.type?.isCustom === true) encoder.openCustom++;
     if (frame.next === frame.count) {
-      if (frame.start >= 0) encoder.closeExt(frame.start, p);
-      frame = stack.pop();
+      if (frame.type?.isCustom === true) encoder.openCustom--;
+      if (frame.type !== null) encoder.closeExt(frame.start, p);
+      if (frame.shape !== null) encoder.shapes.define(encoder, frame.shape.keys, frame.shape.kind, p, null);
+      const outer = stack.pop();
+      if (outer?.object !== frame.object) ancestors?.delete(frame.object);
+      frame = outer;
       continue;
     }
-    const index: number = frame.next++;
-    const child: unknown = frame.children[index];
-    if (child === undefined) {
-      p = encoder.writeConstant(undefinedOrHole(frame.children, index), p);
-      continue;
-    }
-    if (index === 0 && frame.wraps) {
-      const type = baseTypeOf(child as object);
-      if (type?.kind === "leaf") {
-        p = encoder.writeLeaf(type, type.unwrap?.(child as object) ?? (child as object), p);
-      } else {
-        stack.push(frame);
-        frame = open(child as object, type);
-      }
-      continue;
-    }
-    const end = encoder.writeShallow(child, p);
-    if (end >= 0) {
-      p = end;
-    } else {
-      stack.push(frame);
-      frame = open(child as object, encoder.typeIn(child as object) as Composite | null);
-    }
+    const inner = writeNext(frame);
+    if (inner === null) continue;
+    stack.push(frame);
+    frame = inner;
   }
   return p;
+
+  /** Writes the next child of a frame. If that is a container, writes its header and returns its frame. */
+  function writeNext(frame: Frame): Frame | null {
+    const index = frame.next++;
+    const child = frame.children[index];
+    if (child === undefined) {
+      p = encoder.writeConstant(undefinedOrHole(frame.children, index), p);
+    } else if (frame.isPlainMap && index % 2 === 0) {
+      p = encoder.writeString(child as string, p);
+    } else if (typeof child === "string" && frame.type !== null && frame.type.repeatsStrings !== true) {
+      p = encoder.writeFullText(child, p);
+    } else if (index === 0 && frame.type?.wraps === true) {
+      // The first part is the object itself, to be written as its underlying built-in type (array, Map, etc.).
+      const base = baseTypeOf(child as object);
+      if (base?.kind !== "leaf") return open(child as object, base);
+      p = encoder.writeLeaf(base, base.unwrap?.(child as object) ?? (child as object), p);
+    } else {
+      const end = encoder.writeShallow(child, p);
+      if (end < 0) return openChild(child as object);
+      p = end;
+    }
+    return null;
+  }
+
+  function openChild(child: object): Frame {
+    if (ancestors?.has(child) === true) encoder.refuse(child);
+    ancestors?.add(child);
+    return open(child, encoder.typeIn(child) as Composite | null);
+  }
 
   function open(value: object, chosen: Composite | null): Frame {
     let type = chosen;
@@ -75,21 +105,37 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
       if (value.length >>> 0 !== value.length) encoder.refuse(value);
       if (!isSparse(value)) {
         p = encoder.writeArrayHeader(value.length, p);
-        return { children: value, count: value.length, next: 0, start: -1, wraps: false, createdAfter: -1 };
+        return new Frame(value, value);
       }
       type = sparseArray as unknown as Composite;
     }
-    if (type === null) {
-      const members = membersOf(value as Record<string, unknown>);
-      p = encoder.writeMapHeader(members.length / 2, p);
-      return { children: members, count: members.length, next: 0, start: -1, wraps: false, createdAfter: -1 };
+    const parts = type === null ? membersOf(value as Record<string, unknown>) : encoder.partsOf(type, value);
+    const frame = new Frame(value, parts);
+    const firstKey = type === null ? 0 : type.firstKey;
+    if (firstKey !== undefined && encoder.format === 2) {
+      frame.shape = {
+        keys: everySecond<string>(parts, firstKey),
+        kind: type === null ? PLAIN : kindAmong(parts, firstKey),
+      };
+      const { shapes } = encoder;
+      const q = shapes.writeReference(encoder, shapes.find(frame.shape.keys, frame.shape.kind), p);
+      if (q >= 0) {
+        p = q;
+        return new Frame(value, everySecond(parts, firstKey + 1));
+      }
     }
-    const parts = encoder.partsOf(type, value);
-    const start = p;
+    if (type === null) {
+      frame.isPlainMap = true;
+      p = encoder.writeMapHeader(parts.length / 2, p);
+      return frame;
+    }
+    frame.type = type;
+    frame.start = p;
     p = encoder.writePartsHeader(type, parts.length, p);
-    const wraps = type.wraps === true;
-    const createdAfter = wraps || type.partsToCreate === 0 ? -1 : type.partsToCreate;
-    if (createdAfter >= 0) encoder.beginCreate(value);
-    return { children: parts, count: parts.length, next: 0, start, wraps, createdAfter };
+    if (type.wraps !== true && type.partsToCreate > 0) {
+      frame.createdAfter = type.partsToCreate;
+      encoder.beginCreate(value);
+    }
+    return frame;
   }
 }

@@ -9,9 +9,8 @@ import {
 } from "../classes/unsupported-reasons.ts";
 import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { codeType } from "../functions/function-type.ts";
-import { unsupportedCode } from "../functions/unsupported-code.ts";
 import { baseTypeOf } from "../registry/base.ts";
+import { codeSupport } from "../registry/code-support.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
 import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
@@ -96,6 +95,7 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
 function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string | null {
   if (nameOf(fn) !== undefined) return null;
   if (!encoder.code) return functionReason(fn);
+  const { codeType, unsupportedCode } = codeSupport();
   const reason = unsupportedCode(fn);
   if (reason !== null) return reason;
   try {
@@ -181,6 +181,8 @@ interface Found {
 
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
 
+const CYCLE_IN_TREE = "it contains itself, which `identity: false` does not allow; remove that option, or the cycle";
+
 /** Searches `root` for the first unsupported value. Returns null if a getter throws or the value is gone. */
 function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   try {
@@ -215,6 +217,7 @@ function walk(encoder: EncodeContext, root: unknown): Found | null {
     const isObject = (typeof child === "object" && child !== null) || typeof child === "function";
     if (!isObject || isReference(child)) continue;
     if (seen.has(child)) {
+      if (!encoder.identity && isCycleInTree(stack, child)) return found(CYCLE_IN_TREE);
       if (!stack.some(([outer]) => outer?.object === child && outer.next <= outer.needed)) continue;
       return found(CYCLE);
     }
@@ -226,6 +229,12 @@ function walk(encoder: EncodeContext, root: unknown): Found | null {
     stack.push(contentsOf(child, encoder).map(contents => ({ ...contents, object: child, next: 0 })));
   }
   return null;
+}
+
+/** Whether `child` is one of its own ancestors, and not inside a function, where objects always keep their identity. */
+function isCycleInTree(stack: readonly Visit[][], child: unknown): boolean {
+  const ancestors = stack.map(([visit]) => visit?.object);
+  return ancestors.includes(child) && !ancestors.some(object => typeof object === "function");
 }
 
 function isAtHidden([visit]: Visit[]): boolean {

@@ -1,15 +1,19 @@
-import { isArrayBuffer } from "../buffers/buffer-fields.ts";
+import { hasIndexes } from "../../engine/builtin-size.ts";
+import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { HiddenProperties, MessageState, ValueEncoder } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { NOT_WRITTEN, objectWriters } from "../jit/object-writer.ts";
-import { signatureOf } from "../jit/shape-profile.ts";
-import { writePackedArray, writePackedMap, writePackedSet } from "../packed/containers.ts";
+import { NOT_WRITTEN, valuesWriterOf, writeWithGeneratedCode } from "../jit/object-writer.ts";
+import { mayPackArray, writePackedArray, writePackedMap, writePackedSet } from "../packed/containers.ts";
 import { writeList } from "../packed/list.ts";
+import type { OpenRows } from "../packed/open-rows.ts";
 import { MIN_VIEWS, writeViews } from "../packed/views.ts";
 import { baseTypeOf } from "../registry/base.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
+import { everySecond } from "../shapes/keys.ts";
+import type { WrittenShape } from "../shapes/shape-cache.ts";
+import { kindAmong, PLAIN, WrittenShapes } from "../shapes/written-shapes.ts";
 import { BackReferenceWriter } from "../tables/back-reference-writer.ts";
 import { isOrdinaryMember } from "../types/builtin-objects.ts";
 import { sizeOfMap } from "../types/collections.ts";
@@ -19,9 +23,15 @@ import { writeSymbol } from "../types/symbols.ts";
 import { isBareBuffer } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 import { writeIteratively } from "./iterative-writer.ts";
-import { explainUnsupported } from "./unsupported-value.ts";
+import { explainUnsupported, isReference } from "./unsupported-value.ts";
 
 const objectPrototype = Object.prototype;
+
+/**
+ * A shape gets a generated writer once one message has this many of its objects. For rarer shapes one shared loop is
+ * faster, because it is always optimized and stays in the processor's cache.
+ */
+const COMPILED_USES = 128;
 
 /** Walks a value and writes its parts. `EncodeContext` documents the fields. */
 export abstract class ValueWriter extends BackReferenceWriter implements ValueEncoder {
@@ -35,6 +45,22 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   attachment: object | null = null;
   /** The current message's state objects, by class. Null until `stateOf` is called, and reset after each message. */
   protected states: Map<new () => MessageState, MessageState> | null = null;
+  /** @internal */
+  readonly shapes = new WrittenShapes();
+  /** @internal */
+  openCustom = 0;
+  /** @internal */
+  openRows: OpenRows | null = null;
+  private ancestor: object | null = null;
+  private ancestorDepth = 0;
+
+  protected override forgetObjects(): void {
+    super.forgetObjects();
+    this.shapes.clear();
+    this.openCustom = 0;
+    this.openRows = null;
+    this.ancestor = null;
+  }
 
   stateOf<T extends MessageState>(type: new () => T): T {
     this.states ??= new Map();
@@ -55,7 +81,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   write(value: unknown, p: number, depth: number): number {
     switch (typeof value) {
       case "string":
-        return this.writeString(value, p);
+        return this.writeText(value, p);
       case "number":
         return this.writeNumber(value, p);
       case "object":
@@ -76,15 +102,16 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   /** Like `write`, for a non-null, non-function object. */
   writeObject(value: object, p: number, depth: number): number {
+    if (!this.identity && this.mayBeCycle(value, depth)) depth = c.MAX_RECURSION;
     if (Array.isArray(value)) {
-      const number = this.memo.add(value);
+      const number = this.identity ? this.memo.add(value) : this.addInTree(value);
       if (number >= 0) return this.writeBackReference(number, p);
       if (!isPlainArray(value)) return this.writeTyped(value, Object.getPrototypeOf(value) as object | null, p, depth);
       if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, null, p);
       return this.writeArray(value, p, depth + 1);
     }
     if ((value as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) return this.writeReference(value, p);
-    const number = this.memo.add(value);
+    const number = this.identity ? this.memo.add(value) : this.addInTree(value);
     if (number >= 0) return this.writeRepeated(value, number, p);
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (prototype === objectPrototype) {
@@ -92,6 +119,28 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       return this.writePlainObject(value as Record<string, unknown>, p, depth + 1);
     }
     return this.writeTyped(value, prototype, p, depth);
+  }
+
+  /** Replaces `memo.add` without `identity`. Only buffers are remembered, so that their views still share them. */
+  private addInTree(value: object): number {
+    if (!Array.isArray(value) && Object.getPrototypeOf(value) !== objectPrototype && isAnyBuffer(value))
+      return this.memo.add(value);
+    this.memo.skip(1);
+    return -1;
+  }
+
+  /**
+   * Without `identity`, `writeIteratively` rejects cycles. Getting that deep would repeat the data beside a cycle a
+   * hundred times, so each object is compared with one ancestor, which is replaced whenever the depth doubles.
+   */
+  private mayBeCycle(value: object, depth: number): boolean {
+    if (depth > this.ancestorDepth) {
+      if (value === this.ancestor) return true;
+      if (depth < this.ancestorDepth * 2) return false;
+    }
+    this.ancestor = value;
+    this.ancestorDepth = depth;
+    return false;
   }
 
   /** Writes an object that may need an extension type. The caller has assigned its back-reference number. */
@@ -110,23 +159,29 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   private writeFunction(value: Callable, p: number, depth: number): number {
     const number = this.memo.add(value);
     if (number >= 0) return this.writeBackReference(number, p);
-    return this.writeAs(this.typeOf(value, null), value, p, depth);
+    const type = this.typeOf(value, null);
+    // Functions and their environments refer to each other, so everything inside a function keeps its identity.
+    const { identity } = this;
+    this.identity = true;
+    try {
+      return this.writeAs(type, value, p, depth);
+    } finally {
+      this.identity = identity;
+    }
   }
 
   /** Writes a childless value or a back reference. Returns -1 for a new container, after adding it to `memo`. */
   writeShallow(value: unknown, p: number): number {
     if (typeof value === "function") {
+      if (!this.identity) return this.writeFunction(value as Callable, p, c.MAX_RECURSION);
       const number = this.memo.add(value);
       if (number >= 0) return this.writeBackReference(number, p);
       const type = this.typeOf(value, null) as Leaf | Composite;
       return type.kind === "leaf" ? this.writeLeaf(type, value, p) : -1;
     }
     if (typeof value !== "object" || value === null) return this.write(value, p, 0);
-    const isArray = Array.isArray(value);
-    if (!isArray && (value as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) {
-      return this.writeReference(value, p);
-    }
-    const number = this.memo.add(value);
+    if (!Array.isArray(value) && isReference(value)) return this.writeReference(value, p);
+    const number = this.identity ? this.memo.add(value) : this.addInTree(value);
     if (number >= 0) return this.writeRepeated(value, number, p);
     const type = this.typeIn(value);
     return type?.kind === "leaf" ? this.writeLeaf(type, value, p) : -1;
@@ -155,7 +210,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     // Only a Proxy can report an invalid length.
     if (length >>> 0 !== length) this.refuse(array);
     if (isSparse(array)) return this.writeComposite(sparseArray as unknown as Composite, array, p, depth);
-    if (this.mayPack(length)) {
+    if (mayPackArray(this, array, length)) {
       const q = writePackedArray(this, array, p, depth);
       if (q >= 0) return q;
     }
@@ -167,7 +222,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     for (let i = 0; i < length; i++) {
       const element = array[i];
       if (typeof element === "number") p = this.writeNumber(element, p);
-      else if (typeof element === "string") p = this.writeString(element, p);
+      else if (typeof element === "string") p = this.writeText(element, p);
       else if (element === undefined) p = this.writeConstant(undefinedOrHole(array, i), p);
       else p = this.write(element, p, depth);
     }
@@ -176,38 +231,70 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   private writePlainObject(object: Record<string, unknown>, p: number, depth: number): number {
     const keys = Object.keys(object);
+    // Once shapes are recorded, only the first object of each has keys, which is too rare for generated code.
+    const q = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, p, depth);
+    return q < 0 ? this.checkAndWriteMembers(object, keys, p, depth) : this.endMap(keys, q, null);
+  }
+
+  private checkAndWriteMembers(
+    object: Record<string, unknown>,
+    keys: readonly string[],
+    p: number,
+    depth: number,
+  ): number {
     if (!isOrdinaryMember(object, keys)) return this.writeTyped(object, objectPrototype, p, depth - 1);
     return this.writeMembers(object, keys, p, depth);
   }
 
-  private writeCachedShape(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
-    const first = keys[0]!;
-    const code = objectWriters.codeFor(signatureOf(keys.length, first.length, first.charCodeAt(0)));
-    return code === null ? NOT_WRITTEN : code(this, object, keys, p, depth);
+  private writeMembers(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
+    const { shapes } = this;
+    const shape = shapes.find(keys, PLAIN);
+    const q = shapes.writeReference(this, shape, p);
+    if (q >= 0) return this.writeValues(object, shape as WrittenShape, q, depth);
+    return this.endMap(
+      keys,
+      this.writeProperties(object, keys, true, this.writeMapHeader(keys.length, p), depth),
+      shape,
+    );
   }
 
-  private writeMembers(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
+  /** Call at the `end` of each plain object that was written with its keys. Returns `end`. */
+  private endMap(keys: readonly string[], end: number, shape: WrittenShape | null): number {
+    if (this.format === 2) this.shapes.define(this, keys, PLAIN, end, shape);
+    return end;
+  }
+
+  private writeValues(object: Record<string, unknown>, shape: WrittenShape, p: number, depth: number): number {
+    if (shape.writer !== null) return shape.writer(this, object, p, depth);
+    if (++shape.uses === COMPILED_USES) shape.writer = valuesWriterOf(shape.keys);
+    return this.writeProperties(object, shape.keys, false, p, depth);
+  }
+
+  private writeProperties(
+    object: Record<string, unknown>,
+    keys: readonly string[],
+    withKeys: boolean,
+    p: number,
+    depth: number,
+  ): number {
     const count = keys.length;
-    if (count > 0 && objectWriters.shouldLookUp(count)) {
-      const q = this.writeCachedShape(object, keys, p, depth);
-      if (q >= 0) return q;
-    }
-    p = this.writeMapHeader(count, p);
     // for-in reads properties several times faster than `object[keys[i]]`, but it includes inherited properties and
-    // skips those that a getter deletes. So it is used only while it matches `keys`.
+    // skips those that a getter deletes. So it is used only while it matches `keys`. With indexes it is very slow.
     let i = 0;
-    for (const key in object) {
-      if (i >= count || key !== keys[i]) break;
-      const value = object[key];
-      p = this.writeString(key, p);
-      if (typeof value === "number") p = this.writeNumber(value, p);
-      else if (typeof value === "string") p = this.writeString(value, p);
-      else p = this.write(value, p, depth);
-      i++;
+    if (count > 0 && !hasIndexes(keys)) {
+      for (const key in object) {
+        if (i >= count || key !== keys[i]) break;
+        const value = object[key];
+        if (withKeys) p = this.writeString(key, p);
+        if (typeof value === "number") p = this.writeNumber(value, p);
+        else if (typeof value === "string") p = this.writeText(value, p);
+        else p = this.write(value, p, depth);
+        i++;
+      }
     }
     for (; i < count; i++) {
       const key = keys[i]!;
-      p = this.write(object[key], this.writeString(key, p), depth);
+      p = this.write(object[key], withKeys ? this.writeString(key, p) : p, depth);
     }
     return p;
   }
@@ -222,6 +309,22 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       const packed = writePackedSet(this, parts, p, depth);
       if (packed >= 0) return packed;
     }
+    const { firstKey } = type;
+    if (firstKey === undefined || this.format === 1) return this.writeParts(type, value, parts, p, depth);
+    const keys = everySecond<string>(parts, firstKey);
+    const kind = kindAmong(parts, firstKey);
+    const shape = this.shapes.find(keys, kind);
+    let q = this.shapes.writeReference(this, shape, p);
+    if (q >= 0) {
+      for (let i = firstKey + 1; i < parts.length; i += 2) q = this.write(parts[i], q, depth);
+      return q;
+    }
+    q = this.writeParts(type, value, parts, p, depth);
+    this.shapes.define(this, keys, kind, q, shape);
+    return q;
+  }
+
+  private writeParts(type: Composite, value: object, parts: readonly unknown[], p: number, depth: number): number {
     let q = this.writePartsHeader(type, parts.length, p);
     let i = 0;
     if (type.wraps === true) {
@@ -229,12 +332,20 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       q = this.writeAs(base, base?.unwrap?.(value) ?? value, q, depth);
     } else if (type.partsToCreate > 0) {
       this.beginCreate(value);
-      for (; i < type.partsToCreate; i++) q = this.write(parts[i], q, depth);
+      q = this.writePart(type, parts[i++], q, depth);
+      if (type.isCustom === true) this.openCustom++;
+      for (; i < type.partsToCreate; i++) q = this.writePart(type, parts[i], q, depth);
       this.endCreate();
     }
-    for (; i < parts.length; i++) q = this.write(parts[i], q, depth);
+    for (; i < parts.length; i++) q = this.writePart(type, parts[i], q, depth);
+    if (type.isCustom === true) this.openCustom--;
     this.closeExt(p, q);
     return q;
+  }
+
+  private writePart(type: Composite, part: unknown, p: number, depth: number): number {
+    if (typeof part === "string" && type.repeatsStrings !== true) return this.writeFullText(part, p);
+    return this.write(part, p, depth);
   }
 
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number {
@@ -248,7 +359,12 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   /** Forbids back references to `object` until `endCreate`, while the parts needed to construct it are written. */
   beginCreate(object: object): void {
-    this.uncreated.push(this.memo.add(object));
+    this.uncreated.push(this.memo.find(object));
+  }
+
+  override checkCreated(number: number): void {
+    super.checkCreated(number);
+    this.openRows?.noteReference(number, this.openCustom);
   }
 
   endCreate(): void {

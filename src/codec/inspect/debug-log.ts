@@ -1,4 +1,3 @@
-import { writeSync } from "node:fs";
 import type { Encoder } from "../encoder.ts";
 import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
@@ -64,5 +63,5 @@ function logMessage(message: Uint8Array, buffers: readonly Uint8Array[], level: 
 }
 
 function log(line: string): void {
-  writeSync(2, `plasmid codec: ${line}\n`);
+  process.getBuiltinModule("node:fs").writeSync(2, `plasmid codec: ${line}\n`);
 }

@@ -1,5 +1,5 @@
 import type { Encoder } from "../encoder.ts";
-import { captured } from "../functions/capture.ts";
+import { captured } from "../functions/captured.ts";
 import { Bindings, isObject } from "../functions/environment.ts";
 import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
 import { EncodeError } from "../wire/errors.ts";

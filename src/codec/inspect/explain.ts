@@ -1,20 +1,16 @@
+import { checkOptions } from "../../base/arguments.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import type { Size } from "../../base/size.ts";
 import { Encoder } from "../encoder.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
 import type { How } from "./kinds.ts";
 import { grouped, partText } from "./print-tree.ts";
-import { type Part, readTree } from "./tree.ts";
+import type { Part } from "./tree.ts";
 
-/**
- * The options of `explain`.
- *
- * @example
- * ```ts
- * console.log(`${explain({ rows }, { depth: 1 })}`);
- * ```
- */
+/** The options of `explain`. */
 export interface ExplainOptions {
-  /** Minimum size in bytes of a buffer that is shared instead of copied. Default: 512. */
-  bufferThreshold?: number;
+  /** Minimum size of a buffer that is shared instead of copied, in bytes or as a string like `"4KiB"`. Default: 512. */
+  bufferThreshold?: Size;
   /** Encodes functions and classes as source text. Default: false. */
   code?: boolean;
   /** Maximum depth of the result. Default: 4. */
@@ -23,18 +19,16 @@ export interface ExplainOptions {
   items?: number;
 }
 
-/**
- * The encoding of one part of a value.
- *
- * @example `const largest = explain({ rows }).parts.toSorted((a, b) => b.bytes - a.bytes)[0];`
- */
+const OPTION_NAMES = new OptionNames<ExplainOptions>("explain", { bufferThreshold: 1, code: 1, depth: 1, items: 1 });
+
+/** The encoding of one part of a value. */
 export interface ExplainedPart {
   readonly path: string;
   /** A short description: `Float64Array(1000)`, `object, 3 properties`. */
   readonly type: string;
   /**
    * `shared`: out of band, without a copy. `reducer`: converted by a reduce method or serializer. `code`: source text.
-   * `reference`: a name or a ref. `again`: a back reference to an earlier object. `copied`: everything else.
+   * `reference`: a name or a ref. `again`: a back reference to an earlier object or string. `copied`: everything else.
    */
   readonly how: How;
   /** Bytes in the message, including children. */
@@ -77,9 +71,12 @@ export class Explanation {
  * ```
  */
 export function explain(value: unknown, options: ExplainOptions = {}): Explanation {
+  checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
   const { bufferThreshold = DEFAULT_BUFFER_THRESHOLD, code = false, depth = 4, items = 10 } = options;
   const encoder = new Encoder({ bufferThreshold, acceptReferences: true, code });
   const message = encoder.encode(value);
+  // Loaded on first use, because every program imports this file.
+  const { readTree } = require("./tree.ts") as typeof import("./tree.ts");
   const { root } = readTree(message, { depth, items, buffers: encoder.buffers });
   const shared = encoder.buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
   const parts: ExplainedPart[] = [];

@@ -1,10 +1,12 @@
 import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
-import { classNameOf, compositeByCode } from "../registry/by-code.ts";
+import { classNameOf } from "../registry/by-code.ts";
+import { compositeOf } from "../registry/code-support.ts";
 import { bigIntFromBytes } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import { elementStep, memberStep, type Step } from "../wire/path.ts";
 import type { Bytes } from "./bytes.ts";
 import { EXTENSIONS, type How } from "./kinds.ts";
+import type { Tables } from "./tables.ts";
 
 export interface Item {
   readonly type: string;
@@ -20,6 +22,8 @@ export interface Item {
   readonly end: number;
   /** Index of the out-of-band buffer it refers to, or -1. */
   readonly buffer: number;
+  /** For an object that is written with its keys: the index of the first key among the children. */
+  readonly firstKey?: number | undefined;
 }
 
 const noStep: Step = () => "";
@@ -33,17 +37,20 @@ function container(type: string, count: number, step: Step, end = -1, how: How =
   return { type, preview: null, how, count, step, end, buffer: -1 };
 }
 
-/** Reads the next item; for a container, only its header. */
-export function readItem(bytes: Bytes): Item {
+/** Reads the next item; for a container, only its header. `tables` is null in format 1. */
+export function readItem(bytes: Bytes, tables: Tables | null = null): Item {
   const arrayCount = bytes.sizeOf(false);
   if (arrayCount >= 0) return container(plural(arrayCount, "array", "element"), arrayCount, elementStep);
   const mapCount = bytes.sizeOf(true);
-  if (mapCount >= 0) return container(plural(mapCount, "object", "property"), mapCount * 2, memberStep);
+  if (mapCount >= 0)
+    return { ...container(plural(mapCount, "object", "property"), mapCount * 2, memberStep), firstKey: 0 };
   const lead = bytes.uint(1);
+  const shape = tables?.readShape(bytes, lead);
+  if (shape !== undefined) return container(shape.type, shape.keys.length, index => memberStep(1, shape.keys[index]));
   if (lead < 0x80) return number(lead);
   if (lead >= 0xe0) return number(lead - 0x100);
   if (lead < c.NIL) return text(bytes.text(lead & 0x1f));
-  if (c.isExt(lead)) return readExtension(bytes, bytes.extSize(lead), bytes.uint(1));
+  if (c.isExt(lead)) return readExtension(bytes, bytes.extSize(lead), bytes.uint(1), tables);
   if (lead <= c.TRUE) return leaf(String(WORDS[lead - c.NIL]), null, null);
   if (lead <= c.BIN32) return skipped(bytes, bytes.uint(1 << (lead - c.BIN8)), "Uint8Array");
   if (lead <= c.FLOAT64) return number(bytes.float(lead === c.FLOAT32 ? 4 : 8));
@@ -85,10 +92,14 @@ function plural(count: number, name: string, unit: string): string {
   return `${name}, ${count} ${count === 1 ? unit : units}`;
 }
 
-function readExtension(bytes: Bytes, size: number, code: number): Item {
+function readExtension(bytes: Bytes, size: number, code: number, tables: Tables | null): Item {
   const start = bytes.p;
   const end = start + size;
   if (end > bytes.bytes.length) bytes.fail("the message is cut off");
+  if (code === c.EXT_REPEATED_STRING && tables !== null) {
+    const value = tables.readString(bytes, size);
+    return leaf("string, repeated", quote(value), value, "again");
+  }
   const [name, how = "copied"] = EXTENSIONS.get(code) ?? [
     classNameOf(code) ?? `unknown extension type ${code < 0x80 ? code : code - 0x100}`,
   ];
@@ -161,6 +172,12 @@ const READERS: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReade
   ],
   [c.EXT_RECORDS, (bytes, size, name) => readRecords(bytes, name, bytes.p + size)],
   [c.EXT_ARRAYS, (bytes, size, name) => readArrays(bytes, name, bytes.p + size)],
+  [
+    c.EXT_DICTIONARY,
+    (bytes, size, name) => container(name, 2, at => (at === 0 ? ".entries()" : ".indexes()"), bytes.p + size),
+  ],
+  [c.EXT_TUPLES, (bytes, size, name) => readTuples(bytes, name, bytes.p + size)],
+  [c.EXT_SPLIT, (bytes, size, name) => readSplit(bytes, name, bytes.p + size)],
   [c.EXT_NUMBERS, elements],
   [c.EXT_DATES, elements],
   [c.EXT_BACK_REFERENCES, elements],
@@ -176,13 +193,14 @@ const READERS: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReade
 function readPayload(bytes: Bytes, size: number, code: number, name: string, how: How): Item {
   const reader = READERS.get(code);
   if (reader !== undefined) return reader(bytes, size, name, how);
-  const type = compositeByCode[code];
+  const type = compositeOf(code);
   if (type === undefined) return leaf(name, null, undefined, how);
   const end = bytes.p + size;
   const parts = bytes.sizeOf(type.pairs);
   if (parts < 0) bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
   const count = type.pairs ? parts * 2 : parts;
-  return container(code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${parts})` : name, count, type.step, end, how);
+  const label = code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${parts})` : name;
+  return { ...container(label, count, type.step, end, how), firstKey: type.firstKey };
 }
 
 function readArrays(bytes: Bytes, name: string, end: number): Item {
@@ -190,6 +208,17 @@ function readArrays(bytes: Bytes, name: string, end: number): Item {
   const count = bytes.count();
   bytes.skip(count * (ELEMENT_BYTES[kind] ?? 1));
   return container(plural(count, name, "element"), 1, () => "[][]", end);
+}
+
+function readTuples(bytes: Bytes, name: string, end: number): Item {
+  const width = bytes.count();
+  return container(plural(bytes.count(), name, "element"), width, index => `[][${index}]`, end);
+}
+
+function readSplit(bytes: Bytes, name: string, end: number): Item {
+  const count = bytes.count();
+  bytes.skip(Math.ceil(count / 8));
+  return container(plural(count, name, "element"), 2, at => `.list(${at})`, end);
 }
 
 function readRecords(bytes: Bytes, name: string, end: number): Item {

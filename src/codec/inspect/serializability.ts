@@ -1,13 +1,11 @@
+import { checkOptions } from "../../base/arguments.ts";
+import { OptionNames } from "../../base/option-names.ts";
 import { Encoder } from "../encoder.ts";
 import { findHidden } from "../graph/hidden.ts";
-import { type Examined, examine, lastFailure } from "./examine.ts";
+import type { Examined } from "./examine.ts";
 import { type FailTuple, show } from "./failure.ts";
 
-/**
- * The options of `inspectSerializability`.
- *
- * @example `inspectSerializability({ rows }, { name: "features", depth: 1 });`
- */
+/** The options of `inspectSerializability`. */
 export interface InspectOptions {
   /** The name of the value in the output. Default: `value`. */
   name?: string;
@@ -24,11 +22,15 @@ export interface InspectOptions {
   stream?: { write(text: string): unknown } | null;
 }
 
-/**
- * The result of `inspectSerializability`.
- *
- * @example `const { ok, failures } = inspectSerializability({ rows }, { stream: null });`
- */
+const OPTION_NAMES = new OptionNames<InspectOptions>("inspectSerializability", {
+  name: 1,
+  depth: 1,
+  code: 1,
+  references: 1,
+  stream: 1,
+});
+
+/** The result of `inspectSerializability`. */
 export interface Serializability {
   readonly ok: boolean;
   /** The parts that cannot be encoded, in the order of encoding; at most 1,000. */
@@ -47,9 +49,12 @@ const SHOWN_FAILURES = 20;
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
  */
 export function inspectSerializability(value: unknown, options: InspectOptions = {}): Serializability {
+  checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
   const { name = "value", depth = 3, code = true, references = true, stream } = options;
   const encoder = new Encoder({ code, acceptReferences: references });
   encoder.hidden = findHidden(encoder, value);
+  // Loaded on first use, because every program imports this file.
+  const { examine, lastFailure } = require("./examine.ts") as typeof import("./examine.ts");
   const { tree, failures } = examine(value, name, encoder);
   if (failures.length === 0) {
     const failure = lastFailure(value, name, encoder);

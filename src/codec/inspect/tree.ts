@@ -1,9 +1,12 @@
+import { definesShape } from "../shapes/keys.ts";
 import * as c from "../wire/constants.ts";
 import { DecodeError, withPath } from "../wire/errors.ts";
+import { formatOf } from "../wire/header.ts";
 import { formatPath } from "../wire/path.ts";
 import { Bytes } from "./bytes.ts";
 import { type Item, readItem } from "./item.ts";
 import type { How } from "./kinds.ts";
+import { Tables } from "./tables.ts";
 
 /** A node in a message's tree. */
 export interface Part {
@@ -47,6 +50,14 @@ interface Level {
   /** The values of the previous child (`key`) and the current one (`last`). In a map, `key` names the current value. */
   key: unknown;
   last: unknown;
+  /** The keys so far, if the item defines a shape. */
+  readonly keys: string[] | null;
+}
+
+/** The state of one `readTree` call. */
+interface Reading extends TreeOptions {
+  /** Null in format 1. */
+  readonly tables: Tables | null;
 }
 
 /**
@@ -59,10 +70,11 @@ export function readTree(message: Uint8Array, options: TreeOptions): MessageTree
   if (message.length === 0) bytes.fail("the message is empty");
   const isGraph = openGraph(bytes);
   const stack: Level[] = [];
-  const limits = { ...options, depth: Math.min(options.depth, MAX_DEPTH) };
+  const tables = formatOf(message) === 1 ? null : new Tables();
+  const reading = { ...options, depth: Math.min(options.depth, MAX_DEPTH), tables };
   try {
-    const root = enter(bytes, stack, "", limits);
-    while (stack.length > 0) advance(bytes, stack, limits);
+    const root = enter(bytes, stack, "", reading);
+    while (stack.length > 0) advance(bytes, stack, reading);
     if (bytes.p !== message.length) bytes.fail("trailing bytes after the value");
     return { isGraph, root };
   } catch (error) {
@@ -86,18 +98,19 @@ function openGraph(bytes: Bytes): boolean {
   if (size < available) bytes.fail("trailing bytes after the value", bytes.p + 1 + size);
   bytes.p++;
   const version = bytes.uint(1);
-  if (version !== c.FORMAT_VERSION)
-    bytes.fail(`format version ${version}; this decoder supports ${c.FORMAT_VERSION}`, bytes.p - 1);
-  return true;
+  if (version !== 1 && version !== 2)
+    bytes.fail(`format version ${version}; this decoder supports 1 and 2`, bytes.p - 1);
+  return version === 1 || bytes.uint(1) === c.FLAG_GRAPH;
 }
 
-function advance(bytes: Bytes, stack: Level[], options: TreeOptions): void {
+function advance(bytes: Bytes, stack: Level[], reading: Reading): void {
   const level = stack.at(-1)!;
   const { item, part } = level;
   if (level.next === item.count) {
     if (item.end >= 0 && bytes.p !== item.end)
       bytes.fail("extension contents don't match the declared size", level.start);
     part.bytes = bytes.p - level.start;
+    if (level.keys !== null) reading.tables?.addShape({ type: item.type, keys: level.keys });
     stack.pop();
     const parent = stack.at(-1);
     if (parent !== undefined) parent.part.shared += part.shared;
@@ -105,24 +118,38 @@ function advance(bytes: Bytes, stack: Level[], options: TreeOptions): void {
   }
   const index = level.next++;
   level.key = level.last;
-  enter(bytes, stack, item.step(index, level.key), options);
+  enter(bytes, stack, item.step(index, level.key), reading);
 }
 
 /** Reads an item and adds it to the container at the top of the stack. */
-function enter(bytes: Bytes, stack: Level[], step: string, options: TreeOptions): Part {
+function enter(bytes: Bytes, stack: Level[], step: string, reading: Reading): Part {
   const start = bytes.p;
   const parent = stack.at(-1);
-  const item = readItem(bytes);
+  const { tables } = reading;
+  const item = readItem(bytes, tables);
+  if (tables !== null) number(item, parent, tables);
   const { type, preview, how } = item;
-  const shared = item.buffer < 0 ? 0 : (options.buffers?.[item.buffer]?.byteLength ?? Number.NaN);
+  const shared = item.buffer < 0 ? 0 : (reading.buffers?.[item.buffer]?.byteLength ?? Number.NaN);
   const part: Part = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
   if (parent !== undefined) {
     parent.last = item.value;
-    keep(part, item, parent, stack.length, options);
+    keep(part, item, parent, stack.length, reading);
   }
-  if (item.count > 0) stack.push({ item, part, start, next: 0, key: undefined, last: undefined });
-  else if (parent !== undefined) parent.part.shared += shared;
+  if (item.count > 0) {
+    const keys = tables !== null && definesShape((item.count - (item.firstKey ?? item.count)) / 2) ? [] : null;
+    stack.push({ item, part, start, next: 0, key: undefined, last: undefined, keys });
+  } else if (parent !== undefined) parent.part.shared += shared;
   return part;
+}
+
+/** Adds an item to the table of strings, and to the shape that its parent defines. */
+function number({ value, how }: Item, parent: Level | undefined, tables: Tables): void {
+  const index = (parent?.next ?? 0) - 1;
+  const isKey = index % 2 === 0 && index >= (parent?.item.firstKey ?? Number.POSITIVE_INFINITY);
+  if (isKey) parent?.keys?.push(String(value));
+  // The keys of a plain map take no number, unlike those inside an extension.
+  const isPlainKey = isKey && parent?.item.end === -1;
+  if (typeof value === "string" && how !== "again" && !isPlainKey) tables.addString(value);
 }
 
 /** Adds a part to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */

@@ -10,8 +10,8 @@ let canCompile = true;
  * Quotes keys for use in generated code. Returns null if code generation is off, the keys exceed the limits, or one is
  * `__proto__`, which is special in object literals.
  */
-export function quoteKeys(keys: readonly string[]): string[] | null {
-  if (!canCompile || keys.length > MAX_KEYS) return null;
+export function quoteKeys(keys: readonly string[], maxKeys = MAX_KEYS): string[] | null {
+  if (!canCompile || keys.length > maxKeys) return null;
   if (keys.some(key => key === "__proto__" || key.length > MAX_KEY_LENGTH)) return null;
   return keys.map(key => JSON.stringify(key));
 }

@@ -11,7 +11,7 @@ export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 export const objectReaders = new ShapeProfiles<ObjectReader>({
   compile: new Memoized(compile).of,
   learner: profile => (decoder, depth) => {
-    const object = decoder.readRest({}, 0, profile.count, depth);
+    const object = decoder.readRest({}, [], profile.count, depth);
     profile.learn(Object.keys(object));
     return object;
   },
@@ -33,15 +33,16 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectReader>): 
     let ${["p", "k", ...values].join(", ")};
     whole: {
       ${encodedKeys.map((bytes, k) => member(bytes!, k)).join("")}
+      decoder.endMap(keys);
       return { ${quoted.map((key, k) => `${key}: v${k}`).join(", ")} };
     }
     profile.miss();
-    return decoder.readRest(begin([${values.join(", ")}], k), k, ${keys.length}, depth);
+    return decoder.readRest(begin([${values.join(", ")}], k), keys.slice(0, k), ${keys.length}, depth);
   };`;
   const begin = (members: readonly unknown[], count: number) => {
     const object: Record<string, unknown> = {};
     for (let k = 0; k < count; k++) object[keys[k]!] = members[k];
     return object;
   };
-  return makeCode({ profile, begin }, body);
+  return makeCode({ profile, begin, keys }, body);
 }

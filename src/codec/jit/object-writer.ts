@@ -1,12 +1,14 @@
+import { shallowSizeOf } from "../../engine/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
+import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
 import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
-import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
+import { type ShapeProfile, ShapeProfiles, signatureOf } from "./shape-profile.ts";
 
 export const NOT_WRITTEN = -1;
 
-/** Writes a plain object at `p`. Returns `NOT_WRITTEN` if `keys` don't match the shape it was generated for. */
+/** Writes an object at `p`. Returns `NOT_WRITTEN` if it is not plain, or has other `keys` than the code was generated for. */
 export type ObjectWriter = (
   encoder: ValueEncoder,
   object: object,
@@ -24,31 +26,83 @@ export const objectWriters = new ShapeProfiles<ObjectWriter>({
   },
 });
 
+/** Like `ObjectWriter`, for any keys. Also returns `NOT_WRITTEN` if they have no generated code. */
+export function writeWithGeneratedCode(
+  encoder: ValueEncoder,
+  object: object,
+  keys: readonly string[],
+  p: number,
+  depth: number,
+): number {
+  const code = keys.length > 0 && objectWriters.shouldLookUp(keys.length) ? codeFor(keys) : null;
+  return code === null ? NOT_WRITTEN : code(encoder, object, keys, p, depth);
+}
+
+function codeFor(keys: readonly string[]): ObjectWriter | null {
+  const first = keys[0]!;
+  return objectWriters.codeFor(signatureOf(keys.length, first.length, first.charCodeAt(0)));
+}
+
+/** Returns statements that write the property `quotedKey` of `object` at `p`, using the variable `value`. */
+function writeProperty(quotedKey: string): string {
+  return `
+    value = object[${quotedKey}];
+    p = typeof value === "string" ? encoder.writeText(value, p)
+      : typeof value === "number" ? encoder.writeNumber(value, p)
+      : typeof value === "boolean" ? encoder.writeByte(value ? ${c.TRUE} : ${c.FALSE}, p)
+      : value === null ? encoder.writeByte(${c.NIL}, p)
+      : typeof value === "object" ? encoder.writeObject(value, p, depth)
+      : encoder.write(value, p, depth);`;
+}
+
+/** Returns statements that store constant bytes at `p`, four at a time if there are that many. */
+function storeBytes(bytes: readonly number[]): string {
+  if (bytes.length < 4) return bytes.map((byte, i) => `encoder.bytes[p + ${i}] = ${byte};`).join(" ");
+  const words = Buffer.from(bytes);
+  let code = "";
+  for (let i = 0; i < bytes.length; i += 4) {
+    const at = Math.min(i, bytes.length - 4);
+    code += `encoder.view.setInt32(p + ${at}, ${words.readInt32LE(at)}, true); `;
+  }
+  return code;
+}
+
 function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): ObjectWriter | null {
   const quoted = quoteKeys(keys);
   const encodedKeys = keys.map(encodeFixstr);
   if (quoted === null || !encodedKeys.every(bytes => bytes !== null)) return null;
   const member = (bytes: readonly number[], k: number) => `
     encoder.ensure(p, ${bytes.length});
-    bytes = encoder.bytes;
-    ${bytes.map((byte, i) => `bytes[p + ${i}] = ${byte};`).join(" ")}
+    ${storeBytes(bytes)}
     p += ${bytes.length};
-    value = object[${quoted[k]}];
-    p = typeof value === "string" ? encoder.writeString(value, p)
-      : typeof value === "number" ? encoder.writeNumber(value, p)
-      : typeof value === "boolean" ? encoder.writeByte(value ? ${c.TRUE} : ${c.FALSE}, p)
-      : value === null ? encoder.writeByte(${c.NIL}, p)
-      : typeof value === "object" ? encoder.writeObject(value, p, depth)
-      : encoder.write(value, p, depth);`;
+    ${writeProperty(quoted[k]!)}`;
   const header = keys.length < 16 ? [c.FIXMAP | keys.length] : [c.MAP16, 0, keys.length];
-  const body = `return (encoder, object, keys, p, depth) => {
+  const body = `let size = NaN;
+  return (encoder, object, keys, p, depth) => {
     if (${quoted.map((key, k) => `keys[${k}] !== ${key}`).join(" || ")}) {
       profile.miss();
       return ${NOT_WRITTEN};
     }
-    let bytes, value;
+    if (Reflect.ownKeys(object).length !== ${keys.length} || !Object.isExtensible(object)) return ${NOT_WRITTEN};
+    if (shallowSizeOf(object) !== size && (size = ordinarySize(object, keys)) === ${BUILTIN}) return ${NOT_WRITTEN};
+    let value;
     ${encodedKeys.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
     return p;
   };`;
-  return makeCode({ profile }, body);
+  return makeCode({ profile, shallowSizeOf, ordinarySize }, body);
 }
+
+/** Writes the values of a plain object at `p`, without its keys. */
+export type ValuesWriter = (encoder: ValueEncoder, object: object, p: number, depth: number) => number;
+
+/** Returns the generated writer for the values of objects with these keys, or null if there can't be one. */
+export const valuesWriterOf = new Memoized((keys): ValuesWriter | null => {
+  const quoted = quoteKeys(keys);
+  if (quoted === null) return null;
+  const body = `return (encoder, object, p, depth) => {
+    let value;
+    ${quoted.map(writeProperty).join("")}
+    return p;
+  };`;
+  return makeCode({}, body);
+}).of;

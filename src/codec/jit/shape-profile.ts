@@ -107,7 +107,10 @@ export class ShapeProfiles<Code> {
   /** Whether to call `codeFor` for an object with `count` keys. Runs for every object, so it must be cheap. */
   shouldLookUp(count: number): boolean {
     if (count > MAX_KEYS) return false;
-    if (this.codes[count] !== 0) return true;
+    return this.codes[count] !== 0 || this.isSampled();
+  }
+
+  private isSampled(): boolean {
     if (this.skip-- > 0) return false;
     // Skip a random number of objects. A fixed interval could hit the same object in every message.
     this.skip = Math.floor(Math.random() * (MAX_SKIPPED + 1));

@@ -7,36 +7,54 @@ import { Memoized } from "./memoized.ts";
 /** The values of one property across a list of records. */
 export type Column = unknown[];
 
-/** Copies objects' values into columns. Returns the objects, or null if one is not plain or has other keys. */
-type Gather = (objects: readonly unknown[], count: number, columns: readonly Column[]) => object[] | null;
-type Build = (columns: readonly Column[], count: number) => object[];
+type Select = (values: readonly unknown[], count: number, missed: number[]) => object[];
+type Gather = (objects: readonly object[], columns: readonly Column[], start: number, end: number) => boolean;
+type Build = (objects: object[], columns: readonly Column[], start: number, end: number) => void;
 /** Creates the objects without their values, so that columns can refer to them. */
 type Shells = (count: number) => object[];
 type Fill = (objects: readonly object[], columns: readonly Column[]) => void;
 
 /** Code is generated for a shape after this many objects, because generating costs as much as handling that many. */
 const COMPILED_OBJECTS = 500;
+/**
+ * Generated code handles this many rows per call. A value of an unexpected type, such as a rare null, sends the rest of
+ * a call to unoptimized code, and the JIT adapts only after a hundred such calls.
+ */
+const BLOCK_ROWS = 128;
+/** Wide tables get code too, which needs only one short statement per key. */
+const MAX_COLUMNS = 256;
 
 /** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
 export class Shape {
   private seen = 0;
-  private code: { gather: Gather; build: Build; shells: Shells; fill: Fill } | null = null;
+  private code: { select: Select; gather: Gather; build: Build; shells: Shells; fill: Fill } | null = null;
 
   private constructor(readonly keys: readonly string[]) {}
 
   static readonly of = new Memoized(keys => new Shape(keys)).of;
 
-  /** Fills one column per key. Returns null, leaving the columns invalid, unless all objects are plain and match. */
-  gather(objects: readonly unknown[], count: number, columns: readonly Column[]): object[] | null {
+  /** Returns the plain objects of this shape, and appends the indexes of other values to `missed`. Runs no getters. */
+  select(values: readonly unknown[], count: number, missed: number[]): object[] {
     const code = this.codeFor(count);
-    return code === null ? gather(this.keys, objects, count, columns) : code.gather(objects, count, columns);
+    return code === null ? select(this.keys, values, count, missed) : code.select(values, count, missed);
+  }
+
+  /** Returns one column per key, for objects from `select`. Returns null if a getter has deleted a property since. */
+  gather(objects: readonly object[]): Column[] | null {
+    const columns: Column[] = this.keys.map(() => new Array(objects.length));
+    const { code } = this;
+    if (code === null) return gather(this.keys, objects, columns) ? columns : null;
+    for (let i = 0; i < objects.length; i += BLOCK_ROWS) {
+      if (!code.gather(objects, columns, i, Math.min(i + BLOCK_ROWS, objects.length))) return null;
+    }
+    return columns;
   }
 
   build(columns: readonly Column[], count: number): object[] {
     const code = this.codeFor(count);
-    if (code !== null) return code.build(columns, count);
-    const objects = shells(count);
-    fill(this.keys, objects, columns);
+    const objects: object[] = code === null ? shells(count) : new Array(count);
+    if (code === null) fill(this.keys, objects, columns);
+    else for (let i = 0; i < count; i += BLOCK_ROWS) code.build(objects, columns, i, Math.min(i + BLOCK_ROWS, count));
     return objects;
   }
 
@@ -62,21 +80,40 @@ export class Shape {
   }
 }
 
-function gather(keys: readonly string[], objects: readonly unknown[], count: number, columns: readonly Column[]) {
-  const found: object[] = new Array(count);
+function select(keys: readonly string[], values: readonly unknown[], count: number, missed: number[]): object[] {
+  const found: object[] = [];
   let size = Number.NaN;
   for (let i = 0; i < count; i++) {
-    const object = objects[i] as Record<string, unknown>;
-    if (!isPlain(object)) return null;
-    const own = Object.keys(object);
-    if (own.length !== keys.length || !hasNoExtraKeys(object, own.length)) return null;
-    if (shallowSizeOf(object) !== size) size = ordinarySize(object, own);
-    if (size === BUILTIN) return null;
-    for (let k = 0; k < own.length; k++) if (own[k] !== keys[k]) return null;
-    for (let k = 0; k < own.length; k++) columns[k]![i] = object[own[k]!];
-    found[i] = object;
+    const object = values[i] as object;
+    if (isPlain(object) && hasKeys(object, keys)) {
+      if (shallowSizeOf(object) !== size) size = ordinarySize(object, keys);
+      if (size !== BUILTIN) {
+        found.push(object);
+        continue;
+      }
+    }
+    missed.push(i);
   }
   return found;
+}
+
+function hasKeys(object: object, keys: readonly string[]): boolean {
+  const own = Object.keys(object);
+  if (own.length !== keys.length) return false;
+  for (let k = 0; k < own.length; k++) if (own[k] !== keys[k]) return false;
+  return hasNoExtraKeys(object, own.length);
+}
+
+function gather(keys: readonly string[], objects: readonly object[], columns: readonly Column[]): boolean {
+  for (let i = 0; i < objects.length; i++) {
+    const object = objects[i] as Record<string, unknown>;
+    for (let k = 0; k < keys.length; k++) {
+      const value = object[keys[k]!];
+      if (value === undefined && !(keys[k]! in object)) return false;
+      columns[k]![i] = value;
+    }
+  }
+  return true;
 }
 
 /** Whether a value's prototype is `Object.prototype`. Callers reject symbol keys, and thus store refs, separately. */
@@ -96,36 +133,45 @@ function fill(keys: readonly string[], objects: readonly object[], columns: read
   }
 }
 
-/** Generates `gather`, `build`, `shells` and `fill` for these keys. Returns null if that is not possible. */
+/** Generates `select`, `gather`, `build`, `shells` and `fill` for these keys. Returns null if that is not possible. */
 function compile(keys: readonly string[]): Shape["code"] {
-  const quoted = quoteKeys(keys);
+  const quoted = quoteKeys(keys, MAX_COLUMNS);
   if (quoted === null || areSparse(keys)) return null;
   const each = (line: (key: string, k: number) => string, between = " ") => quoted.map(line).join(between);
   const columns = `const ${each((_, k) => `c${k} = columns[${k}]`, ", ")};`;
   const body = `return {
-    gather(objects, count, columns) {
-      ${columns}
-      const found = objects.slice(0, count);
+    select(values, count, missed) {
+      const found = new Array(count);
+      let length = 0;
       let size = NaN;
       for (let i = 0; i < count; i++) {
-        const o = found[i];
-        if (!isPlain(o)) return null;
-        const keys = Object.keys(o);
-        if (keys.length !== ${keys.length} || ${each((key, k) => `keys[${k}] !== ${key}`, " || ")}) return null;
-        if (!hasNoExtraKeys(o, ${keys.length})) return null;
-        if (shallowSizeOf(o) !== size) {
-          size = ordinarySize(o, keys);
-          if (size === BUILTIN) return null;
+        const o = values[i];
+        if (isPlain(o)) {
+          const keys = Object.keys(o);
+          if (keys.length === ${keys.length} && ${each((key, k) => `keys[${k}] === ${key}`, " && ")} && hasNoExtraKeys(o, ${keys.length})) {
+            if (shallowSizeOf(o) !== size) size = ordinarySize(o, keys);
+            if (size !== BUILTIN) {
+              found[length++] = o;
+              continue;
+            }
+          }
         }
-        ${each((key, k) => `c${k}[i] = o[${key}];`)}
+        missed.push(i);
       }
+      found.length = length;
       return found;
     },
-    build(columns, count) {
+    gather(objects, columns, start, end) {
       ${columns}
-      const objects = new Array(count);
-      for (let i = 0; i < count; i++) objects[i] = { ${each((key, k) => `${key}: c${k}[i]`, ", ")} };
-      return objects;
+      for (let i = start; i < end; i++) {
+        const o = objects[i];
+        ${each((key, k) => `if ((c${k}[i] = o[${key}]) === undefined && !(${key} in o)) return false;`)}
+      }
+      return true;
+    },
+    build(objects, columns, start, end) {
+      ${columns}
+      for (let i = start; i < end; i++) objects[i] = { ${each((key, k) => `${key}: c${k}[i]`, ", ")} };
     },
     shells(count) {
       const objects = new Array(count);

@@ -3,59 +3,75 @@ import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
+import { isWorthDeferring } from "./distinct.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
+import { OpenRows } from "./open-rows.ts";
+import { type List, type Packer, selectWhere } from "./packer.ts";
 
-/** A list of arrays is flattened only up to this mean array length. Longer arrays are packed one by one. */
+/** Arrays of scalars are flattened only up to this mean length. Longer ones are packed one by one, without a copy. */
 const MAX_MEAN_LENGTH = c.PACKED_MIN;
-
+/** Long arrays of objects are flattened up to this many elements in all, which bounds the temporary columns. */
+const MAX_ELEMENTS = 1 << 22;
 /**
- * Writes a list of arrays and nulls as their lengths, then one flattened list of elements. Returns -1 without side
- * effects if it contains another value or a repeated array, or if the arrays are long.
- *
- * Each element is read once, before any is written.
+ * Without identity, arrays are still checked for repeats if they hold more elements than this. Otherwise each level of
+ * a cycle could multiply the elements, and memory would run out before the cycle is found.
  */
-export function writeArrays(
-  encoder: ValueEncoder,
-  values: readonly unknown[],
-  count: number,
-  p: number,
-  depth: number,
-): number {
-  const arrays: object[] = [];
-  const lengths: number[] = new Array(count);
-  const elements = gather(values, count, arrays, lengths);
-  // Check for repeats with a Set. That costs half as much as inserting into `encoder.memo`, which can then be deferred.
-  if (elements === null || new Set(arrays).size !== arrays.length) return -1;
-  if (!encoder.memo.addAll(arrays, Array.prototype, true)) return -1;
-  const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);
-  let q = encoder.writeUint(count, encoder.writeByte(KIND_UINT8, kindAt));
-  q = writeLengths(encoder, lengths, kindAt, q);
-  q = encoder.writeList(elements, elements.length, q, depth + 1);
-  encoder.closeExt(p, q);
-  return q;
+const MAX_UNCHECKED_ELEMENTS = 1 << 16;
+
+/** Whether a value is an array without a subclass or named properties. */
+export function isPackableArray(value: unknown): value is List {
+  return Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype && isOrdinaryArray(value);
 }
 
-/** Fills `arrays` and `lengths` (-1 for null). Returns the flattened elements, or null if the list can't be packed. */
-function gather(values: readonly unknown[], count: number, arrays: object[], lengths: number[]): unknown[] | null {
-  const elements: unknown[] = [];
-  let left = count * MAX_MEAN_LENGTH;
+/** Packs arrays and nulls as their lengths, then one flattened list of elements. */
+export const arrayPacker: Packer = {
+  isChecked: false,
+  select: (values, count, missed) =>
+    selectWhere(values, count, missed, value => value === null || (isPackableArray(value) && value.length < NO_WORD)),
+  write: writeArrays,
+};
+
+/** Each element is read before any is written. */
+function writeArrays(encoder: ValueEncoder, values: List, count: number, p: number, depth: number): number {
+  const arrays: List[] = [];
+  const lengths: number[] = new Array(count);
+  let total = 0;
   for (let i = 0; i < count; i++) {
-    const array = values[i];
-    if (array === null) {
-      lengths[i] = -1;
-      continue;
-    }
-    if (!Array.isArray(array) || Object.getPrototypeOf(array) !== Array.prototype || !isOrdinaryArray(array))
-      return null;
+    const array = values[i] as List | null;
+    lengths[i] = array === null ? -1 : array.length;
+    if (array === null) continue;
+    total += array.length;
     arrays.push(array);
-    const { length } = array;
-    lengths[i] = length;
-    left -= length;
-    if (left < 0 || length >= NO_WORD) return null;
+  }
+  if (total > count * MAX_MEAN_LENGTH && (encoder.format === 1 || !holdObjects(arrays, total))) return -1;
+  // A Set costs half as much as the memo's table.
+  const isChecked = encoder.identity ? isWorthDeferring(encoder, arrays.length) : total > MAX_UNCHECKED_ELEMENTS;
+  if (isChecked && new Set(arrays).size !== arrays.length) return -1;
+  const elements = flatten(values, lengths, total);
+  if (elements === null || !encoder.numberAll(arrays, Array.prototype, null, isChecked)) return -1;
+  const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);
+  const q = writeLengths(encoder, lengths, kindAt, encoder.writeUint(count, encoder.writeByte(KIND_UINT8, kindAt)));
+  const end = OpenRows.around(encoder, arrays.length, () => encoder.writeList(elements, total, q, depth + 1));
+  encoder.closeExt(p, end);
+  return end;
+}
+
+/** Whether long arrays hold objects, which are cheaper to pack in one list. Judges by one element. */
+function holdObjects(arrays: readonly List[], total: number): boolean {
+  return total <= MAX_ELEMENTS && typeof arrays.find(array => array.length > 0)![0] === "object";
+}
+
+/** Returns the elements of all arrays, or null if one has a hole. */
+function flatten(arrays: List, lengths: readonly number[], total: number): unknown[] | null {
+  const elements: unknown[] = new Array(total);
+  let next = 0;
+  for (let i = 0; i < lengths.length; i++) {
+    const array = arrays[i] as List;
+    const length = lengths[i]!;
     for (let k = 0; k < length; k++) {
-      const element = array[k] as unknown;
+      const element = array[k];
       if (element === undefined && undefinedOrHole(array, k) === c.CONSTANT_HOLE) return null;
-      elements.push(element);
+      elements[next++] = element;
     }
   }
   return elements;
@@ -81,19 +97,25 @@ export function readArrays(decoder: ValueDecoder, end: number, depth: number, sl
   const { of, none } = lengths;
   const count = of.length;
   const total = sumLengths(lengths, 0, count);
-  // Start the arrays empty: preallocating would let nested lists with false lengths exhaust memory.
+  // A graph needs the arrays before their elements. They start empty, because nested lists with false lengths could
+  // otherwise exhaust memory.
+  const { isGraph } = decoder;
   const arrays: (unknown[] | null)[] = new Array(count);
-  for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.track<unknown[]>([]);
+  if (isGraph) for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.track<unknown[]>([]);
   if (slot >= 0) decoder.settle(slot, arrays);
   const elements = decoder.readList(depth + 1);
   if (elements.length !== total)
     decoder.fail(`packed arrays declare ${total} elements, but contain ${elements.length}`, start);
   if (decoder.p !== end) decoder.fail("packed arrays don't match the declared size", start);
-  let next = 0;
-  for (let i = 0; i < count; i++) {
-    const array = arrays[i]!;
-    if (array === null) continue;
-    for (const stop = next + of[i]!; next < stop; next++) array.push(elements[next]);
+  for (let i = 0, next = 0; i < count; i++) {
+    const length = of[i]!;
+    if (length === none) {
+      arrays[i] = null;
+      continue;
+    }
+    if (isGraph) for (let k = 0; k < length; k++) arrays[i]!.push(elements[next + k]);
+    else arrays[i] = elements.slice(next, next + length);
+    next += length;
   }
   return arrays;
 }

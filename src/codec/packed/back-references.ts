@@ -4,6 +4,7 @@ import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { BufferPart } from "../tables/back-reference-reader.ts";
 import { failPart } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
+import { type List, type Packer, selectWhere } from "./packer.ts";
 
 /** The value that represents null, by typed array kind: the maximum of that integer width. */
 const NULLS: Readonly<Record<number, number>> = {
@@ -12,13 +13,28 @@ const NULLS: Readonly<Record<number, number>> = {
   [KIND_UINT32]: 0xffffffff,
 };
 
-/** Writes a list of already encoded objects and nulls as object numbers. Returns -1 if it contains anything else. */
-export function writeBackReferences(
-  encoder: ValueEncoder,
-  values: readonly unknown[],
-  count: number,
-  p: number,
-): number {
+/** Packs objects that were already written, and nulls, as back-reference numbers. */
+export class BackReferencePacker implements Packer {
+  readonly isChecked = true;
+  readonly write = writeBackReferences;
+
+  constructor(private readonly encoder: ValueEncoder) {}
+
+  select(values: List, count: number, missed: number[]): List {
+    return selectWhere(values, count, missed, value => value === null || numberOf(this.encoder, value, values) >= 0);
+  }
+}
+
+/** Returns the back-reference number of an element of `list`, or -1 if it has none or must be written unpacked. */
+function numberOf(encoder: ValueEncoder, value: unknown, list: List): number {
+  // The decoder creates the list only after it has read the numbers, so the list can't contain itself.
+  if (typeof value !== "object" || value === list) return -1;
+  // Only part of an ArrayBuffer may have been written, and only the unpacked path can fix that.
+  if (value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value!))) return -1;
+  return encoder.memo.find(value!);
+}
+
+function writeBackReferences(encoder: ValueEncoder, values: List, count: number, p: number): number {
   const { memo } = encoder;
   const kind = memo.count <= 0xff ? KIND_UINT8 : memo.count <= 0xffff ? KIND_UINT16 : KIND_UINT32;
   const width = ELEMENT_BYTES[kind]!;
@@ -27,10 +43,8 @@ export function writeBackReferences(
   const { bytes } = encoder;
   for (let i = 0; i < count; i++, q += width) {
     const value = values[i];
-    if (value !== null && typeof value !== "object") return -1;
-    const number = value === null ? NULLS[kind]! : memo.find(value);
-    // Give up on ArrayBuffers: only part of one may have been written, and only the unpacked path can fix that.
-    if (number < 0 || value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value))) return -1;
+    const number = value === null ? NULLS[kind]! : numberOf(encoder, value, values);
+    if (number < 0) return -1;
     encoder.checkCreated(number);
     bytes[q] = number;
     if (width === 1) continue;

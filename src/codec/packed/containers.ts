@@ -1,7 +1,18 @@
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import * as c from "../wire/constants.ts";
+import { MIN_ELEMENTS } from "./choose.ts";
+import { MIN_COLUMNS } from "./columns.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
+import { writePlain } from "./plain.ts";
+
+/** Whether to try packing an array. Format 2 also packs short lists of coordinates, because each is an object. */
+export function mayPackArray(encoder: ValueEncoder, array: readonly unknown[], length: number): boolean {
+  if (length >= c.PACKED_MIN) return true;
+  if (length < MIN_ELEMENTS || encoder.format === 1) return false;
+  const first = array[0];
+  return Array.isArray(first) && first.length >= MIN_COLUMNS && typeof first[0] === "number";
+}
 
 /**
  * Writes an array as a packed list. Like the Map and Set writers below, it expects an object that already has a
@@ -21,18 +32,24 @@ export function writePackedMap(encoder: ValueEncoder, map: Map<unknown, unknown>
   // for-of is twice as fast as `forEach` here.
   let i = 0;
   for (const key of mapKeys.call(map)) keys[i++] = key;
-  if (!isScalar(keys[0])) return -1;
+  if (encoder.format === 1 && !isScalar(keys[0])) return -1;
   i = 0;
   for (const value of mapValues.call(map)) values[i++] = value;
-  let q = writePacked(encoder, keys, count, encoder.writeOpenExtHeader(c.EXT_PACKED_MAP, 0, p), depth);
-  if (q < 0) return -1;
+  const start = encoder.writeOpenExtHeader(c.EXT_PACKED_MAP, 0, p);
+  let q = writePacked(encoder, keys, count, start, depth);
+  if (q < 0) {
+    if (encoder.format === 1) return -1;
+    // Plain keys let the values be packed whatever the keys are.
+    q = writePlain(encoder, keys, count, start, depth);
+    encoder.noteFormat2();
+  }
   q = writeList(encoder, values, count, q, depth);
   encoder.closeExt(p, q);
   return q;
 }
 
 export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[], p: number, depth: number): number {
-  if (!isScalar(members[0])) return -1;
+  if (encoder.format === 1 && !isScalar(members[0])) return -1;
   const q = writePacked(encoder, members, members.length, encoder.writeOpenExtHeader(c.EXT_PACKED_SET, 0, p), depth);
   if (q >= 0) encoder.closeExt(p, q);
   return q;
@@ -42,7 +59,7 @@ export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[
 const mapKeys = Map.prototype.keys;
 const mapValues = Map.prototype.values;
 
-/** Whether a value is a string or number. A packed list of those can't refer back to its Map or Set. */
+/** Whether a value is a string or number. Format 1 packs no other keys or members. */
 function isScalar(value: unknown): boolean {
   return typeof value === "string" || typeof value === "number";
 }
@@ -72,7 +89,8 @@ function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unkno
   const count = keys.length;
   if (values.length !== count) decoder.fail(`a Map of ${count} keys and ${values.length} values`, start);
   for (let i = 0; i < count; i++) map.set(keys[i], values[i]);
-  if (map.size !== count) decoder.fail("a Map with a repeated key", start);
+  // In format 2, keys may be objects that decode to one and the same, such as two refs.
+  if (map.size !== count && decoder.format === 1) decoder.fail("a Map with a repeated key", start);
   return map;
 }
 
@@ -81,6 +99,6 @@ function readPackedSet(decoder: ValueDecoder, depth: number): Set<unknown> {
   const set = decoder.track(new Set<unknown>());
   const members = readList(decoder, depth + 1);
   for (let i = 0; i < members.length; i++) set.add(members[i]);
-  if (set.size !== members.length) decoder.fail("a Set with a repeated member", start);
+  if (set.size !== members.length && decoder.format === 1) decoder.fail("a Set with a repeated member", start);
   return set;
 }

@@ -3,36 +3,40 @@ import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { EngineDate } from "../types/date.ts";
 import { isEmptyAndExtensible } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
-import { areDistinct } from "./distinct.ts";
+import { addObjects } from "./distinct.ts";
+import { type List, type Packer, selectWhere } from "./packer.ts";
 
 const getTime = EngineDate.prototype.getTime;
 const MAX_DATE_MS = 8.64e15;
 const TWO_32 = 0x100000000;
 
-/**
- * Writes Dates as Unix times: uint32 seconds if all fit, otherwise float64 milliseconds, with NaN for an invalid Date.
- * Returns -1 without side effects if the list contains another value or a repeated Date.
- */
-export function writeDates(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
-  const dates: Date[] = new Array(count);
+/** Packs Dates as Unix times: uint32 seconds if all fit, otherwise float64 milliseconds, with NaN for an invalid Date. */
+export const datePacker: Packer = {
+  isChecked: false,
+  select: (values, count, missed) => selectWhere(values, count, missed, isBareDate),
+  write: writeDates,
+};
+
+function isBareDate(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== EngineDate.prototype)
+    return false;
+  return isEmptyAndExtensible(value) && timeOf(value as Date) !== undefined;
+}
+
+function writeDates(encoder: ValueEncoder, values: List, count: number, p: number): number {
+  const dates = values as readonly Date[];
   const times: number[] = new Array(count);
   const start = encoder.writeByte(KIND_FLOAT64, encoder.writeOpenExtHeader(c.EXT_DATES, 0, p));
   encoder.ensure(start, count * 8);
   const { view } = encoder;
   let whole = true;
   for (let i = 0; i < count; i++) {
-    const value = values[i] as Date;
-    if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== EngineDate.prototype) return -1;
-    if (!isEmptyAndExtensible(value)) return -1;
-    const time = timeOf(value);
-    if (time === undefined) return -1;
+    const time = getTime.call(dates[i]);
     if (whole) whole = time >= 0 && time < TWO_32 * 1000 && time % 1000 === 0;
-    dates[i] = value;
     times[i] = time;
     view.setFloat64(start + i * 8, time, true);
   }
-  const distinct = areDistinct(dates, [times]);
-  if (distinct === false || !encoder.memo.addAll(dates, EngineDate.prototype, distinct === true)) return -1;
+  if (!addObjects(encoder, dates, EngineDate.prototype, null, [times])) return -1;
   if (whole) {
     for (let i = 0; i < count; i++) view.setUint32(start + i * 4, view.getFloat64(start + i * 8, true) / 1000, true);
     encoder.bytes[start - 1] = KIND_UINT32;

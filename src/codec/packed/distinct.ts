@@ -1,9 +1,19 @@
+import type { ValueEncoder } from "../context.ts";
+import type { Layout } from "../tables/pending-list.ts";
+
+/** A list with fewer than one in this many of the objects so far is probably one of many, which get hashed anyway. */
+const MIN_SHARE_SPACING = 16;
 /** Maximum number of columns hashed for a short list, and for a long list (`SAMPLED_OBJECTS` objects or more). */
 const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
-/** `areDistinct` gives up after this many hash collisions per object, on average. */
-const PROBES = 4;
-const MAX_RETAINED_SLOTS = 1 << 17;
+/** `probe` gives up after this many collisions per object so far, plus the spare ones. */
+const MAX_COLLISIONS = 2;
+const SPARE_COLLISIONS = 16;
+/** `areDistinct` gives up if it needs more comparisons per object than this, which cost as much as a hash table. */
+const MAX_COMPARISONS = 64;
+/** Objects are compared in buckets of 2^`BUCKET_BITS` on average, or half that. */
+const BUCKET_BITS = 4;
+const MAX_RETAINED_LENGTH = 1 << 17;
 /** `areVaried` compares `SAMPLES` hashes, and only in lists of at least `SAMPLED_OBJECTS` objects. */
 const SAMPLES = 32;
 const SAMPLED_OBJECTS = 500;
@@ -12,8 +22,29 @@ type Column = readonly unknown[];
 
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);
-let slots = new Int32Array(1024);
-let hashes = new Int32Array(512);
+/** Scratch arrays: a hash per object, and two to four slots per object. */
+let hashes = new Int32Array(0);
+let slots = new Int32Array(0);
+
+/**
+ * Gives back-reference numbers to objects that have the prototype `kind` and the contents `columns`. Returns false
+ * without side effects if one was written before or occurs twice.
+ */
+export function addObjects(
+  encoder: ValueEncoder,
+  objects: readonly object[],
+  kind: object,
+  layout: Layout,
+  columns: readonly Column[],
+): boolean {
+  const distinct = isWorthDeferring(encoder, objects.length) ? areDistinct(objects, columns) : null;
+  return distinct !== false && encoder.numberAll(objects, kind, layout, distinct === true);
+}
+
+/** Whether to check a list of `count` objects for repeats by itself, so that the memo need not hash them. */
+export function isWorthDeferring(encoder: ValueEncoder, count: number): boolean {
+  return encoder.identity && count * MIN_SHARE_SPACING > encoder.memo.count;
+}
 
 /**
  * Whether a list has no repeated object. Returns null if the contents are too similar to decide cheaply. Hashing by
@@ -26,20 +57,22 @@ export function areDistinct(objects: readonly object[], columns: readonly Column
   if (columns.some(isIncreasing)) return true;
   const hashed = hashedColumns(columns, count < SAMPLED_OBJECTS ? HASHED_COLUMNS : HASHED_IN_LONG_LISTS);
   if (hashed.length === 0) return null;
-  if (hashes.length < count) hashes = new Int32Array(count);
+  if (hashes.length < count) allocate(count);
   hashes.fill(0, 0, count);
-  const size = 1 << (33 - Math.clz32(count));
-  if (slots.length < size) slots = new Int32Array(size);
   let result: boolean | null = null;
+  // One column is never enough: a sample can't show that it repeats a few times in a long list.
   for (let k = 0; k < hashed.length && result === null; k++) {
     hashColumn(hashed[k]!, count);
-    if (k === hashed.length - 1 || areVaried(count)) result = probe(objects, slots.fill(0, 0, size), size - 1);
+    if (k === hashed.length - 1) result = probe(objects) ?? compareInBuckets(objects);
+    else if (k > 0 && areVaried(count)) result = probe(objects);
   }
-  if (size > MAX_RETAINED_SLOTS) {
-    slots = new Int32Array(1024);
-    hashes = new Int32Array(512);
-  }
+  if (count > MAX_RETAINED_LENGTH) allocate(0);
   return result;
+}
+
+function allocate(length: number): void {
+  hashes = new Int32Array(length);
+  slots = new Int32Array(length * 4);
 }
 
 /** Whether a column holds strictly increasing numbers, such as ids, which proves that its rows are distinct. */
@@ -53,21 +86,46 @@ function isIncreasing(column: Column): boolean {
   return true;
 }
 
-/** Inserts objects into `table` (as index + 1). Returns false on a repeat, and null after too many collisions. */
-function probe(objects: readonly object[], table: Int32Array, mask: number): boolean | null {
-  let left = objects.length * PROBES;
+/** The fastest way for varied contents: a hash table of indexes. Returns null once many objects have equal hashes. */
+function probe(objects: readonly object[]): boolean | null {
+  const shift = Math.clz32(objects.length) - 1;
+  const mask = -1 >>> shift;
+  const [from, table] = [hashes, slots.fill(0, 0, mask + 1)];
+  let collisions = 0;
   for (let i = 0; i < objects.length; i++) {
-    let mixed = Math.imul(hashes[i]!, 0x9e3779b1);
-    mixed ^= mixed >>> 15;
-    for (let at = mixed & mask; ; at = (at + 1) & mask) {
-      const other = table[at]!;
-      if (other === 0) {
-        table[at] = i + 1;
-        break;
-      }
-      if (objects[other - 1] === objects[i]) return false;
-      if (--left < 0) return null;
+    const hash = from[i]!;
+    let at = hash >>> shift;
+    for (let other = table[at]!; other !== 0; other = table[at]!) {
+      if (from[other - 1] === hash && objects[other - 1] === objects[i]) return false;
+      if (++collisions > i * MAX_COLLISIONS + SPARE_COLLISIONS) return null;
+      at = (at + 1) & mask;
     }
+    table[at] = i + 1;
+  }
+  return true;
+}
+
+/**
+ * Sorts the objects into buckets by hash, and searches each one's bucket as it arrives. `indexOf` compares addresses,
+ * without loading the other objects. Returns null if the buckets are too full.
+ */
+function compareInBuckets(objects: readonly object[]): boolean | null {
+  const count = objects.length;
+  const from = hashes;
+  const shift = Math.min(Math.clz32(count) + BUCKET_BITS, 31);
+  const ends = new Int32Array(1 << (32 - shift));
+  let comparisons = 0;
+  for (let i = 0; i < count; i++) comparisons += ends[from[i]! >>> shift]!++;
+  if (comparisons > count * MAX_COMPARISONS) return null;
+  const starts = new Int32Array(ends.length);
+  for (let bucket = 1; bucket < ends.length; bucket++) starts[bucket] = starts[bucket - 1]! + ends[bucket - 1]!;
+  ends.set(starts);
+  const sorted = objects.slice();
+  for (let i = 0; i < count; i++) {
+    const bucket = from[i]! >>> shift;
+    const at = ends[bucket]!++;
+    sorted[at] = objects[i]!;
+    if (sorted.indexOf(objects[i]!, starts[bucket]) !== at) return false;
   }
   return true;
 }
@@ -110,7 +168,7 @@ function hashNumbers(column: Column, count: number): void {
       double[0] = value;
       bits = halves[0]! ^ halves[1]!;
     }
-    into[i] = Math.imul(into[i]!, 31) + bits;
+    into[i] = mix(into[i]!, bits);
   }
 }
 
@@ -124,6 +182,11 @@ function hashStrings(column: Column, count: number): void {
     let hash = length;
     for (let at = Math.max(0, length - 4); at < length; at++) hash = Math.imul(hash, 31) + text.charCodeAt(at);
     if (length > 4) hash = Math.imul(hash, 31) + text.charCodeAt(0) + text.charCodeAt(length >> 1);
-    into[i] = Math.imul(into[i]!, 31) + hash;
+    into[i] = mix(into[i]!, hash);
   }
+}
+
+/** Adds `bits` to a hash, so that all of them affect its high bits, which select the bucket. */
+function mix(hash: number, bits: number): number {
+  return Math.imul(hash ^ (hash >>> 15) ^ bits, 0x9e3779b1);
 }

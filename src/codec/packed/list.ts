@@ -1,68 +1,145 @@
-import { isSerialized } from "../classes/serializers.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { EngineDate } from "../types/date.ts";
+import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
-import { readArrays, writeArrays } from "./arrays.ts";
-import { readBackReferences, writeBackReferences } from "./back-references.ts";
-import { readDates, writeDates } from "./dates.ts";
-import { readNumbers, writeNumbers } from "./numbers.ts";
-import { readRecords, writeRecords } from "./records.ts";
-import { readStrings, writeStrings } from "./strings.ts";
-import { writeViews } from "./views.ts";
+import { readArrays } from "./arrays.ts";
+import { readBackReferences } from "./back-references.ts";
+import { choosePacker, MAX_KIND_SPACING, MIN_ELEMENTS } from "./choose.ts";
+import { readDates } from "./dates.ts";
+import { readDictionary } from "./dictionary.ts";
+import { readNumbers } from "./numbers.ts";
+import { type List, type Packer, selectWhere } from "./packer.ts";
+import { readPlain, writePlain } from "./plain.ts";
+import { readRecords } from "./records.ts";
+import { readSplit, writeSplitHeader } from "./split.ts";
+import { readStrings } from "./strings.ts";
+import { readTuples } from "./tuples.ts";
 
-/** Maximum number of leading nulls skipped to find the value that determines a list's type. */
-const MAX_LEADING_NULLS = 1000;
+/**
+ * Maximum number of split and dictionary lists that are nested directly in each other. They add nothing to the depth of
+ * the value, so this bounds the decoder's stack.
+ */
+const MAX_NESTING = 8;
 
-/** Writes values as a packed list. Returns -1 without side effects if they can't be packed or packing saves nothing. */
+/**
+ * Writes values as a packed list. Returns -1 without side effects if they can't be packed or packing saves nothing.
+ * `nesting` counts the split lists directly around this one.
+ */
 export function writePacked(
   encoder: ValueEncoder,
-  values: readonly unknown[],
+  values: List,
   count: number,
   p: number,
   depth: number,
+  nesting = 0,
 ): number {
-  let first = values[0];
-  for (let i = 1; first === null && i < count && i < MAX_LEADING_NULLS; i++) first = values[i];
-  if (typeof first === "number") return writeNumbers(encoder, values, count, p);
-  if (typeof first === "string") return writeStrings(encoder, values, count, p);
-  if (typeof first !== "object" || first === null) return -1;
-  if (encoder.memo.find(first) >= 0) return writeBackReferences(encoder, values, count, p);
-  if (Array.isArray(first)) return depth >= c.MAX_RECURSION ? -1 : writeArrays(encoder, values, count, p, depth);
-  const prototype = Object.getPrototypeOf(first) as unknown;
-  if (prototype === EngineDate.prototype)
-    return isSerialized(EngineDate.prototype) ? -1 : writeDates(encoder, values, count, p);
-  if (prototype !== Object.prototype || values[0] === null || depth >= c.MAX_RECURSION) return -1;
-  return writeRecords(encoder, values, count, p, depth);
+  const packer = choosePacker(encoder, values, count, depth);
+  if (packer === null) return -1;
+  // Leave one level for a dictionary, or for the split in `writeSelected`.
+  const maySplit = encoder.format > 1 && nesting + 1 < MAX_NESTING;
+  if (packer.isChecked) {
+    const q = packer.write(encoder, values, count, p, depth);
+    if (q >= 0 || !maySplit) return q;
+  }
+  const missed: number[] = [];
+  const selected = packer.select(values, count, missed);
+  if (missed.length === 0) return packer.isChecked ? -1 : writeSelected(encoder, packer, selected, p, depth, nesting);
+  if (!maySplit || selected.length < MIN_ELEMENTS || selected.length * MAX_KIND_SPACING < count) return -1;
+  return writeSplit(encoder, values, count, missed, p, depth, nesting, q =>
+    writeSelected(encoder, packer, selected, q, depth, nesting + 1),
+  );
 }
 
 /** Writes values as a packed list if possible, otherwise as a plain array. */
 export function writeList(
   encoder: ValueEncoder,
-  values: readonly unknown[],
+  values: List,
   count: number,
   p: number,
   depth: number,
+  nesting = 0,
 ): number {
-  const packed = writePacked(encoder, values, count, p, depth);
-  if (packed >= 0) return packed;
-  p = encoder.writeArrayHeader(count, p);
-  const views = writeViews(encoder, values, count, p);
-  if (views >= 0) return views;
-  for (let i = 0; i < count; i++) p = encoder.write(values[i], p, depth);
-  return p;
+  const packed = writePacked(encoder, values, count, p, depth, nesting);
+  return packed < 0 ? writePlain(encoder, values, count, p, depth) : packed;
+}
+
+/**
+ * Writes the elements that `packer` has selected. Repeated objects and arrays with holes are too expensive to look for
+ * in every list, so they are split off only after they made the packer fail.
+ */
+function writeSelected(
+  encoder: ValueEncoder,
+  packer: Packer,
+  values: List,
+  p: number,
+  depth: number,
+  nesting: number,
+): number {
+  // Without identity, a repeated object may close a cycle, as a column of parents does. Packing would write its columns
+  // once per occurrence before it finds the cycle.
+  if (!packer.isChecked && !encoder.identity && (isRepeated(values, 0) || isRepeated(values, values.length >> 1)))
+    return -1;
+  if (packer.isChecked || encoder.format === 1) return packer.write(encoder, values, values.length, p, depth);
+  // One scan finds most lists of a few shared objects, before their getters run for each occurrence.
+  const isRepetitive = encoder.identity && isRepeated(values, 0);
+  const end = isRepetitive ? -1 : packer.write(encoder, values, values.length, p, depth);
+  if (end >= 0) return end;
+  const seen = new Set<unknown>();
+  const isNew = (object: object) => encoder.memo.find(object) < 0 && seen.size < seen.add(object).size;
+  const missed: number[] = [];
+  const selected = selectWhere(values, values.length, missed, value => {
+    if (Array.isArray(value) && value.includes(undefined)) return false;
+    return value === null || !encoder.identity || isNew(value as object);
+  });
+  if (missed.length === 0 || selected.length === 0) return -1;
+  return writeSplit(encoder, values, values.length, missed, p, depth, nesting, q =>
+    packer.write(encoder, selected, selected.length, q, depth),
+  );
+}
+
+/** Whether the object at `index` occurs again. */
+function isRepeated(values: List, index: number): boolean {
+  const value = values[index];
+  return value !== null && (values.indexOf(value) < index || values.includes(value, index + 1));
+}
+
+/** Writes a split list: what `writeFirst` writes, then the elements at the indexes in `missed`. */
+function writeSplit(
+  encoder: ValueEncoder,
+  values: List,
+  count: number,
+  missed: readonly number[],
+  p: number,
+  depth: number,
+  nesting: number,
+  writeFirst: (p: number) => number,
+): number {
+  const rest: unknown[] = new Array(missed.length);
+  for (let i = 0; i < missed.length; i++) {
+    rest[i] = values[missed[i]!];
+    if (rest[i] === undefined && undefinedOrHole(values, missed[i]!) === c.CONSTANT_HOLE) return -1;
+  }
+  const second = writeFirst(writeSplitHeader(encoder, count, missed, p));
+  if (second < 0) return -1;
+  const end =
+    nesting + 1 < MAX_NESTING
+      ? writeList(encoder, rest, rest.length, second, depth, nesting + 1)
+      : writePlain(encoder, rest, rest.length, second, depth);
+  encoder.closeExt(p, end);
+  encoder.noteFormat2();
+  return end;
 }
 
 /** Reads a packed or plain list. `depth` is the nesting depth of its elements. */
-export function readList(decoder: ValueDecoder, depth: number): unknown[] {
+export function readList(decoder: ValueDecoder, depth: number, nesting = 0): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
   decoder.p = start;
   if (!c.isExt(lead)) return readPlain(decoder, depth);
-  return readPacked(decoder, depth, -1);
+  return readPacked(decoder, depth, -1, nesting);
 }
 
 /** Reads a packed list. `slot` is the back-reference number reserved for the resulting array, or -1. */
-export function readPacked(decoder: ValueDecoder, depth: number, slot: number): unknown[] {
+export function readPacked(decoder: ValueDecoder, depth: number, slot: number, nesting = 0): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (!c.isExt(lead)) decoder.fail("expected a packed list", start);
@@ -71,6 +148,7 @@ export function readPacked(decoder: ValueDecoder, depth: number, slot: number): 
   const end = decoder.p + size;
   if (end > decoder.end) decoder.truncated();
   if (size === 0) decoder.fail("a packed list without a payload", start);
+  if (code >= c.EXT_DICTIONARY && code <= c.EXT_SPLIT) decoder.needFormat2(`extension type ${code}`, start);
   switch (code) {
     case c.EXT_NUMBERS:
       return readNumbers(decoder, size);
@@ -84,31 +162,19 @@ export function readPacked(decoder: ValueDecoder, depth: number, slot: number): 
       return readBackReferences(decoder, size);
     case c.EXT_ARRAYS:
       return readArrays(decoder, end, depth, slot);
+    case c.EXT_TUPLES:
+      return readTuples(decoder, end, depth, slot);
+    case c.EXT_SPLIT:
+      return readSplit(decoder, end, slot, partReader(decoder, depth, nesting, start));
+    case c.EXT_DICTIONARY:
+      return readDictionary(decoder, end, partReader(decoder, depth, nesting, start));
     default:
       return decoder.fail(`extension type ${code} where a packed list is expected`, start);
   }
 }
 
-/** Reads a plain array, with a fast path for one-byte values: booleans, null and small integers. */
-function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
-  const count = decoder.readArrayCount();
-  const { bytes, end } = decoder;
-  const values: unknown[] = new Array(count);
-  let { p } = decoder;
-  for (let i = 0; i < count; i++) {
-    const lead = p < end ? bytes[p]! : c.ARRAY32;
-    if (lead < 0x80) {
-      values[i] = lead;
-      p++;
-    } else if (lead >= c.NIL && lead <= c.TRUE && lead !== 0xc1) {
-      values[i] = lead === c.NIL ? null : lead === c.TRUE;
-      p++;
-    } else {
-      decoder.p = p;
-      values[i] = decoder.read(depth);
-      p = decoder.p;
-    }
-  }
-  decoder.p = p;
-  return values;
+/** Returns a function that reads the next list inside the split or dictionary list at `start`. */
+function partReader(decoder: ValueDecoder, depth: number, nesting: number, start: number): () => unknown[] {
+  if (nesting >= MAX_NESTING) decoder.fail(`more than ${MAX_NESTING} split or dictionary lists in each other`, start);
+  return () => readList(decoder, depth, nesting + 1);
 }

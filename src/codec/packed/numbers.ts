@@ -9,50 +9,140 @@ import {
 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
+import type { List, Packer } from "./packer.ts";
 
 /** Scratch array that holds the integers until their narrowest common width is known. */
-let integers: Int32Array | null = null;
+let scratch: Int32Array | null = null;
 const MIN_SCRATCH_LENGTH = 1024;
-const MAX_RETAINED_LENGTH = 1 << 16;
+const MAX_RETAINED_LENGTH = 1 << 17;
+
+/** What splitting costs, in bytes: a bit per element, and for each outlier as much as its time is worth. */
+const SPLIT_COST = 1 / 8;
+const OUTLIER_COST = 3;
+
+/** Packs the numbers that fit in `width` bytes: the integers from `min` to `max`, or all numbers for a width of 8. */
+class NumberPacker implements Packer {
+  readonly isChecked = true;
+
+  constructor(
+    readonly width: number,
+    private readonly min = 0,
+    private readonly max = 0,
+  ) {}
+
+  accepts(value: unknown): boolean {
+    if (typeof value !== "number") return false;
+    return this.width === 8 || (isInt32(value) && value >= this.min && value <= this.max);
+  }
+
+  select(values: List, count: number, missed: number[]): List {
+    // Not `selectWhere`, whose call per element would cost more than packing does.
+    const selected: unknown[] = new Array(count);
+    let length = 0;
+    for (let i = 0; i < count; i++) {
+      const value = values[i];
+      if (this.accepts(value)) selected[length++] = value;
+      else missed.push(i);
+    }
+    selected.length = length;
+    return selected;
+  }
+
+  write(encoder: ValueEncoder, values: List, count: number, p: number): number {
+    return writeNumbers(encoder, values, count, p, this.width);
+  }
+}
+
+export const anyNumbers = new NumberPacker(8);
+
+const PACKERS = [
+  new NumberPacker(1, -0x80, 0x7f),
+  new NumberPacker(1, 0, 0xff),
+  new NumberPacker(2, -0x8000, 0x7fff),
+  new NumberPacker(2, 0, 0xffff),
+  new NumberPacker(4, -0x80000000, 0x7fffffff),
+  anyNumbers,
+];
+
+/** Returns the packer that is shortest for a sample, with its outliers split off. Null if plain MessagePack is. */
+export function numberPackerFor(sample: List): Packer | null {
+  // A shortcut for coordinates, which often come in many short lists.
+  if (sample.every(value => typeof value === "number" && !Number.isInteger(value))) return anyNumbers;
+  let best: Packer | null = null;
+  let bestCost = 0;
+  for (const value of sample) bestCost += plainSize(value);
+  for (const packer of PACKERS) {
+    let cost = 0;
+    let outliers = 0;
+    for (const value of sample) {
+      if (packer.accepts(value)) continue;
+      cost += plainSize(value) + OUTLIER_COST;
+      outliers++;
+    }
+    cost += (sample.length - outliers) * packer.width + (outliers > 0 ? sample.length * SPLIT_COST : 0);
+    if (cost < bestCost) [best, bestCost] = [packer, cost];
+    if (outliers === 0) break;
+  }
+  return best;
+}
+
+/** Returns the size of a number in plain MessagePack. Other values count as one byte: they cost the same anywhere. */
+function plainSize(value: unknown): number {
+  if (typeof value !== "number") return 1;
+  if (!isInt32(value)) return value > 0 && value >>> 0 === value ? 5 : 9;
+  if (value >= 0) return value < 0x80 ? 1 : value < 0x100 ? 2 : value < 0x10000 ? 3 : 5;
+  return value >= -0x20 ? 1 : value >= -0x80 ? 2 : value >= -0x8000 ? 3 : 5;
+}
+
+function isInt32(value: number): boolean {
+  return (value | 0) === value && (value !== 0 || !Object.is(value, -0));
+}
 
 /**
  * Writes numbers as the elements of one typed array: integers of the smallest sufficient width, or doubles. Returns -1
- * without writing anything if another value is among them, or if plain MessagePack is shorter.
+ * without writing anything if another value is among them, if they need more than `maxWidth` bytes each, or if plain
+ * MessagePack is shorter.
  *
  * It reads each element only once, because an accessor may return another value the next time.
  */
-export function writeNumbers(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
-  let scratch = integers;
-  if (scratch === null || scratch.length < count) scratch = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
-  // Clear the shared variable while `scratch` is in use, because a getter on an element may re-enter this function.
-  integers = null;
+export function writeNumbers(encoder: ValueEncoder, values: List, count: number, p: number, maxWidth = 8): number {
+  return withIntegers(values, count, (integers, known, min, max) => {
+    if (known < count) return maxWidth < 8 ? -1 : writeDoubles(encoder, values, count, integers, known, p);
+    // Don't pack integers from -32 to 127: plain MessagePack already stores each in one byte.
+    if (min >= -0x20 && max < 0x80) return -1;
+    const kind = narrowest(min, max);
+    return ELEMENT_BYTES[kind]! > maxWidth ? -1 : writeIntegers(encoder, integers, count, kind, p);
+  });
+}
+
+/** Copies the leading 32-bit integers of a list, and passes them to `use` with their number and range. */
+export function withIntegers(
+  values: List,
+  count: number,
+  use: (integers: Int32Array, known: number, min: number, max: number) => number,
+): number {
+  let integers = scratch;
+  if (integers === null || integers.length < count) integers = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
+  // Clear the shared variable while it is in use, because a getter on an element may re-enter this function.
+  scratch = null;
   let min = 0;
   let max = 0;
   let i = 0;
   for (; i < count; i++) {
     const value = values[i];
+    // Not a call to `isInt32`, whose type profile includes doubles.
     if (typeof value !== "number" || (value | 0) !== value || (value === 0 && Object.is(value, -0))) break;
-    scratch[i] = value;
+    integers[i] = value;
     if (value > max) max = value;
     else if (value < min) min = value;
   }
-  if (i === count) p = writeIntegers(encoder, scratch, count, min, max, p);
-  else p = writeDoubles(encoder, values, count, scratch, i, p);
-  if (scratch.length <= MAX_RETAINED_LENGTH) integers = scratch;
-  return p;
+  const result = use(integers, i, min, max);
+  if (integers.length <= MAX_RETAINED_LENGTH) scratch = integers;
+  return result;
 }
 
-function writeIntegers(
-  encoder: ValueEncoder,
-  from: Int32Array,
-  count: number,
-  min: number,
-  max: number,
-  p: number,
-): number {
-  // Don't pack integers from -32 to 127: plain MessagePack already stores each in one byte.
-  if (min >= -0x20 && max < 0x80) return -1;
-  const kind = narrowest(min, max);
+/** Writes integers that fit the typed array kind `kind`. */
+export function writeIntegers(encoder: ValueEncoder, from: Int32Array, count: number, kind: number, p: number): number {
   let q = writeHeader(encoder, kind, count, p);
   const { bytes, view } = encoder;
   if (ELEMENT_BYTES[kind] === 1) {
@@ -65,7 +155,8 @@ function writeIntegers(
   return q;
 }
 
-function narrowest(min: number, max: number): number {
+/** Returns the smallest typed array kind that holds a range of integers. */
+export function narrowest(min: number, max: number): number {
   if (min >= -0x80 && max < 0x80) return KIND_INT8;
   if (min >= 0 && max < 0x100) return KIND_UINT8;
   if (min >= -0x8000 && max < 0x8000) return KIND_INT16;

@@ -1,11 +1,14 @@
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
-import { readText, utf8Length } from "../wire/text.ts";
+import { readText, utf8Length, utf8Write } from "../wire/text.ts";
 import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** A list of strings is packed only up to this total length and this mean length, in UTF-16 code units. */
+/** Maximum number of UTF-16 code units that are joined at once. Format 1 packs no more, and format 2 uses blocks. */
 const MAX_UNITS = 1 << 24;
+/** Number of strings per block. */
+const BLOCK = 4096;
+/** Format 1 packs strings up to this mean length. Format 2 splits off every string that is not `isShortString`. */
 const MAX_MEAN_UNITS = 512;
 /** If the strings average at most this length, copying them character by character is faster than joining them. */
 const SHORT_UNITS = 16;
@@ -20,6 +23,11 @@ const WINDOW_BYTES = 4096;
 const MAX_TRAIL = 3;
 
 const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
+
+/** Whether a value is a string whose length fits in a byte. Joining longer strings gains nothing. */
+export function isShortString(value: unknown): value is string {
+  return typeof value === "string" && value.length < NO_BYTE;
+}
 
 /** Writes strings and nulls as their UTF-16 lengths, then one concatenated string. Returns -1 for any other list. */
 export function writeStrings(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
@@ -127,16 +135,32 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
   }
   // Never true; it stops the JIT from eliminating the `charCodeAt` calls above.
   if (union > 0xffff) return -1;
-  if (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || maxLength >= NO_WORD) return -1;
+  if (encoder.format > 1 && maxLength >= NO_BYTE) return -1;
+  if (encoder.format === 1 && (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || maxLength >= NO_WORD)) return -1;
   let q = lengths + count;
   if (maxLength >= NO_BYTE) {
     const long = strings.map(text => text?.length ?? -1);
     q = writeLongLengths(encoder, long, p + 6, lengths);
   }
   // `join` treats null as an empty string.
-  const end = encoder.writeUtf8(strings.join(""), q);
+  const end = units > MAX_UNITS ? writeBlocks(encoder, strings, q) : encoder.writeUtf8(strings.join(""), q);
   if (end >= 0) encoder.closeExt(p, end);
   return end;
+}
+
+/** Writes the strings as one text, joining a block at a time. Returns -1 if a block has a lone surrogate. */
+function writeBlocks(encoder: ValueEncoder, strings: readonly (string | null)[], p: number): number {
+  encoder.ensure(p, 5);
+  let q = p + 5;
+  for (let i = 0; i < strings.length; i += BLOCK) {
+    const text = strings.slice(i, i + BLOCK).join("");
+    if (!text.isWellFormed()) return -1;
+    encoder.ensure(q, utf8Length(text));
+    q += utf8Write.call(encoder.bytes, text, q);
+  }
+  encoder.bytes[p] = c.STR32;
+  encoder.view.setUint32(p + 1, q - p - 5);
+  return q;
 }
 
 export function readStrings(decoder: ValueDecoder, size: number): (string | null)[] {

@@ -1,5 +1,4 @@
 import type { Composite, Leaf, PayloadReader } from "../extension.ts";
-import { functionType } from "../functions/function-type.ts";
 import { reduced, serialized } from "../types/custom.ts";
 import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
@@ -10,16 +9,10 @@ import { objectTypes } from "./by-prototype.ts";
 import { withExtras } from "./with-extras.ts";
 
 /** `objectTypes`, plus the types that are not selected by prototype. */
-const types = [
-  ...objectTypes,
-  named,
-  sparseArray,
-  withExtras,
-  instance,
-  reduced,
-  serialized,
-  functionType,
-] as unknown as readonly (Leaf | Composite)[];
+const types = [...objectTypes, named, sparseArray, withExtras, instance, reduced, serialized] as unknown as readonly (
+  | Leaf
+  | Composite
+)[];
 
 /** Payload readers by extension code, 0 to 255. Negative codes occupy the upper half. */
 export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
@@ -28,7 +21,8 @@ export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
   ...types.flatMap(type => (type.kind === "leaf" ? [...type.readers] : [])),
 ]);
 
-export const compositeByCode: readonly (Composite | undefined)[] = byCode(
+/** Lacks the types for code until they are needed; see `compositeOf`. */
+export const compositeByCode: (Composite | undefined)[] = byCode(
   types.filter(type => type.kind === "composite").map(type => [type.code, type]),
 );
 

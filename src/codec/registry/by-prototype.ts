@@ -1,8 +1,6 @@
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { builtinType } from "../functions/builtin-type.ts";
-import { bindingsType, environmentType } from "../functions/environment-type.ts";
 import { blob } from "../types/blob.ts";
 import { boxed } from "../types/boxed.ts";
 import { map, nullObject, set } from "../types/collections.ts";
@@ -34,12 +32,9 @@ export const objectTypes = [
   blob,
   domException,
   temporal,
-  environmentType,
-  bindingsType,
-  builtinType,
 ] as unknown as readonly (Leaf | Composite)[];
 
-export const typeByPrototype: ReadonlyMap<object, Leaf | Composite> = new Map(
+export const typeByPrototype: Map<object, Leaf | Composite> = new Map(
   objectTypes.flatMap(type => type.prototypes.map(prototype => [prototype, type] as const)),
 );
 

@@ -14,9 +14,7 @@ import {
 } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { codeType } from "../functions/function-type.ts";
 import { hasPrivateState } from "../functions/private-state.ts";
-import { unsupportedCode } from "../functions/unsupported-code.ts";
 import { isOrdinaryObject } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
 import { reduced, serialized } from "../types/custom.ts";
@@ -28,6 +26,7 @@ import { named } from "../types/named.ts";
 import { sharedBuffer } from "../types/views.ts";
 import { baseTypeOf } from "./base.ts";
 import { isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
+import { codeSupport } from "./code-support.ts";
 import { hasExtras, isArrayPrototype, isOwnArrayPrototype, withExtras } from "./with-extras.ts";
 
 /** Whether an array has no subclass and no named properties, and is extensible. */
@@ -72,7 +71,8 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
 function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   if (registeredName(value) !== undefined) return named as unknown as Leaf;
   const name = nameOf(value);
-  if (code && (name === undefined || unsupportedCode(value) === null)) return codeType(value);
+  if (code && (name === undefined || codeSupport().unsupportedCode(value) === null))
+    return codeSupport().codeType(value);
   if (name === undefined) throw new UnsupportedValue(functionReason(value));
   return named as unknown as Leaf;
 }

@@ -57,7 +57,7 @@ export const withExtras: Composite = {
     const level = integrityLevelOf(value);
     const omitted = encoder.hidden?.get(value);
     const extra = extraKeys(value, base, encoder.code).filter(
-      key => omitted?.has(key) !== true && (key !== OPAQUE_CLASS || !(type instanceof OpaqueName)),
+      key => omitted?.has(key) !== true && (key !== OPAQUE_CLASS || !isOpaqueClass(type)),
     );
     const keys = new Set([...extra, ...fixedKeys(value, base, level)]);
     let flags = "";
@@ -90,7 +90,7 @@ export const withExtras: Composite = {
       object.around = parts.slice(1);
       return true;
     }
-    if (type instanceof OpaqueName) {
+    if (isOpaqueClass(type)) {
       Object.defineProperty(object, OPAQUE_CLASS, { value: type, configurable: true });
     } else if (type !== null) {
       const prototype = typeof type === "function" ? (type.prototype as unknown) : undefined;
@@ -106,6 +106,11 @@ export const withExtras: Composite = {
     return setIntegrityLevel(object, level);
   },
 };
+
+/** Whether a value stands for a class that was not looked up, or whose source text was not evaluated. */
+function isOpaqueClass(type: unknown): boolean {
+  return type instanceof OpaqueName || (type instanceof OpaqueValue && type.type >= c.EXT_FUNCTION);
+}
 
 const NONE = Symbol("none");
 
@@ -138,7 +143,7 @@ export function hasExtras(value: object, base: Leaf | Composite | null, allowed:
 
 function extraClass(value: object, base: Leaf | Composite | null, allowed: TypeOptions): unknown {
   const opaque = Object.getOwnPropertyDescriptor(value, OPAQUE_CLASS)?.value as unknown;
-  if (opaque instanceof OpaqueName) return opaque;
+  if (isOpaqueClass(opaque)) return opaque;
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (Array.isArray(value)) return isOwnArrayPrototype(prototype) ? null : constructorOf(value);
   if (base === null || base.prototypes.length === 0) return null;
@@ -256,18 +261,18 @@ function setIntegrityLevel(object: object, level: unknown): boolean {
   return true;
 }
 
-/** Peeks at the next item. Returns its extension code, -1 for a plain array, map or bin, and NaN otherwise. */
+/** Peeks at the next item. Returns its extension code, -1 for a plain array, map, shaped object or bin, and NaN otherwise. */
 function peekCode(decoder: DecodeContext): number {
   const { bytes, p, end } = decoder;
-  const lead = p < end ? bytes[p]! : Number.NaN;
-  if (!c.isExt(lead)) return isContainer(lead) ? -1 : Number.NaN;
-  const width = lead <= c.EXT32 ? 1 << (lead - c.EXT8) : 0;
-  return p + 1 + width < end ? bytes[p + 1 + width]! : Number.NaN;
+  return p < end && isContainer(bytes[p]!) ? -1 : decoder.peekExtCode();
 }
 
 function isContainer(lead: number): boolean {
   return (
     (lead >= c.FIXMAP && lead < c.FIXSTR) ||
+    // A byte that may refer to a shape. If it is an integer instead, `create` rejects it.
+    lead === c.SHAPE ||
+    (lead >= c.FIRST_SLOT && lead < c.FIRST_SLOT + c.SHAPE_SLOTS) ||
     (lead >= c.BIN8 && lead <= c.BIN32) ||
     (lead >= c.ARRAY16 && lead <= c.MAP32)
   );

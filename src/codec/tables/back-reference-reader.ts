@@ -1,4 +1,6 @@
 import { viewRange } from "../buffers/typed-array.ts";
+import { MAX_EXPANSION, STRING_NUMBERS } from "../wire/constants.ts";
+import type { MessageFormat } from "../wire/header.ts";
 import { Input } from "../wire/input.ts";
 
 /** Placeholder for an object that has a back-reference number but has not been created yet. */
@@ -6,16 +8,60 @@ const PENDING = Symbol("not made yet");
 /** In `objects`, stands for the buffer of the preceding view, since reading `.buffer` allocates 300 bytes. */
 const LAZY_BUFFER = Symbol("the buffer of the view before");
 
-/** Adds back references, out-of-band buffers and store refs to `Input`. */
+/** Adds back references, repeated strings, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
+  /** @internal The format of the current message. */
+  format: MessageFormat = 1;
   /** Decoded objects by back-reference number; null if the message has no back references. */
   protected objects: unknown[] | null = null;
+  /** The strings by number, in format 2. The array is reused, because growing it costs more than emptying it. */
+  private readonly strings: string[] = [];
+  private stringCount = 0;
+  /** The total length of the strings that references have stood for. */
+  private repeatedUnits = 0;
   protected buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null = null;
   protected references: ArrayLike<unknown> | null = null;
 
   /** Whether the message contains back references. */
   get isGraph(): boolean {
     return this.objects !== null;
+  }
+
+  /** @internal Rejects `form`, which starts at the offset `at`, unless the header declares format 2. */
+  needFormat2(form: string, at: number): void {
+    if (this.format === 1) this.fail(`${form} in a message of format 1`, at);
+  }
+
+  protected releaseStrings(): void {
+    if (this.stringCount === 0) return;
+    this.strings.fill("", 0, this.stringCount);
+    this.stringCount = this.repeatedUnits = 0;
+  }
+
+  /** Assigns the next number to a string that is a value. */
+  protected trackString(text: string): string {
+    if (this.format === 2) this.strings[this.stringCount++ & (STRING_NUMBERS - 1)] = text;
+    return text;
+  }
+
+  /** Returns the string that a reference at `start` stands for. */
+  protected repeatedString(number: number, start: number): string {
+    const count = Math.min(this.stringCount, STRING_NUMBERS);
+    if (number >= count) {
+      this.needFormat2("a repeated string", start);
+      this.fail(`refers to string ${number}, but only ${count} exist`, start);
+    }
+    const text = this.strings[number]!;
+    this.repeatedUnits += text.length;
+    if (this.repeatedUnits > (this.end - this.start) * MAX_EXPANSION) {
+      this.fail(`repeated strings exceed ${MAX_EXPANSION} times the message size`, start);
+    }
+    return text;
+  }
+
+  /** Returns the strings by number, for error paths. None if numbers have been reused, and so are ambiguous. */
+  protected unambiguousStrings(): readonly string[] {
+    return this.stringCount > STRING_NUMBERS ? [] : this.strings;
   }
 
   /** Assigns the next back-reference number to `object`. */

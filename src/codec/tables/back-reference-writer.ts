@@ -2,8 +2,21 @@ import { isAnyBuffer, lengthOfAnyBuffer } from "../buffers/buffer-fields.ts";
 import type { BufferList } from "../buffers/buffer-list.ts";
 import { type Extent, UsedRanges } from "../buffers/used-ranges.ts";
 import * as c from "../wire/constants.ts";
+import type { MessageFormat } from "../wire/header.ts";
+import { MIN_FIXINT } from "../wire/output.ts";
 import { ReusableOutput } from "../wire/reusable-output.ts";
 import { Memo } from "./memo.ts";
+import type { Layout } from "./pending-list.ts";
+import { borrowStringTable, returnStringTable, type StringTable } from "./string-table.ts";
+
+/** A message stays plain MessagePack until shapes and repeated strings would have saved this many bytes. */
+const MIN_SAVED_BYTES = 64;
+/** Shorter strings are no longer than a reference. */
+const MIN_REPEATED_LENGTH = 4;
+/** Shapes that end before this offset are not recorded, so that small messages pay nothing for the tables. */
+const SHORT_BYTES = 512;
+/** Strings save less, and are recorded from twice that offset; a long one earlier, by this factor of its length. */
+const LENGTH_WEIGHT = 8;
 
 /**
  * Maps store refs to indexes in a table that the caller maintains.
@@ -23,7 +36,7 @@ export interface ReferenceEncoder {
   index(reference: object): number;
 }
 
-/** Adds back references, out-of-band buffers and store refs to the output. */
+/** Adds back references, repeated strings, out-of-band buffers and store refs to the output. */
 export abstract class BackReferenceWriter extends ReusableOutput {
   /** Minimum size in bytes of an out-of-band buffer. */
   bufferThreshold = c.DEFAULT_BUFFER_THRESHOLD;
@@ -31,6 +44,11 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   buffers: Uint8Array[] = [];
   /** The last message's distinct refs, in index order. Valid until the next call. */
   references: object[] = [];
+
+  /** The newest format that messages may have. */
+  format: MessageFormat = c.FORMAT_VERSION;
+  /** Whether shared objects and cycles are preserved. */
+  identity = true;
 
   /** @internal Decides whether a buffer that reaches the threshold goes out of band. */
   bufferFilter: ((bytes: Uint8Array) => boolean) | null = null;
@@ -45,7 +63,14 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** @internal */
   readonly usedRanges = new UsedRanges();
   /** Whether the message so far holds a back reference. */
-  protected hasBackReferences = false;
+  private hasBackReferences = false;
+  /** Whether the message so far holds a form that format 1 lacks. */
+  private hasFormat2 = false;
+  /** The bytes that format 2 would have saved so far. */
+  private forgoneBytes = 0;
+  private stringCount = 0;
+  /** Null until the message looks up a string. */
+  private strings: StringTable | null = null;
   protected referenceEncoder: ReferenceEncoder | null = null;
   /** Back-reference numbers of objects whose creation arguments are being written. Referring to one is an error. */
   protected readonly uncreated: number[] = [];
@@ -60,6 +85,11 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.ownBuffers.length > 0) this.ownBuffers.length = 0;
     if (this.ownReferences.length > 0) this.ownReferences.length = 0;
     this.hasBackReferences = false;
+    this.hasFormat2 = false;
+    this.forgoneBytes = 0;
+    this.stringCount = 0;
+    this.shortUntil = SHORT_BYTES;
+    this.minFixint = MIN_FIXINT;
     this.hasWholeBuffers = false;
     if (this.uncreated.length > 0) this.uncreated.length = 0;
   }
@@ -76,6 +106,9 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     this.referenceMemo.clear();
     this.usedRanges.clear();
     this.rewrites.clear();
+    if (this.strings === null) return;
+    returnStringTable(this.strings);
+    this.strings = null;
   }
 
   /** Rewrites the message's views once all of them are known. Returns the new end offset. */
@@ -96,6 +129,13 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     return end;
   }
 
+  /** @internal Like `Memo.addAll`, but without `identity` it remembers nothing. */
+  numberAll(objects: readonly object[], kind: object, layout: Layout, distinct: boolean): boolean {
+    if (this.identity) return this.memo.addAll(objects, kind, layout, distinct);
+    this.memo.skip(objects.length);
+    return true;
+  }
+
   /** @internal */
   writeBackReference(number: number, p: number): number {
     this.checkCreated(number);
@@ -106,6 +146,44 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** @internal */
   noteBackReference(): void {
     this.hasBackReferences = true;
+  }
+
+  /** @internal Call after writing a form that format 1 lacks, which is allowed only if `format` is 2. */
+  noteFormat2(): void {
+    this.hasFormat2 = true;
+  }
+
+  /** @internal Whether to use a form of format 2 that saves about `bytes`. If so, the message gets that format. */
+  allowsFormat2(bytes: number): boolean {
+    if (this.hasFormat2) return true;
+    this.forgoneBytes += bytes;
+    this.hasFormat2 = this.format === 2 && this.forgoneBytes >= MIN_SAVED_BYTES;
+    return this.hasFormat2;
+  }
+
+  /** @internal Writes a string that is a value, or a reference to an equal one. `writeString` is for keys and names. */
+  writeText(text: string, p: number): number {
+    const number = this.mayRepeat(text.length, p) ? this.numberOf(text) : -1;
+    if (number >= 0) return this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+    this.stringCount++;
+    return this.writeString(text, p);
+  }
+
+  private mayRepeat(length: number, p: number): boolean {
+    return length >= MIN_REPEATED_LENGTH && p + length * LENGTH_WEIGHT >= this.shortUntil * 2 && this.format === 2;
+  }
+
+  /** Returns the number of an earlier string that may stand for `text`, or -1. */
+  private numberOf(text: string): number {
+    this.strings ??= borrowStringTable();
+    const number = this.strings.add(text, this.stringCount);
+    return number >= 0 && this.allowsFormat2(text.length - 2) ? number : -1;
+  }
+
+  /** @internal Like `writeText`, where a reference is not allowed. */
+  writeFullText(text: string, p: number): number {
+    this.stringCount++;
+    return this.writeString(text, p);
   }
 
   /** @internal Rejects a back reference to an object that the decoder won't have created yet. */
@@ -152,14 +230,20 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     return this.bufferFilter === null || this.bufferFilter(new Uint8Array(buffer, start, end - start));
   }
 
-  /** Wraps the message in `EXT_GRAPH`, which tells the decoder to number its objects. Returns the new end. */
-  protected wrapGraph(end: number): number {
-    const size = end + 1 + this.ownChunks.since(0);
+  /** Wraps the message in `EXT_GRAPH` if it has back references or format 2. Returns the new end. */
+  protected addHeader(end: number): number {
+    this.headBytes = 0;
+    return this.hasBackReferences || this.hasFormat2 ? this.wrap(end) : end;
+  }
+
+  private wrap(end: number): number {
+    const fields = this.hasFormat2 ? 2 : 1;
+    const size = fields + end + this.ownChunks.since(0);
     const header = size < 0x100 ? 3 : 6;
-    this.headBytes = header + 1;
-    this.ensure(end, header + 1);
+    this.headBytes = header + fields;
+    this.ensure(end, this.headBytes);
     const bytes = this.bytes;
-    bytes.copyWithin(header + 1, 0, end);
+    bytes.copyWithin(this.headBytes, 0, end);
     if (header === 3) {
       bytes[0] = c.EXT8;
       bytes[1] = size;
@@ -167,7 +251,8 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     } else {
       this.writeOpenExtHeader(c.EXT_GRAPH, size, 0);
     }
-    bytes[header] = c.FORMAT_VERSION;
-    return end + header + 1;
+    bytes[header] = this.hasFormat2 ? 2 : 1;
+    if (this.hasFormat2) bytes[header + 1] = this.hasBackReferences ? c.FLAG_GRAPH : 0;
+    return end + this.headBytes;
   }
 }

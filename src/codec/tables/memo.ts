@@ -1,181 +1,226 @@
-/**
- * Up to this many objects, the memo scans an array instead of hashing. That encodes 16 nested objects 25% faster, and
- * makes larger messages 3% slower than a limit of 8 would.
- */
-const MAX_LINEAR_SCAN = 16;
+import { type Layout, PendingList } from "./pending-list.ts";
 
-/**
- * Maps objects to their back-reference numbers. A WeakMap is a third faster to fill and release, so it is used when
- * objects are added one by one. A Map has twice as fast lookups, so it is used when whole lists are added.
- */
-type Numbers = Map<object, number> | WeakMap<object, number>;
-
-/** A batch of distinct, new objects that have numbers but are not in the hash table yet. */
-interface Pending {
-  readonly objects: readonly object[];
-  /** The prototype that all of `objects` share. */
-  readonly kind: object;
-  /** The back-reference number of the first object. */
-  readonly start: number;
-  /** The increment between consecutive objects' numbers. */
-  readonly step: number;
-}
+/** Up to this many objects, the memo scans an array instead of hashing. */
+const MAX_LINEAR_SCAN = 32;
+/** Hashing an object costs as much as a few hundred comparisons, so stage 2 is scanned this often before stage 3. */
+const MAX_SCANS = 32;
+/** More pending lists are hashed, because each lookup goes through all of them. */
+const MAX_PENDING = 16;
+/** Lists of up to this many objects are emptied and reused, which saves growing them again. */
+const MAX_RETAINED = 1 << 16;
 
 /**
  * Numbers objects from 0 in insertion order, and detects repeats.
  *
- * A hash table insert costs five times as much as a lookup, so the first few objects stay in the array `few`. Long
- * lists without repeats stay in `pending` until the first lookup, which many messages never need. Once `numbers`
- * exists, it holds every object that is not pending.
+ * Hashing is the largest cost of encoding an object, so the memo does as little of it as the message allows:
+ *
+ * 1. The first few objects are only scanned.
+ * 2. Then a WeakSet answers whether an object is new. It is 40% cheaper than any table that also holds the numbers, and
+ *    the number of a rare repeat is found by a scan.
+ * 3. If there are many repeats, a Map replaces it.
+ *
+ * Long lists without repeats stay `pending` unless many similar objects follow.
  */
 export class Memo {
   /** Number of objects so far, including pending ones. Also the next object's number. */
   count = 0;
   /** If set, `clear` adds the objects that it releases to this set. */
   history: Set<object> | null = null;
+  /** In stages 1 and 2: the first `stored` elements are the objects that are not pending, and their numbers. */
+  private objects: (object | null)[] = [];
+  private numbers: number[] = [];
   private stored = 0;
-  private readonly few: (object | null)[] = new Array(MAX_LINEAR_SCAN).fill(null);
-  private numbers: Numbers | null = null;
-  private pending: Pending[] | null = null;
+  private seen: WeakSet<object> | null = null;
+  private scansLeft = MAX_SCANS;
+  private table: Map<object, number> | null = null;
+  private pending: PendingList[] | null = null;
 
   /** Returns the object's number if it was added before; otherwise adds it and returns -1. */
   add(object: object): number {
-    if (this.pending !== null) this.storePending(null);
-    const count = this.count;
-    const numbers = this.numbers;
-    if (numbers !== null) {
-      const number = numbers.get(object);
-      if (number !== undefined) return number;
-      numbers.set(object, count);
-      this.count = count + 1;
-      return -1;
-    }
-    const few = this.few;
-    for (let i = 0; i < count; i++) if (few[i] === object) return i;
-    if (count < MAX_LINEAR_SCAN) {
-      few[count] = object;
-      this.stored = count + 1;
-    } else {
-      this.hashed(true).set(object, count);
-    }
-    this.count = count + 1;
-    return -1;
+    const number = this.find(object);
+    if (number < 0) this.store(object, this.count++);
+    return number;
+  }
+
+  /** Uses up the numbers of `count` objects that will not be referred to. */
+  skip(count: number): void {
+    this.count += count;
   }
 
   /** Returns the object's number, or -1. */
   find(object: object): number {
-    if (this.pending !== null) this.storeKind(Object.getPrototypeOf(object) as object | null);
-    if (this.numbers !== null) return this.numbers.get(object) ?? -1;
-    for (let i = 0; i < this.stored; i++) if (this.few[i] === object) return i;
-    return -1;
+    if (this.pending === null) return this.findStored(object);
+    const number = this.findPending(object);
+    return number >= 0 ? number : this.findStored(object);
   }
 
   /**
    * Adds objects that share the prototype `kind`, in order. Returns false and adds nothing if one is already known or
    * is repeated. Pass `distinct` if the list is known to have no repeats.
    */
-  addAll(objects: readonly object[], kind: object, distinct: boolean): boolean {
-    if (this.pending !== null) this.storeKind(kind);
-    const start = this.count;
-    if (distinct) {
-      if (this.areStored(objects, kind)) return false;
-      this.pending ??= [];
-      this.pending.push({ objects, kind, start, step: 1 });
-      this.count += objects.length;
-      return true;
-    }
-    return this.storeAll(objects, start, 1);
+  addAll(objects: readonly object[], kind: object, layout: Layout, distinct: boolean): boolean {
+    if (objects.length === 0) return true;
+    if (!this.addList(new PendingList(objects, kind, layout, this.count, 1), distinct)) return false;
+    this.count += objects.length;
+    return true;
   }
 
-  /** Like `addAll`, but numbers each view and then its buffer. Only the buffers are checked for repeats. */
+  /**
+   * Like `addAll`, but numbers each view and then its buffer. Only the buffers are checked for repeats. `views`
+   * may be empty, if they will not be referred to.
+   */
   addViews(views: readonly object[], kind: object, buffers: readonly object[], distinct: boolean): boolean {
-    if (this.pending !== null) this.storePending(null);
-    const start = this.count;
-    if (distinct ? this.areStored(buffers, ArrayBuffer.prototype) : !this.storeAll(buffers, start + 1, 2)) return false;
-    this.pending = [{ objects: views, kind, start, step: 2 }];
-    if (distinct) {
-      this.pending.push({ objects: buffers, kind: ArrayBuffer.prototype, start: start + 1, step: 2 });
-      this.count += views.length * 2;
-    }
+    if (!this.addList(new PendingList(buffers, ArrayBuffer.prototype, null, this.count + 1, 2), distinct)) return false;
+    if (views.length > 0) this.defer(new PendingList(views, kind, null, this.count, 2));
+    this.count += buffers.length * 2;
     return true;
   }
 
   /** Releases all objects, so that the memo does not keep them alive after their message. */
   clear(): void {
+    if (this.count === 0) return;
     if (this.history !== null) this.addTo(this.history);
-    for (let i = this.stored - 1; i >= 0; i--) this.few[i] = null;
+    this.clearStored();
     // Allocating a new table is cheaper than clearing this one, which would have to grow again anyway.
-    this.numbers = null;
-    this.pending = null;
-    this.stored = this.count = 0;
+    this.table = this.pending = null;
+    this.count = 0;
+    this.scansLeft = MAX_SCANS;
   }
 
   private addTo(set: Set<object>): void {
-    this.hashed();
-    if (this.pending !== null) this.storePending(null);
-    for (const object of (this.numbers as Map<object, number>).keys()) set.add(object);
+    this.storePending(() => true);
+    for (const object of this.table?.keys() ?? this.objects.slice(0, this.stored)) set.add(object as object);
   }
 
-  /** Whether any of `objects`, which share the prototype `kind`, is already stored. */
-  private areStored(objects: readonly object[], kind: object): boolean {
-    const { numbers } = this;
-    if (numbers !== null) {
-      for (let i = 0; i < objects.length; i++) if (numbers.has(objects[i]!)) return true;
-      return false;
-    }
-    for (let i = 0; i < this.stored; i++) {
-      const object = this.few[i]!;
-      if (Object.getPrototypeOf(object) === kind && objects.includes(object)) return true;
-    }
-    return false;
+  private findStored(object: object): number {
+    const { seen, table, objects } = this;
+    if (seen !== null) return seen.has(object) ? this.numberOfSeen(object) : -1;
+    if (table !== null) return table.get(object) ?? -1;
+    for (let i = this.stored - 1; i >= 0; i--) if (objects[i] === object) return this.numbers[i]!;
+    return -1;
   }
 
-  /** Adds objects to the hash table, numbered `start`, `start + step`, etc. On a repeat, undoes that; returns false. */
-  private storeAll(objects: readonly object[], start: number, step: number): boolean {
-    const numbers = this.hashed();
-    for (let i = 0; i < objects.length; i++) {
-      const object = objects[i]!;
-      if (numbers.get(object) === undefined) {
-        numbers.set(object, start + i * step);
-        continue;
-      }
-      for (let k = 0; k < i; k++) numbers.delete(objects[k]!);
-      return false;
+  private numberOfSeen(object: object): number {
+    const index = this.objects.indexOf(object);
+    // An object near the start, such as a class or a shared default, is found at no cost.
+    if (index < MAX_LINEAR_SCAN || this.scansLeft-- > 0) return this.numbers[index]!;
+    return this.useTable().get(object)!;
+  }
+
+  /** Enters stage 3. */
+  private useTable(): Map<object, number> {
+    if (this.table !== null) return this.table;
+    const table = new Map<object, number>();
+    for (let i = 0; i < this.stored; i++) table.set(this.objects[i]!, this.numbers[i]!);
+    this.table = table;
+    this.clearStored();
+    return table;
+  }
+
+  private clearStored(): void {
+    if (this.stored > MAX_RETAINED) {
+      this.objects = [];
+      this.numbers = [];
+    } else {
+      for (let i = this.stored - 1; i >= 0; i--) this.objects[i] = null;
     }
-    this.count += objects.length * step;
+    this.seen = null;
+    this.stored = 0;
+  }
+
+  private store(object: object, number: number): void {
+    if (this.table !== null) {
+      this.table.set(object, number);
+      return;
+    }
+    const index = this.stored++;
+    this.objects[index] = object;
+    this.numbers[index] = number;
+    if (this.seen !== null) this.seen.add(object);
+    else if (index === MAX_LINEAR_SCAN) this.startStage2();
+  }
+
+  private startStage2(): void {
+    const seen = new WeakSet<object>();
+    for (let i = 0; i < this.stored; i++) seen.add(this.objects[i]!);
+    this.seen = seen;
+  }
+
+  /** Returns false and adds nothing on a repeat. */
+  private addList(list: PendingList, distinct: boolean): boolean {
+    if (this.pending !== null && this.overlapsPending(list)) return false;
+    if (!distinct) return this.storeAll(list);
+    if (this.overlapsStored(list)) return false;
+    this.defer(list);
     return true;
   }
 
-  /** Returns the hash table, creating it if needed: a WeakMap if objects are added one by one (`alone`). */
-  private hashed(alone = false): Numbers {
-    if (this.numbers !== null) return this.numbers;
-    this.numbers = alone && this.history === null ? new WeakMap() : new Map();
-    for (let i = 0; i < this.stored; i++) this.numbers.set(this.few[i]!, i);
-    return this.numbers;
+  /** Whether one of a list's objects is pending. A third list of one kind and size suggests that more will follow. */
+  private overlapsPending(list: PendingList): boolean {
+    const isSimilar = (other: PendingList) => other.isLike(list) && other.objects.length < list.objects.length * 4;
+    const isOneOfMany = this.pending!.filter(isSimilar).length > 1;
+    this.storePending(other => other.isExhausted || (isOneOfMany && isSimilar(other)));
+    return this.pending?.some(other => other.overlaps(list)) === true;
   }
 
-  /** Moves the pending objects with this prototype into the hash table. Usually there are none. */
-  private storeKind(kind: object | null): void {
-    for (const list of this.pending!) {
-      if (list.kind !== kind) continue;
-      this.storePending(kind);
-      return;
-    }
+  /** Whether one of a list's objects is stored. Goes through the stored objects instead, if they are far fewer. */
+  private overlapsStored(list: PendingList): boolean {
+    const { objects } = list;
+    const hashed = this.seen ?? this.table;
+    if (hashed === null || (this.table === null && this.stored * 4 < objects.length))
+      return list.holdsAny(this.objects as object[], this.stored);
+    for (let i = 0; i < objects.length; i++) if (hashed.has(objects[i]!)) return true;
+    return false;
   }
 
-  /** Moves the pending objects with this prototype into the hash table, or all of them if `kind` is null. */
-  private storePending(kind: object | null): void {
-    let left: Pending[] | null = null;
-    for (const list of this.pending!) {
-      if (kind !== null && kind !== list.kind) {
-        left ??= [];
-        left.push(list);
-      } else {
-        const numbers = this.hashed();
-        const { objects, start, step } = list;
-        for (let i = 0; i < objects.length; i++) numbers.set(objects[i]!, start + i * step);
+  private storeAll({ objects, start, step }: PendingList): boolean {
+    for (let i = 0; i < objects.length; i++) {
+      if (this.findStored(objects[i]!) >= 0) {
+        while (i-- > 0) this.unstoreLast(objects[i]!);
+        return false;
       }
+      this.store(objects[i]!, start + i * step);
     }
-    this.pending = left;
+    return true;
+  }
+
+  private unstoreLast(object: object): void {
+    (this.seen ?? this.table)?.delete(object);
+    if (this.table === null) this.objects[--this.stored] = null;
+  }
+
+  private defer(list: PendingList): void {
+    if (this.pending?.length === MAX_PENDING) this.storePending(() => true);
+    this.pending ??= [];
+    this.pending.push(list);
+  }
+
+  /** Returns the number of a pending object, or -1. Stores the lists that have been searched too often. */
+  private findPending(object: object): number {
+    const kind = Object.getPrototypeOf(object) as object | null;
+    const pending = this.pending!;
+    for (let i = 0; i < pending.length; i++) {
+      const list = pending[i]!;
+      const number = list.find(object, kind);
+      if (list.isExhausted) {
+        // If hits have exhausted the list, more repeats are likely.
+        if (number >= 0) this.useTable();
+        this.storePending(other => other === list);
+      }
+      if (number >= 0) return number;
+    }
+    return -1;
+  }
+
+  /** Stores the objects of some pending lists. Replaces `pending`, so that a caller can go on iterating over it. */
+  private storePending(isDue: (list: PendingList) => boolean): void {
+    if (this.pending === null) return;
+    const left: PendingList[] = [];
+    for (const list of this.pending) {
+      const { objects, start, step } = list;
+      if (isDue(list)) for (let i = 0; i < objects.length; i++) this.store(objects[i]!, start + i * step);
+      else left.push(list);
+    }
+    this.pending = left.length === 0 ? null : left;
   }
 }

@@ -72,7 +72,10 @@ export function isOrdinaryObject(object: object, keys: readonly string[]): boole
 /** A faster `isOrdinaryObject`, which skips the slow check for built-ins if a similar object has passed it. */
 export function isOrdinaryMember(object: object, keys: readonly string[]): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
-  if (keys.length === 0) return isEmptyObject(object);
+  return keys.length === 0 ? isEmptyObject(object) : isOrdinaryWithKeys(object, keys);
+}
+
+function isOrdinaryWithKeys(object: object, keys: readonly string[]): boolean {
   const bytes = shallowSizeOf(object);
   return isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
 }

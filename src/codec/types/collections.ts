@@ -27,6 +27,7 @@ export const map: Composite<Map<unknown, unknown>> = {
   isBare: isEmptyAndExtensible,
   pairs: true,
   step: entryStep,
+  repeatsStrings: true,
   partsToCreate: 0,
 
   parts(value) {
@@ -55,6 +56,7 @@ export const set: Composite<Set<unknown>> = {
   isBare: isEmptyAndExtensible,
   pairs: false,
   step: valueStep,
+  repeatsStrings: true,
   partsToCreate: 0,
 
   parts(value) {
@@ -82,6 +84,8 @@ export const nullObject: Composite<Record<string, unknown>> = {
   isBare: value => hasNoExtraKeys(value, Object.keys(value).length),
   pairs: true,
   step: memberStep,
+  repeatsStrings: true,
+  firstKey: 0,
   partsToCreate: 0,
 
   parts: membersOf,

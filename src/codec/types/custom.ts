@@ -31,6 +31,7 @@ export const reduced: Composite = {
   prototypes: [],
   pairs: false,
   step: reduceStep,
+  isCustom: true,
   partsToCreate: 2,
 
   parts(value) {
@@ -90,6 +91,7 @@ export const serialized: Composite = {
   prototypes: [],
   pairs: false,
   step: serializeStep,
+  isCustom: true,
   partsToCreate: 2,
 
   parts(value) {

@@ -16,6 +16,8 @@ export const instance: Composite<Record<string, unknown>> = {
   isBare: value => hasNoExtraKeys(value, Object.keys(value).length),
   pairs: true,
   step,
+  repeatsStrings: true,
+  firstKey: 2,
   partsToCreate: 2,
 
   parts(value) {
@@ -40,12 +42,9 @@ export const instance: Composite<Record<string, unknown>> = {
   },
 
   fill(object, parts) {
+    for (let i = 2; i < parts.length; i += 2) if (typeof parts[i] !== "string") return false;
     if (object instanceof OpaqueValue) return keepParts(object, parts);
-    for (let i = 2; i < parts.length; i += 2) {
-      const key = parts[i];
-      if (typeof key !== "string") return false;
-      setOwn(object, key, parts[i + 1]);
-    }
+    for (let i = 2; i < parts.length; i += 2) setOwn(object, parts[i] as string, parts[i + 1]);
     return true;
   },
 };

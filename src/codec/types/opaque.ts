@@ -10,13 +10,22 @@ const byCode = new Map<number, Composite>(
   [instance as unknown as Composite, reduced, serialized].map(type => [type.code, asRead(type)]),
 );
 
+const UNNAMED = new OpaqueName("", null);
+
 function asRead(type: Composite): Composite {
+  const { kind, code, pairs, step, partsToCreate, isCustom, repeatsStrings, firstKey, create, fill } = type;
   return {
-    ...type,
+    ...{ kind, code, pairs, step, partsToCreate, isCustom, repeatsStrings, firstKey, create, fill },
     prototypes: [OpaqueValue.prototype],
     owns: (_, key) => typeof key === "string",
     parts: value => (value as OpaqueValue).parts,
   };
+}
+
+/** Creates an OpaqueValue of any composite type, still without its parts. */
+export function opaqueValueOf(type: Composite): OpaqueValue {
+  if (!byCode.has(type.code)) byCode.set(type.code, asRead(type));
+  return new OpaqueValue(type.code, UNNAMED, []);
 }
 
 export function opaqueType(value: OpaqueValue): Composite {

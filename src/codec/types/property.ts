@@ -1,3 +1,5 @@
+import { NIL, STR8 } from "../wire/constants.ts";
+
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
 /** A key such as 999 allocates empty array slots. A message may allocate this many, plus one per byte of its size. */
@@ -49,7 +51,17 @@ export function setProperty(object: Record<string, unknown>, key: string, value:
 
 /** Whether a key may need `setProperty`: it starts with `_` or may be an index, or `Object.prototype` is frozen. */
 export function isSpecialKey(key: string): boolean {
-  const unit = key.charCodeAt(0);
+  return isSpecialUnit(key.charCodeAt(0));
+}
+
+/** Like `isSpecialKey`, for the encoded key at `p`. Reading a character of the decoded key would flatten it first. */
+export function maybeSpecialKeyAt(bytes: Uint8Array, p: number): boolean {
+  const lead = bytes[p]!;
+  if (lead < NIL) return isSpecialUnit(bytes[p + 1]!);
+  return lead !== STR8 || isSpecialUnit(bytes[p + 2]!);
+}
+
+function isSpecialUnit(unit: number): boolean {
   return unit < specialBelow || unit === 0x5f;
 }
 

@@ -11,8 +11,11 @@ const MAX_LENGTH = 0xffffffff;
 
 /** Whether an array is mostly holes, judging by 64 evenly spaced samples. A wrong guess only costs bytes. */
 export function isSparse(array: readonly unknown[]): boolean {
+  return array.length > DENSE_LENGTH && isMostlyHoles(array);
+}
+
+function isMostlyHoles(array: readonly unknown[]): boolean {
   const length = array.length;
-  if (length <= DENSE_LENGTH) return false;
   let holes = 0;
   for (let i = 0; i < SAMPLES; i++) {
     const at = Math.floor((i * (length - 1)) / (SAMPLES - 1));
@@ -37,6 +40,7 @@ export const sparseArray: Composite<unknown[]> = {
   prototypes: [],
   pairs: true,
   step: (index, key) => (index % 2 === 0 ? "" : `[${String(key)}]`),
+  repeatsStrings: true,
   partsToCreate: 2,
 
   parts(value) {

@@ -1,4 +1,4 @@
-// Wire format constants, specified in docs/format.md.
+// Wire format constants, specified in docs/internals/format.md.
 
 /** First bytes of MessagePack's own types. */
 export const NIL = 0xc0;
@@ -35,6 +35,18 @@ export const FIXMAP = 0x80;
 export const FIXARRAY = 0x90;
 export const FIXSTR = 0xa0;
 
+/** In format 2, the first byte of a long reference to a shape, and that of a short reference to slot 0. */
+export const SHAPE = 0xc1;
+export const FIRST_SLOT = 0xe0;
+export const SHAPE_SLOTS = 24;
+/** Shapes and strings are numbered modulo these powers of two, which bounds their tables. */
+export const SHAPE_NUMBERS = 1 << 12;
+export const STRING_NUMBERS = 1 << 16;
+export const MAX_SHAPE_KEYS = 4096;
+export const MAX_SHAPE_KEY_LENGTH = 255;
+/** Limit on the total length of the strings that `EXT_REPEATED_STRING` stands for, per byte of the message. */
+export const MAX_EXPANSION = 256;
+
 /** Extension types from this code up are objects with identity, which get a back-reference number. */
 export const FIRST_NUMBERED = 0x10;
 
@@ -47,6 +59,8 @@ export const EXT_REFERENCE = 0x04;
 export const EXT_SYMBOL = 0x0a;
 /** Wraps an object to add its subclass, integrity level and extra properties. */
 export const EXT_WITH_EXTRAS = 0x0b;
+/** The number of an earlier string, in format 2. */
+export const EXT_REPEATED_STRING = 0x0d;
 
 /** Columnar lists, valid only inside `EXT_PACKED_*` or each other. The list itself gets no back-reference number. */
 export const EXT_NUMBERS = 0x05;
@@ -55,6 +69,10 @@ export const EXT_DATES = 0x07;
 export const EXT_RECORDS = 0x08;
 export const EXT_BACK_REFERENCES = 0x09;
 export const EXT_ARRAYS = 0x0c;
+/** Lists that only format 2 has. */
+export const EXT_DICTIONARY = 0x7b;
+export const EXT_TUPLES = 0x7c;
+export const EXT_SPLIT = 0x7d;
 
 /** Extension types for objects, which get a back-reference number. */
 export const EXT_INVALID_DATE = 0x10;
@@ -94,7 +112,7 @@ export const EXT_ENVIRONMENT = 0x51;
 export const EXT_BINDINGS = 0x52;
 export const EXT_BUILTIN = 0x53;
 
-/** Wraps a whole message that contains back references. */
+/** Wraps a whole message that contains back references or has format 2. */
 export const EXT_GRAPH = 0x7f;
 
 /** MessagePack's timestamp type, -1, as an unsigned byte. */
@@ -104,8 +122,10 @@ export const EXT_TIMESTAMP = 0xff;
 export const CONSTANT_UNDEFINED = 0;
 export const CONSTANT_HOLE = 1;
 
-/** The version that `EXT_GRAPH` carries. */
-export const FORMAT_VERSION = 1;
+/** The newest message format. `EXT_GRAPH` carries the version. */
+export const FORMAT_VERSION = 2;
+/** In the flags that follow version 2: the message contains back references. */
+export const FLAG_GRAPH = 1;
 
 /** Maximum message size, because MessagePack lengths have 32 bits. Out-of-band buffers don't count towards it. */
 export const MAX_MESSAGE_BYTES = 0xffffffff;
@@ -124,6 +144,12 @@ export const REFERENCE_MARK = Symbol.for("plasmid.ref");
 /** Methods of a ref that copy it, for containers whose refs must not be released by the application. */
 export const RETAIN_REFERENCE: unique symbol = Symbol.for("plasmid.retainRef");
 export const BORROW_REFERENCE: unique symbol = Symbol.for("plasmid.borrowRef");
+
+/** Whether an extension type is a packed list. */
+export function isList(code: number): boolean {
+  if (code >= EXT_DICTIONARY) return code <= EXT_SPLIT;
+  return (code >= EXT_NUMBERS && code <= EXT_BACK_REFERENCES) || code === EXT_ARRAYS;
+}
 
 /** Whether `lead` is the first byte of an extension. */
 export function isExt(lead: number): boolean {

@@ -7,6 +7,7 @@ import { PlasmidError } from "../../base/errors.ts";
  * @example `encode({ later: Promise.resolve(1) }); // throws an EncodeError`
  */
 export class EncodeError extends PlasmidError {
+  declare readonly code: "ERR_PLASMID_ENCODE";
   /** The path of the offending part: `$.workers[3].lock`. */
   readonly path: string;
 
@@ -22,6 +23,7 @@ export class EncodeError extends PlasmidError {
  * @example `decode(Uint8Array.of(0xc1)); // throws a DecodeError`
  */
 export class DecodeError extends PlasmidError {
+  declare readonly code: "ERR_PLASMID_DECODE";
   /** The byte offset in the message at which decoding failed. */
   readonly offset: number;
   /** The path of the value being decoded at that offset: `$.rows[3]`. */

@@ -1,6 +1,6 @@
 import * as c from "./constants.ts";
 import { DecodeError } from "./errors.ts";
-import { locate, type StepTable } from "./locate.ts";
+import { locate, type PathContext } from "./locate.ts";
 import { latin1Slice, readText } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
@@ -8,8 +8,9 @@ const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
 /** Strings up to this size use the string cache in `readText`, which is as fast for them as slicing a window. */
 const SHORT_BYTES = 8;
-/** If fewer strings than this are sliced from a window, windows are disabled for the rest of the message. */
+/** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
 const MIN_WINDOW_USES = 3;
+const UNWINDOWED_STRINGS = 16;
 
 /** Up to this message size, assembling doubles byte by byte is cheaper than creating a DataView. */
 const SMALL_BYTES = 256;
@@ -54,6 +55,7 @@ export abstract class Input {
   private windowEnd = 0;
   /** Number of strings sliced from the current window. */
   private windowUses = 0;
+  private unwindowed = 0;
   private windows = false;
   private viewed: Uint8Array = EMPTY;
 
@@ -69,6 +71,7 @@ export abstract class Input {
     this.budget = end - start;
     this.windows = end - start >= WINDOW_BYTES;
     this.windowUses = MIN_WINDOW_USES;
+    this.unwindowed = 0;
     this.windowStart = end;
   }
 
@@ -92,13 +95,13 @@ export abstract class Input {
   /** @throws DecodeError, always. `at` is where the bad bytes start. */
   fail(message: string, at = this.p, cause?: unknown): never {
     const options = cause === undefined ? undefined : { cause };
-    const path = locate(this.bytes, this.start, this.end, at, this.stepTable());
+    const path = locate(this.bytes, this.start, this.end, at, this.pathContext());
     this.failure = new DecodeError(message, at - this.start, path, options);
     throw this.failure;
   }
 
-  /** Returns each extension type's formatter of path segments, which `fail` uses to say where an error is. */
-  protected abstract stepTable(): StepTable;
+  /** Returns what `fail` needs to say where an error is. */
+  protected abstract pathContext(): PathContext;
 
   truncated(): never {
     return this.fail("the message is cut off");
@@ -143,6 +146,14 @@ export abstract class Input {
     }
     this.reservable -= bytes;
     if (this.reservable < 0) this.fail(`resizable buffers of more than ${MAX_RESERVED_BYTES} bytes in total`);
+  }
+
+  /** @internal Returns the type code of the next item if it is an extension, otherwise NaN. Consumes nothing. */
+  peekExtCode(): number {
+    const { bytes, p, end } = this;
+    if (p >= end || !c.isExt(bytes[p]!)) return Number.NaN;
+    const at = p + 1 + (bytes[p]! <= c.EXT32 ? 1 << (bytes[p]! - c.EXT8) : 0);
+    return at < end ? bytes[at]! : Number.NaN;
   }
 
   readByte(): number {
@@ -248,8 +259,8 @@ export abstract class Input {
     if (union >= 0x80) return null;
     if (p < this.windowStart || end > this.windowEnd) {
       if (this.windowUses < MIN_WINDOW_USES) {
-        this.windows = false;
-        return null;
+        if (++this.unwindowed <= UNWINDOWED_STRINGS) return null;
+        this.unwindowed = 0;
       }
       this.windowUses = 0;
       this.windowStart = p;

@@ -1,9 +1,26 @@
 import * as c from "./constants.ts";
+import { versionOffset } from "./header.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
 import { readText } from "./text.ts";
 
-/** Path segment formatters for composite types, indexed by extension code. */
-export type StepTable = readonly ({ readonly step: Step } | undefined)[];
+/** A long reference to a shape, in the bytes `[start, end)`. */
+export interface LongReference {
+  readonly start: number;
+  readonly end: number;
+  readonly keys: readonly string[];
+}
+
+/** What the decoder knows about a message. `locate` can't find it out, because it skips packed lists. */
+export interface PathContext {
+  /** Path segment formatters for composite types, indexed by extension code. */
+  readonly steps: readonly ({ readonly step: Step } | undefined)[];
+  /** The first long references, in order. If there are `MAX_LONG_REFERENCES`, more may follow. */
+  readonly references: readonly LongReference[];
+  /** The strings by number. */
+  readonly strings: readonly string[];
+}
+
+export const MAX_LONG_REFERENCES = 1 << 16;
 
 /** A container that encloses the invalid byte. `last` is the latest child read, and `key` is the child before that. */
 interface Level {
@@ -27,7 +44,7 @@ interface Item {
  * path, because that would slow down every value. After an error, this function reads the valid bytes again, and stops
  * at the first item that it does not know.
  */
-export function locate(bytes: Uint8Array, start: number, end: number, at: number, steps: StepTable): string {
+export function locate(bytes: Uint8Array, start: number, end: number, at: number, context: PathContext): string {
   const stack: Level[] = [{ step: () => "", count: 1, next: 0, key: undefined, last: undefined }];
   let p = bytesBeforeRoot(bytes, start, end);
   for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
@@ -37,7 +54,7 @@ export function locate(bytes: Uint8Array, start: number, end: number, at: number
     }
     top.next++;
     top.key = top.last;
-    const item = readItem(bytes, p, end, steps);
+    const item = readItem(bytes, p, end, context);
     if (item === null || at < item.next) break;
     top.last = item.value;
     if (item.level !== null) stack.push(item.level);
@@ -46,23 +63,22 @@ export function locate(bytes: Uint8Array, start: number, end: number, at: number
   return formatPath(stack.map(level => level.step(level.next - 1, level.key)));
 }
 
-/** Returns the root value's offset, skipping any `EXT_GRAPH` header and version byte. */
+/** Returns the root value's offset, skipping any header: the version byte, and in format 2 the flags. */
 function bytesBeforeRoot(bytes: Uint8Array, start: number, end: number): number {
-  const lead = bytes[start]!;
-  if (lead < c.EXT8 || lead > c.EXT32) return start;
-  const code = start + 1 + (1 << (lead - c.EXT8));
-  return code < end && bytes[code] === c.EXT_GRAPH ? code + 2 : start;
+  const at = versionOffset(bytes, start, end);
+  if (at < 0) return start;
+  return bytes[at] === 2 ? at + 2 : at + 1;
 }
 
-function readItem(bytes: Uint8Array, p: number, end: number, steps: StepTable): Item | null {
+function readItem(bytes: Uint8Array, p: number, end: number, context: PathContext): Item | null {
   if (p >= end) return null;
   const lead = bytes[p]!;
   if (lead < c.FIXMAP) return { next: p + 1, level: null, value: lead };
   if (lead < c.FIXARRAY) return container(p + 1, lead & 0x0f, true);
   if (lead < c.FIXSTR) return container(p + 1, lead & 0x0f, false);
   if (lead < c.NIL) return text(bytes, p + 1, lead & 0x1f, end);
-  if (lead >= 0xe0) return { next: p + 1, level: null, value: lead - 0x100 };
-  if (c.isExt(lead)) return extension(bytes, p, end, lead, steps);
+  if (lead >= c.FIRST_SLOT || lead === c.SHAPE) return shapedOrNegative(lead, p, context.references);
+  if (c.isExt(lead)) return extension(bytes, p, end, lead, context);
   const width = SIZE_BYTES[lead];
   if (width !== undefined) {
     const size = bigEndian(bytes, p + 1, width);
@@ -80,22 +96,46 @@ function container(next: number, size: number, keyed: boolean): Item {
   return { next, level: { step: keyed ? memberStep : elementStep, count, next: 0, key: undefined, last: undefined } };
 }
 
+function shapedOrNegative(lead: number, p: number, references: readonly LongReference[]): Item | null {
+  let before = 0;
+  for (let high = references.length; before < high; ) {
+    const middle = (before + high) >> 1;
+    if (references[middle]!.start < p) before = middle + 1;
+    else high = middle;
+  }
+  if (before === MAX_LONG_REFERENCES) return null;
+  if (lead === c.SHAPE) {
+    const reference = references[before];
+    return reference?.start === p ? shaped(reference.end, reference.keys) : null;
+  }
+  const slot = lead - c.FIRST_SLOT;
+  if (slot >= Math.min(before, c.SHAPE_SLOTS)) return { next: p + 1, level: null, value: lead - 0x100 };
+  return shaped(p + 1, references[before - 1 - ((before - 1 - slot) % c.SHAPE_SLOTS)]!.keys);
+}
+
+function shaped(next: number, keys: readonly string[]): Item {
+  const step: Step = index => memberStep(1, keys[index]);
+  return { next, level: { step, count: keys.length, next: 0, key: undefined, last: undefined } };
+}
+
 function text(bytes: Uint8Array, p: number, size: number, end: number): Item {
   const next = p + size;
   return { next, level: null, value: next <= end ? readText(bytes, p, next) : undefined };
 }
 
-function extension(bytes: Uint8Array, p: number, end: number, lead: number, steps: StepTable): Item {
+function extension(bytes: Uint8Array, p: number, end: number, lead: number, context: PathContext): Item {
   const width = lead <= c.EXT32 ? 1 << (lead - c.EXT8) : 0;
   const size = width === 0 ? 1 << (lead - c.FIXEXT1) : bigEndian(bytes, p + 1, width);
   const body = p + width + 2;
   const code = bytes[body - 1];
   // A symbol can be a key in a path. Its name follows the kind byte.
   if (code === c.EXT_SYMBOL)
-    return { next: body + size, level: null, value: Symbol(String(readItem(bytes, body + 1, end, steps)?.value)) };
-  const type = steps[code!];
+    return { next: body + size, level: null, value: Symbol(String(readItem(bytes, body + 1, end, context)?.value)) };
+  if (code === c.EXT_REPEATED_STRING && size <= 4)
+    return { next: body + size, level: null, value: context.strings[bigEndian(bytes, body, size)] };
+  const type = context.steps[code!];
   if (type === undefined || body > end) return { next: body + size, level: null };
-  const parts = readItem(bytes, body, end, steps);
+  const parts = readItem(bytes, body, end, context);
   if (parts === null || parts.level === null) return { next: body + size, level: null };
   return { next: parts.next, level: { ...parts.level, step: type.step } };
 }

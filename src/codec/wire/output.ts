@@ -11,6 +11,8 @@ const MIN_DEFERRED_BYTES = 1 << 14;
 /** Thrown when the caller's memory is full, and caught by `Encoder.encodeInto`. A symbol needs no stack trace. */
 export const FULL = Symbol("the target is full");
 
+export const MIN_FIXINT = -0x20;
+
 /** Up to this size, copying into a new Uint8Array is three times faster than `slice`, which takes at least 40 ns. */
 const SMALL_BYTES = 1000;
 /** Up to this size, a loop takes less time than a native copy. */
@@ -39,6 +41,10 @@ export class Output {
   root: unknown = undefined;
   /** @internal */
   readonly rewrites = new Rewrites();
+  /** @internal The least integer that takes one byte. In format 2, the bytes of lower ones refer to shapes. */
+  minFixint = MIN_FIXINT;
+  /** @internal Up to this offset, the message is too short to be worth searching for repeats. */
+  shortUntil = 0;
   protected stringsCounted = false;
   /** Whether `bytes` is the caller's memory, which cannot grow. */
   protected fixed = false;
@@ -162,7 +168,7 @@ export class Output {
 
   private writeNegative(value: number, p: number): number {
     const bytes = this.bytes;
-    if (value >= -0x20) {
+    if (value >= this.minFixint) {
       bytes[p] = value;
       return p + 1;
     }
@@ -185,54 +191,23 @@ export class Output {
   /** Writes a string. This method handles only short ASCII strings itself, to stay small enough for inlining. */
   writeString(text: string, p: number): number {
     const length = text.length;
-    if (length > 10) return this.writeLongString(text, p);
-    this.ensure(p, 11);
+    if (length > LOOP_UNITS) return this.writeLongString(text, p);
+    this.ensure(p, 1 + length);
     const bytes = this.bytes;
-    for (let i = 0, q = p + 1; i < length; i++, q++) {
+    let union = 0;
+    for (let i = 0; i < length; i++) {
       const unit = text.charCodeAt(i);
-      if (unit >= 0x80) return this.writeLongString(text, p);
-      bytes[q] = unit;
+      union |= unit;
+      bytes[p + 1 + i] = unit;
     }
+    if (union >= 0x80) return this.writeLongString(text, p);
     bytes[p] = c.FIXSTR | length;
     return p + 1 + length;
   }
 
   private writeLongString(text: string, p: number): number {
-    if (text.length <= LOOP_UNITS) {
-      const end = this.copyAscii(text, p);
-      if (end >= 0) return end;
-    }
     const q = this.writeUtf8(text, p);
     return q < 0 ? this.writeWideText(text, p) : q;
-  }
-
-  /** Writes an ASCII string shorter than 32 characters. Returns -1 if it is not ASCII. */
-  private copyAscii(text: string, p: number): number {
-    const { length } = text;
-    this.ensure(p, length + 1);
-    const bytes = this.bytes;
-    let union = 0;
-    let k = 0;
-    let q = p + 1;
-    for (; k + 4 <= length; k += 4, q += 4) {
-      const first = text.charCodeAt(k);
-      const second = text.charCodeAt(k + 1);
-      const third = text.charCodeAt(k + 2);
-      const fourth = text.charCodeAt(k + 3);
-      union |= first | second | third | fourth;
-      bytes[q] = first;
-      bytes[q + 1] = second;
-      bytes[q + 2] = third;
-      bytes[q + 3] = fourth;
-    }
-    for (; k < length; k++) {
-      const unit = text.charCodeAt(k);
-      union |= unit;
-      bytes[q++] = unit;
-    }
-    if (union >= 0x80) return -1;
-    bytes[p] = c.FIXSTR | length;
-    return q;
   }
 
   /** Writes a string as UTF-8. Returns -1 if it has a lone surrogate, which UTF-8 can't represent. */
@@ -408,6 +383,7 @@ export class Output {
   writeBytes(source: Uint8Array, p: number): number {
     if (this.deferredChunks !== null && source.length >= MIN_DEFERRED_BYTES) {
       this.deferredChunks.add(p, source);
+      this.shortUntil = 0;
       return p;
     }
     this.ensure(p, source.length);

@@ -178,7 +178,7 @@ export class ValueReader extends Cursor {
     }
     const message = this.bytes.subarray(this.p, this.end);
     this.p = this.end;
-    this.#decoder ??= new Decoder(this.#options);
+    this.#decoder ??= new Decoder(this.#options, true);
     this.#borrowedRefs ??= this.#refs.map(borrow);
     return this.#keepingPosition(() => this.#decoder!.decode(message, buffers, this.#borrowedRefs));
   }

@@ -1,0 +1,142 @@
+import { isSerialized } from "../classes/serializers.ts";
+import type { ValueEncoder } from "../context.ts";
+import { EngineDate } from "../types/date.ts";
+import * as c from "../wire/constants.ts";
+import { arrayPacker } from "./arrays.ts";
+import { BackReferencePacker } from "./back-references.ts";
+import { MIN_COLUMNS } from "./columns.ts";
+import { datePacker } from "./dates.ts";
+import { stringPacker } from "./dictionary.ts";
+import { anyNumbers, numberPackerFor } from "./numbers.ts";
+import { OpenRows } from "./open-rows.ts";
+import { type List, type Packer, sampleIndex } from "./packer.ts";
+import { areRecordKeys, RecordPacker } from "./records.ts";
+import { TuplePacker } from "./tuples.ts";
+
+/** In format 1, the maximum number of leading nulls skipped to find the value that determines a list's form. */
+const MAX_LEADING_NULLS = 1000;
+/** One in `SAMPLE_SPACING` elements is sampled, within these limits. */
+const SAMPLE_SPACING = 8;
+const MIN_SAMPLES = 4;
+const MAX_SAMPLES = 32;
+/** A kind of element is packed if at least one in this many elements has it. Each kind costs a pass over the list. */
+export const MAX_KIND_SPACING = 6;
+/** Fewer scalars or records than this don't make up for the headers of a packed list. */
+export const MIN_ELEMENTS = 16;
+const MIN_RECORDS = 64;
+const MIN_MIXED_RECORDS = 512;
+const MAX_TUPLE_LENGTH = 32;
+/** Without identity, a cycle shows only as excessive depth, and each packed level holds all its columns until then. */
+const MAX_DEPTH_WITHOUT_IDENTITY = 32;
+
+/** What determines the form of an element: its type or, for a plain object, its keys. */
+type Kind = "number" | "string" | "date" | "array" | "other" | readonly string[];
+
+/** Chooses the form for most of a list's elements. Returns null if the list is better left plain. */
+export function choosePacker(encoder: ValueEncoder, values: List, count: number, depth: number): Packer | null {
+  const sample =
+    encoder.format === 1 ? [firstValue(values, Math.min(count, MAX_LEADING_NULLS))] : sampleOf(values, count);
+  const example = mostCommon(sample);
+  // Two samples decide, because one element of a list is often referred to from before it.
+  if (isWritten(encoder, example) && isWritten(encoder, sample.findLast(isObject)))
+    return new BackReferencePacker(encoder);
+  const kind = kindOf(example);
+  const isFormat2 = encoder.format > 1;
+  // Even a few arrays are flattened, because they may contain long lists.
+  if (kind === "array")
+    return mayNest(encoder, depth) ? (isFormat2 && tuplePackerFor(sample, count)) || arrayPacker : null;
+  if (isFormat2 && count < (typeof kind === "string" ? MIN_ELEMENTS : MIN_RECORDS)) return null;
+  if (kind === "number") return isFormat2 ? numberPackerFor(sample) : anyNumbers;
+  if (kind === "string") return stringPacker;
+  if (kind === "date") return isSerialized(EngineDate.prototype) ? null : datePacker;
+  if (kind === "other" || (isFormat2 && suitsShapes(sample, kind, count))) return null;
+  return areRecordKeys(kind) && mayNest(encoder, depth) ? new RecordPacker(kind) : null;
+}
+
+/**
+ * Whether records are better left to shapes. Splitting a mixed list makes its columns short, and in a tree they are split
+ * again at each level, so that the fixed costs of the lists outweigh their gain.
+ */
+function suitsShapes(sample: List, keys: readonly string[], count: number): boolean {
+  return count < MIN_MIXED_RECORDS && sample.some(value => value !== null && !isSameKind(kindOf(value), keys));
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+function isWritten(encoder: ValueEncoder, value: unknown): boolean {
+  return isObject(value) && encoder.memo.find(value) >= 0;
+}
+
+/** Whether a list may be packed in a form that contains lists. */
+function mayNest(encoder: ValueEncoder, depth: number): boolean {
+  if (depth >= (encoder.identity ? c.MAX_RECURSION : MAX_DEPTH_WITHOUT_IDENTITY)) return false;
+  return !encoder.stateOf(OpenRows).needsSecondPass;
+}
+
+/** Returns the first of `count` values that is not null, or null. */
+function firstValue(values: List, count: number): unknown {
+  let first = values[0];
+  for (let i = 1; first === null && i < count; i++) first = values[i];
+  return first;
+}
+
+/** Samples a list. If that finds only nulls, adds the first other value. */
+function sampleOf(values: List, count: number): List {
+  const samples = Math.min(count, Math.max(MIN_SAMPLES, Math.min(Math.floor(count / SAMPLE_SPACING), MAX_SAMPLES)));
+  const sample: unknown[] = [];
+  for (let i = 0; i < samples; i++) sample.push(values[sampleIndex(i, samples, count)]);
+  if (firstValue(sample, samples) === null) sample.push(firstValue(values, count));
+  return sample;
+}
+
+/** Returns a value of the most common kind, ignoring nulls, or null if no kind is common enough. */
+function mostCommon(sample: List): unknown {
+  const tallies: { readonly kind: Kind; readonly example: unknown; count: number }[] = [];
+  let best: (typeof tallies)[number] | undefined;
+  let values = 0;
+  for (const value of sample) {
+    if (value === null) continue;
+    values++;
+    const kind = kindOf(value);
+    if (kind === "other") continue;
+    let tally = tallies.find(other => isSameKind(other.kind, kind));
+    if (tally === undefined) {
+      tally = { kind, example: value, count: 0 };
+      tallies.push(tally);
+    }
+    if (++tally.count > (best?.count ?? 0)) best = tally;
+    if (tally.count * 2 > sample.length) break;
+  }
+  if (best === undefined) return firstValue(sample, sample.length);
+  return best.count * MAX_KIND_SPACING >= values ? best.example : null;
+}
+
+function kindOf(value: unknown): Kind {
+  if (typeof value === "number") return "number";
+  if (typeof value === "string") return "string";
+  if (!isObject(value)) return "other";
+  if (Array.isArray(value)) return "array";
+  const prototype = Object.getPrototypeOf(value) as unknown;
+  if (prototype === Object.prototype) return Object.keys(value);
+  return prototype === EngineDate.prototype ? "date" : "other";
+}
+
+function isSameKind(a: Kind, b: Kind): boolean {
+  if (typeof a === "string" || typeof b === "string") return a === b;
+  return a.length === b.length && a.every((key, k) => key === b[k]);
+}
+
+/**
+ * Returns a packer if the sampled arrays look like tuples: short, and of one length. Lists of tuples may be among them,
+ * as in a mix of polygons and groups of polygons.
+ */
+function tuplePackerFor(sample: List, count: number): Packer | null {
+  if (count < MIN_ELEMENTS) return null;
+  const arrays = sample.filter(value => Array.isArray(value));
+  const tuples = arrays.filter(array => !Array.isArray(array[0]));
+  const length = tuples[0]?.length ?? 0;
+  if (length < MIN_COLUMNS || length > MAX_TUPLE_LENGTH || tuples.length * 2 < arrays.length) return null;
+  return tuples.every(tuple => tuple.length === length) ? new TuplePacker(length) : null;
+}

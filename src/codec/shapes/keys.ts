@@ -1,0 +1,52 @@
+import { hasIndexes } from "../../engine/builtin-size.ts";
+import { MAX_SHAPE_KEY_LENGTH, MAX_SHAPE_KEYS } from "../wire/constants.ts";
+
+/** Whether an object with `count` properties defines a shape. */
+export function definesShape(count: number): boolean {
+  return count > 0 && count <= MAX_SHAPE_KEYS;
+}
+
+/**
+ * Whether a message may refer to a shape. An object with a shape can take a single byte, which must stand neither for
+ * a huge key nor for the 300 bytes that JavaScriptCore needs for an object with an index.
+ */
+export function isReferable(keys: readonly string[]): boolean {
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i];
+    if (typeof key !== "string" || key.length > MAX_SHAPE_KEY_LENGTH) return false;
+  }
+  return keys.length > 1 || !hasIndexes(keys);
+}
+
+/** Returns about the number of bytes that writing these keys takes. */
+export function sizeOfKeys(keys: readonly string[]): number {
+  let bytes = keys.length;
+  for (let i = 0; i < keys.length; i++) bytes += keys[i]!.length;
+  return bytes;
+}
+
+/** Hashes the length, the middle character and the last three of each key, or of a sample of 64 or more keys. */
+export function hashKeys(keys: readonly string[]): number {
+  let hash = keys.length;
+  for (let i = keys.length - 1, step = 1 + (keys.length >> 6); i >= 0; i -= step) {
+    const key = keys[i]!;
+    const { length } = key;
+    let bits = length === 0 ? 1 : length ^ (key.charCodeAt(length >> 1) << 4);
+    for (let k = Math.max(length - 3, 0); k < length; k++) bits = (bits << 7) ^ key.charCodeAt(k);
+    hash = Math.imul(hash + bits, 0x9e3779b1);
+  }
+  return hash;
+}
+
+export function areSameKeys(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/** Returns every second part from the index `first`: the keys or the values of a composite. */
+export function everySecond<T>(parts: readonly unknown[], first: number): T[] {
+  const picked: T[] = [];
+  for (let i = first; i < parts.length; i += 2) picked.push(parts[i] as T);
+  return picked;
+}
