@@ -29,7 +29,9 @@ describe("messages of all releases", () => {
   });
 
   test("cover every type of the released format", () => {
-    const table = readFileSync(join(root, "docs", "format.md"), "utf8").matchAll(/^\| (-?\d+) \| [^|]+ \|/gm);
+    const table = readFileSync(join(root, "docs/internals/format.md"), "utf8").matchAll(
+      /^\| (-?\d+) \| (?![^|]*format 2)[^|]+ \|/gm,
+    );
     const released = new Set([...table].map(([, type]) => Number(type)).filter(type => type < 56 || type > 79));
     const seen = new Set(messages.flatMap(({ bytes }) => typesOf(Uint8Array.fromHex(bytes))));
     // Only the kept stores contain references, and 47 is the shared buffer.

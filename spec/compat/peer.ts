@@ -3,14 +3,16 @@ import { writeSync } from "node:fs";
 import { join } from "node:path";
 import type { Permit } from "../../src/sync/index.ts";
 
+type Lifetime = "explicit" | "last-close";
+
 /** Opens the store and cache `name` with the code of a package. Arguments and results are JSON. */
-export async function openPeer(checkout: string, directory: string, name: string) {
+export async function openPeer(checkout: string, directory: string, name: string, lifetime: Lifetime = "last-close") {
   const load = (subpath: string): Promise<unknown> => import(join(checkout, "src", subpath, "index.ts"));
   const { Store } = (await load(".")) as typeof import("../../src/index.ts");
   const { Cache } = (await load("cache")) as typeof import("../../src/cache/index.ts");
   const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
   const { Counter, Lock, RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
-  const options = { directory, capacity: "4MiB", lifetime: "last-close" } as const;
+  const options = { directory, capacity: "4MiB", lifetime } as const;
   const store = Store.open(name, options);
   const cache = Cache.open<string>(name, options);
   const channel = Channel.open<number>(store, "jobs", { capacity: 4 });
@@ -19,6 +21,8 @@ export async function openPeer(checkout: string, directory: string, name: string
   let lock: Permit | undefined;
   return {
     put: async (key: string, fill: number) => store.put(new Float64Array(10_000).fill(fill), { name: key }).export(),
+    log: async (count: number) =>
+      Array.from({ length: count }, () => store.put(new Float64Array(12_000).fill(1)).toJSON()),
     fill: async (bytes: number) => store.peek(store.put(new Uint8Array(bytes)))!.length,
     sum: async (target: string) => (await store.get<Float64Array>(target)).reduce((a, b) => a + b),
     set: async (key: string, value: string, tags: string[]) => cache.set(key, value, { ttl: "1h", tags }),
@@ -46,7 +50,7 @@ export type Peer = Awaited<ReturnType<typeof openPeer>>;
 if (import.meta.main) {
   let peer: Peer | undefined;
   for await (const line of console) {
-    const [method, ...args] = JSON.parse(line) as [keyof Peer | "open", string, string];
+    const [method, ...args] = JSON.parse(line) as [keyof Peer | "open", string, string, Lifetime];
     if (method === "open") peer = await openPeer(process.argv[2]!, ...args);
     const result = method === "open" ? undefined : await (peer![method] as (...args: unknown[]) => unknown)(...args);
     writeSync(1, `${JSON.stringify({ result })}\n`);

@@ -8,7 +8,7 @@ import { RELEASES } from "./releases.ts";
 import { canRun, outputFileOf, programsOf, runRecorded } from "./run.ts";
 import { readSurface } from "./surface/index.ts";
 
-// docs/upgrading.md promises that programs written for a released version run in every later one.
+// docs/operate/upgrading.md promises that programs written for a released version run in every later one.
 
 /** These start many processes. In the short tier, surface.spec.ts still checks the commands, flags and exports that they use. */
 const LONG_PROGRAMS = ["cli.ts", "cluster.ts"];

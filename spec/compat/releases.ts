@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import protocol from "../../src/tasks/protocol.json" with { type: "json" };
 
 /** The state of a recorded store just before its process exited. */
 export interface Facts {
@@ -69,6 +70,18 @@ export class Release {
     return { entry: join(directory, "src", "index.ts"), library };
   }
 
+  /** Like `install`, but with the core of this version, so that the release's code can share stores with it. */
+  installOnThisCore(directory: string): void {
+    copyFileSync(join(root, "build", "release", "libplasmid.so"), this.install(directory).library);
+    writeFile(
+      join(directory, "src", "tasks", "protocol.json"),
+      JSON.stringify({ version: 1, layout: protocol.layout }),
+    );
+    // This core no longer exports the function. These tests have one pid namespace, in which it returned 0.
+    replaceIn(join(directory, "src", "native", "symbols.ts"), /plasmid_is_elsewhere:\{[^}]*\},/, "");
+    replaceIn(join(directory, "src", "store", "admin", "holders.ts"), /core\.plasmid_is_elsewhere\(at,pid\)/, "0");
+  }
+
   /** Copies a recorded store into `directory`, as from a backup. Returns its file. */
   restoreStore(directory: string, name: string): string {
     const file = join(directory, `${encodeURIComponent(name)}.plasmid`);
@@ -124,4 +137,8 @@ export function fixtureOf(store: string): string {
 function writeFile(path: string, data: Uint8Array | string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeFileSync(path, data, { mode: 0o600 });
+}
+
+function replaceIn(file: string, pattern: RegExp, replacement: string): void {
+  writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement));
 }

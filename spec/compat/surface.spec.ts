@@ -4,7 +4,7 @@ import { RELEASES } from "./releases.ts";
 import { python } from "./run.ts";
 import { readSurface, SECTIONS, type Section } from "./surface/index.ts";
 
-// docs/upgrading.md promises that the public surface of a release stays in every later version.
+// docs/operate/upgrading.md promises that the public surface of a release stays in every later version.
 
 for (const section of Object.keys(SECTIONS) as Section[]) {
   describe.skipIf(section === "python" && python() === undefined)(section, () => {

@@ -19,8 +19,8 @@
 #define OBJECTS 5000u
 #define STEPS_A_LIFE 50000u /* then a worker closes the store and opens the other */
 #define LIVES_BITS 20u      /* of a seed: below, those of one process */
-#define LEAST_STEPS 10000000u
-#define LEAST_SECONDS_FOR_THEM 120u
+#define MIN_STEPS 10000000u
+#define LONG_RUN_SECONDS 120u /* only a run of this length must reach MIN_STEPS */
 
 /* Memory that all processes share. */
 typedef struct shared {
@@ -179,12 +179,12 @@ int main(void) {
 		steps += common->steps[i];
 	printf("%u s: %llu operations, %u kills, %llu lives that ended well\n", seconds(), (unsigned long long)steps, kills,
 	       (unsigned long long)common->lives);
-	CHECK(kills > 0 && (seconds() < LEAST_SECONDS_FOR_THEM || steps >= LEAST_STEPS));
+	CHECK(kills > 0 && (seconds() < LONG_RUN_SECONDS || steps >= scaled(MIN_STEPS)));
 	check_store(name);
 	plasmid_stats stats = check_store(spilling);
 	printf("%llu objects went to disk, %llu came back\n", (unsigned long long)stats.spilled_total,
 	       (unsigned long long)stats.restored_total);
-	CHECK(stats.spilled_total > 1000 && stats.restored_total > 1000);
+	CHECK(stats.spilled_total > scaled(1000) && stats.restored_total > scaled(1000));
 	end_brief_stores();
 	return 0;
 }

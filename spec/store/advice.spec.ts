@@ -7,7 +7,6 @@ cleanUpAfterEach();
 test("misspelt options and surplus names each cause one warning, however often they occur", () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
   const store = freshStore({ capcity: "1MiB" } as OpenOptions);
-  // The first puts of a process check the names of their options. Later, only one put in 64 does.
   for (let i = 0; i < 64; i++) {
     store.put(1, { nmae: "x", colour: "red" } as never);
     store.putMany([1, 2], { name: "x" } as never);
@@ -16,6 +15,7 @@ test("misspelt options and surplus names each cause one warning, however often t
   const texts = warn.mock.calls.map(([text]) => String(text));
   expect(texts.sort()).toEqual([
     'Store.open has no option "capcity". Did you mean "capacity"?',
+    'put has no option "colour". It is ignored; the options are name, replace, pin, anywhere, identity.',
     'put has no option "nmae". Did you mean "name"?',
     "putMany got 2 names for 1 values. The extra names are ignored.",
     'putMany has no option "name". Did you mean "names"?',

@@ -86,19 +86,19 @@ test("a seal detaches the view and makes the object readable, and a second seal 
 test("a draft that is still unsealed at the end of its `using` block is aborted", async () => {
   const store = freshStore();
   const before = store.stats().used;
-  let view: Uint8Array;
-  let waiting: Promise<unknown>;
-  {
+  // Not a variable, whose value the collector may take after its last use.
+  const views = new Set<Uint8Array>();
+  const leaveUnsealed = () => {
     using draft = store.allocate(Uint8Array, 1_000_000, { name: "n" });
-    view = draft.view;
-    waiting = store.get(draft.ref);
-    waiting.catch(() => {});
-  }
-  expect(view.length).toBe(0);
-  await expect(waiting).rejects.toThrow(ObjectLostError);
-  // Native code may still use the memory: see native-readers.spec.ts.
+    views.add(draft.view);
+    return store.get(draft.ref);
+  };
+  await expect(leaveUnsealed()).rejects.toThrow(ObjectLostError);
+  expect(Array.from(views, view => view.length)).toEqual([0]);
+  // Native code may use the memory while the view is reachable: see native-readers.spec.ts.
+  await collected(() => false, 3);
   expect(store.stats().used).toBeGreaterThan(before);
-  view = new Uint8Array(0);
+  views.clear();
   expect(await collected(() => store.stats().used === before)).toBe(true);
   store.check();
 });

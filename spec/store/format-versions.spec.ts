@@ -6,7 +6,7 @@ import { StructureKind } from "../../src/store/structure-name.ts";
 import { Counter, Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 
-// Plants the records that a later release would write, as docs/format.md specifies them.
+// Plants the records that a later release would write, as docs/internals/format.md specifies them.
 
 cleanUpAfterEach();
 

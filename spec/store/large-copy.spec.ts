@@ -20,3 +20,13 @@ test.each([4 * MIB - 1, 4 * MIB, 4 * MIB + 1, 5 * MIB + 63, 33 * MIB + 17])(
     }
   },
 );
+
+test("a large draft is zeroed, in reused pages, in new ones and across both", () => {
+  const store = freshStore({ capacity: "64MiB" });
+  for (const bytes of [5 * MIB + 1, 5 * MIB + 1, 21 * MIB + 3]) {
+    const draft = store.allocate(Uint8Array, bytes);
+    expect(Buffer.compare(draft.view, new Uint8Array(bytes))).toBe(0);
+    draft.view.fill(0xff);
+    draft.abort();
+  }
+});

@@ -83,7 +83,7 @@ test("a version that other nodes know by name stays until its replacement is pub
   const store = freshStore();
   const first = drop(store.put(1, VERSION));
   const published = Promise.withResolvers<void>();
-  store.internals.publisher = () => published.promise;
+  store.internals.clusterNames = { publish: () => published.promise, close() {} } as never;
   const putting = store.putAsync(2, { ...VERSION, anywhere: true });
   await until(() => store.peek("model") === 2);
   expect(store.objects().some(({ ref }) => ref === first)).toBe(true);

@@ -15,7 +15,7 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import {
@@ -379,6 +379,31 @@ test("a directory on a disk works, with a warning", async () => {
   expect(child.stdout.toString().trim()).toBe("works");
   const onDisk = require("node:fs").statfsSync(tmpdir()).type !== 0x01021994;
   if (onDisk) expect(child.stderr.toString()).toContain("are on a disk");
+});
+
+test.if(canMount("tmpfs"))("a store of 4 TiB uses memory only for its contents, and can grow", async () => {
+  const folder = join(testRoot(), `plasmid-huge-${process.pid}`);
+  mkdirSync(folder);
+  using _mount = {
+    [Symbol.dispose]() {
+      Bun.spawnSync(["umount", "-l", folder]);
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+  expect(Bun.spawnSync(["mount", "-t", "tmpfs", "-o", "size=9t,mode=0700", "tmpfs", folder]).exitCode).toBe(0);
+  expect(() => Store.open("s", { directory: folder, capacity: "8.5TiB" })).toThrow("between 1 MiB and 8 TiB");
+  using store = Store.open("s", { directory: folder, capacity: "4TiB" });
+  const values = Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? { i } : new Float64Array(i * i).fill(i)));
+  const refs = values.map(value => store.put(value));
+  store.resize("8TiB");
+  expect(await Promise.all(refs.map(ref => store.get(ref)))).toEqual(values);
+  expect(store.stats().capacity).toBe(2 ** 43);
+  expect(statSync(join(folder, "s.plasmid")).blocks * 512).toBeLessThan(2 ** 25);
+  store.check();
+});
+
+test("the default number of clients grows with the machine's processors", () => {
+  expect(freshStore().stats().maxClients).toBe(Math.min(1024, Math.ceil(cpus().length / 16) * 64));
 });
 
 describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {

@@ -39,7 +39,7 @@ test("an impossible new capacity is refused, and changes nothing", () => {
   expect(() => store.resize("1MiB")).toThrow(/cannot shrink: its capacity is 2097152 bytes/);
   expect(() => store.resize("1MiB")).toThrow(CapacityError);
   expect(() => store.resize("64GiB")).toThrow(/was created with 2 MiB and can grow to 8192 MiB/);
-  for (const size of ["much", -1, Number.NaN, 0, "200GiB", undefined]) {
+  for (const size of ["much", -1, Number.NaN, 0, "9TiB", undefined]) {
     expect(() => store.resize(size as string)).toThrow(InvalidArgumentError);
   }
   store.resize("2MiB");

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
+import { parseSize } from "../../src/base/size.ts";
 import { formatBytes } from "../../src/base/size-text.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
-import { parseSize } from "../../src/store/size.ts";
 
 test("parseSize accepts numbers, and strings with common units", () => {
   expect(parseSize(4096)).toBe(4096);

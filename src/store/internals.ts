@@ -1,13 +1,15 @@
+import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import type { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
-import { type CodecMode, ObjectCodec } from "../object/object-codec.ts";
+import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
 import type { ExportOptions, ObjectRef, Origin, PinName, RefHome } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
 import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
-import { ServerAccess } from "./admin/server-access.ts";
+import type { ServerAccess } from "./admin/server-access.ts";
 import { WriteWarnings } from "./admin/write-warnings.ts";
-import { NodeAccess } from "./node/node-access.ts";
+import type { ClusterNames } from "./cluster/cluster-names.ts";
+import type { NodeAccess } from "./node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
 import { ReadMode, Resolver } from "./read/resolver.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
@@ -16,6 +18,7 @@ import { Origins } from "./remote/origins.ts";
 import { SharedStructures } from "./shared/structures.ts";
 import type { Target } from "./target.ts";
 import { GcTrigger } from "./wait/gc-trigger.ts";
+import { LockGate } from "./wait/lock-gate.ts";
 import { Readiness } from "./wait/readiness.ts";
 import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
 import { WaitQueue } from "./wait/wait-queue.ts";
@@ -23,11 +26,11 @@ import { WakeLoop } from "./wait/wake-loop.ts";
 import { CachedObjects } from "./write/cached-objects.ts";
 import { Drafts } from "./write/drafts.ts";
 import { Exports } from "./write/exports.ts";
-import type { Publisher } from "./write/publisher.ts";
+import { NO_CLUSTER_ADVICE } from "./write/publisher.ts";
 import { Writer } from "./write/writer.ts";
 
 export interface StoreSettings {
-  readonly mode: CodecMode;
+  readonly codec: CodecSettings;
   readonly fullTimeoutMs: number;
   readonly privateViews: number;
 }
@@ -41,37 +44,41 @@ export class StoreInternals implements RefHome {
   readonly segment: Segment;
   readonly codec: ObjectCodec;
   readonly refs: Refs;
+  readonly spilled: SpilledObjects;
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
   readonly drafts: Drafts;
   readonly exports: Exports;
+  readonly lock: LockGate;
   readonly waits: WaitQueue;
   readonly gc: GcTrigger;
   readonly warnings: WriteWarnings;
-  /** Publishes names in the whole cluster. Set by `connect`. */
-  publisher: Publisher | undefined;
+  /** Set if the store was opened through a connection to a cluster node. */
+  clusterNames: ClusterNames | undefined;
   readonly #wakeLoop: WakeLoop;
   readonly #reclaimer: SpaceReclaimer;
   readonly #origins: Origins;
   #node: NodeAccess | undefined;
   #structures: SharedStructures | undefined;
 
-  constructor(store: object, segment: Segment, { mode, fullTimeoutMs, privateViews }: StoreSettings) {
+  constructor(store: object, segment: Segment, settings: StoreSettings) {
+    const { fullTimeoutMs, privateViews } = settings;
     this.name = segment.name;
     this.store = store;
     this.segment = segment;
-    this.codec = new ObjectCodec(segment, this, mode);
+    this.codec = new ObjectCodec(segment, this, settings.codec);
     this.refs = new Refs(segment, this);
     this.warnings = new WriteWarnings(segment);
-    this.waits = new WaitQueue(segment.name, closed => this.#endedError(closed));
+    this.lock = new LockGate(segment);
+    this.waits = new WaitQueue(segment.name, this.lock, closed => this.#endedError(closed));
     this.gc = new GcTrigger(segment);
     const { codec, refs, warnings, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, fullTimeoutMs, privateViews);
     this.#reclaimer = reclaimer;
     this.#origins = new Origins(segment);
-    const spilled = new SpilledObjects(segment, codec, reclaimer);
-    this.resolver = new Resolver(segment, codec, refs, warnings, this, spilled, gc);
+    this.spilled = new SpilledObjects(segment, codec, reclaimer);
+    this.resolver = new Resolver(segment, codec, refs, warnings, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
     this.writer = new Writer(segment, codec, refs, reclaimer, gc);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
@@ -91,14 +98,29 @@ export class StoreInternals implements RefHome {
     return this.#origins.id;
   }
 
-  /** Operations for `plasmid serve`. */
+  /** Returns `clusterNames` if a read has the option `anywhere`. Without a cluster, the read uses the local name. */
+  clusterNamesFor(options: { anywhere?: boolean } | undefined): ClusterNames | undefined {
+    if (!options?.anywhere) return undefined;
+    if (this.clusterNames === undefined)
+      warnOnce(
+        "anywhere",
+        () =>
+          `The option \`anywhere\` is ignored, because this store has no connection to a cluster. To read published names, ${NO_CLUSTER_ADVICE}.`,
+      );
+    return this.clusterNames;
+  }
+
+  /** Operations for `plasmid serve`. Like `node`, they are loaded on first use, because few programs need them. */
   get server(): ServerAccess {
+    const { ServerAccess } = require("./admin/server-access.ts") as typeof import("./admin/server-access.ts");
     return new ServerAccess(this.segment, this.refs, this.codec);
   }
 
   /** Operations for the node of a cluster. */
   get node(): NodeAccess {
-    this.#node ??= new NodeAccess(this.segment, this.waits, this.#reclaimer, this, this.#origins);
+    if (this.#node !== undefined) return this.#node;
+    const { NodeAccess } = require("./node/node-access.ts") as typeof import("./node/node-access.ts");
+    this.#node = new NodeAccess(this.segment, this.waits, this.#reclaimer, this, this.#origins);
     return this.#node;
   }
 
@@ -118,9 +140,10 @@ export class StoreInternals implements RefHome {
     return this.resolver.resolve(ref, ReadMode.COPY).value;
   }
 
-  /** Like `Store.check`, but does not repair what it finds. */
-  verify(): void {
-    this.segment.check(this.segment.core.plasmid_verify(this.segment.at));
+  /** Like `Store.check`, but keeps the lock until it has verified everything. Repairs what it finds only if `repairs`. */
+  verify(repairs = false): void {
+    const { core, at } = this.segment;
+    this.segment.check(repairs ? core.plasmid_check_at_once(at) : core.plasmid_verify(at));
   }
 
   /** Verifies the checksums of all objects in memory. With `repairs`, quarantines the damaged ones. */
@@ -157,6 +180,7 @@ export class StoreInternals implements RefHome {
     this.warnings.flush();
     this.closed = true;
     forgetStore(this.segment);
+    this.clusterNames?.close();
     this.drafts.abortAll();
     this.waits.stopListeners();
     this.segment.close(this.codec.inUse);

@@ -1,22 +1,24 @@
 import { resolve } from "node:path";
-import { checkChoice, checkInteger, showValue } from "../base/arguments.ts";
+import { checkChoice, checkInteger, showValue, warnOnce } from "../base/arguments.ts";
+import { type Duration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { parseSize, type Size } from "../base/size.ts";
+import { FORMAT_VERSION } from "../codec/wire/constants.ts";
+import type { MessageFormat } from "../codec/wire/header.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
-import { parseSize, type Size } from "./size.ts";
 
 /** Must match PM_SPILL_DIRECTORIES in the core. */
 const MAX_DIRECTORIES = 8;
 
+/** The core takes timeouts as 32-bit integers. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
 const MAX_DEFAULT_PRIVATE_BYTES = 2 ** 30;
 
-/**
- * Where a full store spills objects to disk.
- *
- * @example `const spill: SpillOptions = { directories: ["/var/tmp/spill"], limit: "10GiB" };`
- */
+/** Where a full store spills objects to disk. */
 export interface SpillOptions {
   /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
@@ -34,18 +36,19 @@ export interface SpillOptions {
 /**
  * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
  * must match it.
- *
- * @example `const options: OpenOptions = { capacity: "2GiB", lifetime: "last-close", quota: "256MiB" };`
  */
 export interface OpenOptions {
   /**
-   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Default: the existing capacity, or for
+   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 8 TiB. Default: the existing capacity, or for
    * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
   /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
   maxObjects?: number;
-  /** Maximum number of processes with the store open, up to 1,024. Default: 64. Fixed at creation. */
+  /**
+   * Maximum number of processes with the store open, up to 1,024. Default: 4 per processor of the machine, rounded up to
+   * a multiple of 64. Fixed at creation.
+   */
   maxClients?: number;
   /**
    * Absolute path of the store directory, created if missing. Default: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>`.
@@ -62,15 +65,15 @@ export interface OpenOptions {
    */
   eviction?: "sieve" | "lru";
   /**
-   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds. Default: 5,000. Set
-   * by the first Store that a process opens on the store.
+   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds or as a string
+   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store.
    */
-  lockTimeoutMs?: number;
+  lockTimeoutMs?: Duration;
   /**
-   * How long a synchronous put may block for space, in milliseconds. Default: 100. With 0, a put also never waits for
-   * other processes to release old versions.
+   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100. With 0, a
+   * put also never waits for other processes to release old versions.
    */
-  fullTimeoutMs?: number;
+  fullTimeoutMs?: Duration;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
@@ -87,6 +90,17 @@ export interface OpenOptions {
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
+  /**
+   * Preserves shared objects and cycles in the values that this Store writes, including those of its channels and task
+   * calls. With false, puts are faster, but an object that occurs twice is stored twice, and a cycle throws
+   * EncodeError. Default: true.
+   */
+  identity?: boolean;
+  /**
+   * The newest message format that this Store writes. Use 1 while a Python package of an earlier release reads the
+   * store. Default: `PLASMID_MESSAGE_FORMAT`, or 2.
+   */
+  format?: MessageFormat;
   /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
@@ -105,6 +119,11 @@ export interface OpenOptions {
    */
   privateViews?: Size;
   /**
+   * Maximum number of threads that share a large copy, from 1 to 64; with 1, the calling thread copies alone. It applies
+   * to the whole process, which never uses more threads than it has cores. Default: `PLASMID_COPY_THREADS`, or 8.
+   */
+  copyThreads?: number;
+  /**
    * Checksums each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and spilling detect
    * corruption. Once enabled, it applies to all processes for the life of the store, but not to objects created
    * earlier. Default: false.
@@ -116,59 +135,71 @@ export interface OpenOptions {
   convert?: boolean;
 }
 
-const OPEN_OPTIONS = new OptionNames<OpenOptions>(
-  "Store.open",
-  {
-    capacity: 1,
-    maxObjects: 1,
-    maxClients: 1,
-    directory: 1,
-    lifetime: 1,
-    eviction: 1,
-    lockTimeoutMs: 1,
-    fullTimeoutMs: 1,
-    quota: 1,
-    spill: 1,
-    code: 1,
-    callSites: 1,
-    readonly: 1,
-    privateViews: 1,
-    checksum: 1,
-    mustExist: 1,
-    convert: 1,
-  },
-  Infinity,
+export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
+  capacity: 1,
+  maxObjects: 1,
+  maxClients: 1,
+  directory: 1,
+  lifetime: 1,
+  eviction: 1,
+  lockTimeoutMs: 1,
+  fullTimeoutMs: 1,
+  quota: 1,
+  spill: 1,
+  code: 1,
+  identity: 1,
+  format: 1,
+  callSites: 1,
+  readonly: 1,
+  privateViews: 1,
+  copyThreads: 1,
+  checksum: 1,
+  mustExist: 1,
+  convert: 1,
+});
+
+const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>(
+  "spill",
+  { directories: 1, folders: 1, limit: 1, fileBytes: 1 },
+  { directory: 'Did you mean "directories"?' },
 );
 
-/** Options accepted by `put`, `putAsync` and the `allocate` methods. */
-export const PUT_OPTION_NAMES = new OptionNames<PutOptions & { timeoutMs?: number; signal?: AbortSignal }>("put", {
-  name: 1,
-  replace: 1,
-  pin: 1,
-  anywhere: 1,
-  timeoutMs: 1,
-  signal: 1,
-});
+const PUT_NAMES = { replace: 1, pin: 1, anywhere: 1, identity: 1 } as const;
+const WAIT_NAMES = { timeoutMs: 1, signal: 1 } as const;
 
-export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & { names?: unknown }>("putMany", {
-  names: 1,
-  replace: 1,
-  pin: 1,
-  anywhere: 1,
-});
+const NO_TTL = { ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache." };
+
+/** The hints of a synchronous method whose asynchronous counterpart is `other`. */
+function syncHints(other: string): Record<string, string> {
+  const advice = `To wait for space, use ${other}.`;
+  return { ...NO_TTL, timeout: advice, signal: advice };
+}
+
+export const PUT_OPTION_NAMES = new OptionNames<PutOptions>("put", { name: 1, ...PUT_NAMES }, syncHints("putAsync"));
+export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & typeof WAIT_NAMES>(
+  "putAsync",
+  WAIT_NAMES,
+  NO_TTL,
+);
+export const ALLOCATE_OPTION_NAMES = PUT_OPTION_NAMES.extend("allocate", {}, syncHints("allocateAsync"));
+export const ALLOCATE_ASYNC_OPTION_NAMES = PUT_ASYNC_OPTION_NAMES.extend("allocateAsync", {});
+export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & { names?: unknown }>(
+  "putMany",
+  { names: 1, ...PUT_NAMES },
+  NO_TTL,
+);
 
 /** Converts options to the core's settings. @throws InvalidArgumentError if an option is out of range. */
 export function openSettings(options: OpenOptions): OpenSettings {
-  OPEN_OPTIONS.check(options);
-  const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy" } = options;
+  const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy", lockTimeoutMs } = options;
   checkChoice(lifetime, "lifetime", ["explicit", "last-close"]);
   checkChoice(eviction, "eviction", ["sieve", "lru"]);
   checkChoice(readonly, "readonly", ["copy", "trap"]);
   return {
-    capacity: options.capacity === undefined ? 0 : parseSize(options.capacity),
+    capacity: options.capacity === undefined ? 0 : parseSize(options.capacity, "capacity"),
     maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30),
     maxClients: integerOption(options, "maxClients", 1, 1024),
-    lockTimeoutMs: integerOption(options, "lockTimeoutMs", 1, 2 ** 31 - 1),
+    lockTimeoutMs: lockTimeoutMs === undefined ? 0 : parseWholeMs(lockTimeoutMs, "lockTimeoutMs", 1, MAX_TIMEOUT_MS),
     quota: quotaOf(options),
     spill: spillOf(options),
     flags:
@@ -184,6 +215,7 @@ export function openSettings(options: OpenOptions): OpenSettings {
 function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   if (spill === undefined || spill === null) return undefined;
   const given: SpillOptions = typeof spill === "string" || isList(spill) ? { directories: spill } : spill;
+  SPILL_OPTION_NAMES.check(given);
   const directories = directoriesOf(given);
   checkDistinct(directories);
   return {
@@ -232,19 +264,19 @@ function quotaOf({ quota }: OpenOptions): number {
 
 // Parses a size option into bytes. Rejects 0, which the core would interpret as "use the default".
 function positiveSize(what: string, size: Size, fallback: string): number {
-  const bytes = parseSize(size);
+  const bytes = parseSize(size, what);
   if (bytes > 0) return bytes;
   throw new InvalidArgumentError(`${what} is ${size}`, {}, `use a positive size, or omit it for ${fallback}`);
 }
 
 /** @throws InvalidArgumentError if `fullTimeoutMs` is out of range. */
-export function fullTimeoutOf(options: OpenOptions): number {
-  return options.fullTimeoutMs === undefined ? 100 : integerOption(options, "fullTimeoutMs", 0, 2 ** 31 - 1);
+export function fullTimeoutOf({ fullTimeoutMs = 100 }: OpenOptions): number {
+  return parseWholeMs(fullTimeoutMs, "fullTimeoutMs", 0, MAX_TIMEOUT_MS);
 }
 
 /** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */
 export function privateViewsOf(options: OpenOptions): number {
-  return options.privateViews === undefined ? defaultPrivateViews() : parseSize(options.privateViews);
+  return options.privateViews === undefined ? defaultPrivateViews() : parseSize(options.privateViews, "privateViews");
 }
 
 function defaultPrivateViews(): number {
@@ -252,7 +284,23 @@ function defaultPrivateViews(): number {
   return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor(process.constrainedMemory() / 8));
 }
 
-type IntegerOption = "maxObjects" | "maxClients" | "lockTimeoutMs" | "fullTimeoutMs";
+/** Only warns about an invalid `format`, because earlier releases ignored a property with this name. */
+export function messageFormatOf({ format }: OpenOptions): MessageFormat {
+  const given = format ?? (process.env.PLASMID_MESSAGE_FORMAT || FORMAT_VERSION);
+  if (given === 1 || given === "1") return 1;
+  if (given !== 2 && given !== "2") {
+    const name = format === undefined ? "PLASMID_MESSAGE_FORMAT" : "format";
+    warnOnce(name, () => `${name} is ${showValue(given)}, and is ignored. Use 1 or 2.`);
+  }
+  return FORMAT_VERSION;
+}
+
+/** Returns 0 if the option is not set. @throws InvalidArgumentError if it is out of range. */
+export function copyThreadsOf(options: OpenOptions): number {
+  return integerOption(options, "copyThreads", 1, 64);
+}
+
+type IntegerOption = "copyThreads" | "maxObjects" | "maxClients";
 
 function integerOption(options: OpenOptions, name: IntegerOption, min: number, max: number): number {
   const value = options[name];
@@ -279,7 +327,12 @@ export interface PutOptions {
   pin?: boolean | "name";
   /**
    * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
-   * from `connect` in `plasmid-store/cluster`. Default: false.
+   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
    */
   anywhere?: boolean;
+  /**
+   * Preserves shared objects and cycles. With false, the put is faster, but an object that occurs twice is stored twice,
+   * and a cycle throws EncodeError. Default: the option of `Store.open`, which is true by default.
+   */
+  identity?: boolean;
 }

@@ -1,6 +1,9 @@
 import { checkOptions, showValue, throwPrivateConstructor, warnOnce } from "../base/arguments.ts";
+import type { Duration } from "../base/duration.ts";
 import type { HolderSummary } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { isThisProcess } from "../base/process-id.ts";
+import type { Size } from "../base/size.ts";
 import { markClass } from "../engine/hot-reload.ts";
 import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/object-codec.ts";
@@ -16,26 +19,32 @@ import { resizeStore } from "./admin/resize.ts";
 import { type StoreStats, statsOf } from "./admin/stats.ts";
 import { type TrimOptions, trimHeap } from "./admin/trim.ts";
 import { type Usage, usageBySite, usageOf } from "./admin/usage.ts";
-import type { Current } from "./follow/current.ts";
+import type { Current, CurrentOptions } from "./follow/current.ts";
 import type { Follower, FollowOptions } from "./follow/follower.ts";
-import { Following } from "./follow/following.ts";
+import type { Following } from "./follow/following.ts";
 import { StoreInternals, type StoreSettings } from "./internals.ts";
 import { checkStoreName } from "./name.ts";
 import {
+  ALLOCATE_ASYNC_OPTION_NAMES,
+  ALLOCATE_OPTION_NAMES,
+  copyThreadsOf,
   fullTimeoutOf,
+  messageFormatOf,
   type OpenOptions,
+  PUT_ASYNC_OPTION_NAMES,
   PUT_MANY_OPTION_NAMES,
   PUT_OPTION_NAMES,
   type PutOptions,
   privateViewsOf,
+  STORE_OPTION_NAMES,
 } from "./options.ts";
 import { Lease } from "./read/lease.ts";
 import { ReadMode, type Resolver } from "./read/resolver.ts";
 import type { Refs } from "./refs.ts";
-import type { Size } from "./size.ts";
 import type { Target, ValueOf } from "./target.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
-import { type SubscribeOptions, Subscription } from "./wait/subscription.ts";
+import { SUBSCRIBE_OPTION_NAMES, type SubscribeOptions, Subscription } from "./wait/subscription.ts";
+import type { GetOptions } from "./wait/wait-options.ts";
 import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
@@ -45,12 +54,17 @@ import type { Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';
 const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
-const GET_OPTION_NAMES = new OptionNames<WaitOptions>("get", { timeoutMs: 1, signal: 1 });
+const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeoutMs: 1, signal: 1, anywhere: 1 });
+const GET_SYNC_OPTION_NAMES = new OptionNames<{ timeoutMs?: Duration }>("getSync", { timeoutMs: 1 });
+const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", { anywhere: 1 });
 const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
   timeoutMs: 1,
   signal: 1,
   count: 1,
 });
+const DESTROY_OPTION_NAMES = new OptionNames<{ directory?: string }>("Store.destroy", { directory: 1 });
+const LIST_OPTION_NAMES = DESTROY_OPTION_NAMES.extend("Store.list", {});
+const OBJECTS_OPTION_NAMES = new OptionNames<{ after?: string }>("objects", { after: 1 });
 const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
 
 /** State for `follow` and `current`. As a field, it would exceed JavaScriptCore's inline slots and slow all reads. */
@@ -111,10 +125,10 @@ export class Store implements Disposable {
    * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
    * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
    * `mustExist`), PlatformError, SystemError.
-   * @example `using models = Store.open("models", { capacity: "128MiB", lifetime: "last-close" });`
+   * @example `using models = Store.open("models", { capacity: "128MiB" });`
    */
   static open(name: string, options?: OpenOptions): Store {
-    checkOptions(options, '{ capacity: "64MiB" }');
+    checkOptions(options, '{ capacity: "64MiB" }', STORE_OPTION_NAMES);
     return Store.#open(name, options ?? {}, options?.code === true ? "code" : "values");
   }
 
@@ -123,9 +137,12 @@ export class Store implements Disposable {
   }
 
   static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
-    const settings = { mode, fullTimeoutMs: fullTimeoutOf(options), privateViews: privateViewsOf(options) };
+    const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options) };
+    const settings = { codec, fullTimeoutMs: fullTimeoutOf(options), privateViews: privateViewsOf(options) };
+    const copyThreads = copyThreadsOf(options);
     const segment = openSegment(name, options);
     try {
+      if (copyThreads > 0) segment.check(segment.core.plasmid_set_copy_threads(copyThreads));
       const store = new Store(segment, settings, options.callSites === true);
       if (options.lifetime === "last-close") keepIfDropped(store, segment);
       return store;
@@ -141,10 +158,14 @@ export class Store implements Disposable {
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @throws StoreNotFoundError, BadNameError.
-   * @example `Store.destroy("features");`
+   * @example
+   * ```ts
+   * Store.open("scratch").close(); // the store outlives its processes
+   * Store.destroy("scratch");
+   * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
-    checkOptions(options, DIRECTORY_OPTIONS);
+    checkOptions(options, DIRECTORY_OPTIONS, DESTROY_OPTION_NAMES);
     Segment.destroy(directoryOf(options), checkStoreName(name));
   }
 
@@ -155,7 +176,7 @@ export class Store implements Disposable {
    * @example `for (const name of Store.list()) console.log(name);`
    */
   static list(options?: { directory?: string }): string[] {
-    checkOptions(options, DIRECTORY_OPTIONS);
+    checkOptions(options, DIRECTORY_OPTIONS, LIST_OPTION_NAMES);
     return listStores(directoryOf(options));
   }
 
@@ -207,7 +228,7 @@ export class Store implements Disposable {
       warnOnce("names", () => `names is ${showValue(names)}. Pass an array with one name per value.`);
     if (names?.length > values?.length) {
       const text = `putMany got ${names.length} names for ${values.length} values. The extra names are ignored.`;
-      PUT_MANY_OPTION_NAMES.warnOnce("names", text);
+      PUT_MANY_OPTION_NAMES.warnOnce("names", () => text);
     }
     const publish = rest.anywhere
       ? values.map((_, i) => publisherOf(this.#internals, { ...rest, name: names?.[i] }))
@@ -229,7 +250,7 @@ export class Store implements Disposable {
    */
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>> {
     try {
-      checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
+      checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES);
       const timeoutMs = options?.timeoutMs ?? PUT_ASYNC_TIMEOUT_MS;
       const site = this.#callSites && callerOf(this.putAsync);
       const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
@@ -296,7 +317,7 @@ export class Store implements Disposable {
     options?: PutOptions & WaitOptions,
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
-    const request = parseDraftRequest(this.#internals, type, length, options);
+    const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_ASYNC_OPTION_NAMES);
     const own = { ...request.options, timeoutMs: timeoutOf(request.options, PUT_ASYNC_TIMEOUT_MS) };
     checkSignal(own, this.name);
     const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
@@ -310,7 +331,7 @@ export class Store implements Disposable {
     options: PutOptions | undefined,
     zero: boolean,
   ): Draft<never> {
-    const request = parseDraftRequest(this.#internals, type, length, options);
+    const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_OPTION_NAMES);
     return request.complete(this.#internals.drafts.allocate(request.type, request.length, zero, request.options));
   }
 
@@ -326,15 +347,17 @@ export class Store implements Disposable {
    * const [features] = await store.get(["features"], { timeoutMs: 1000 });
    * ```
    */
-  get<T>(target: Target<T>, options?: WaitOptions): Promise<T>;
-  get<T>(targets: readonly Target<T>[], options?: WaitOptions): Promise<T[]>;
-  get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions): Promise<ValueOf<R>>;
-  get(target: Target | readonly Target[], options?: WaitOptions, list?: unknown): Promise<unknown> {
+  get<T>(target: Target<T>, options?: WaitOptions & GetOptions): Promise<T>;
+  get<T>(targets: readonly Target<T>[], options?: WaitOptions & GetOptions): Promise<T[]>;
+  get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions & GetOptions): Promise<ValueOf<R>>;
+  get(target: Target | readonly Target[], options?: GetOptions, list?: unknown): Promise<unknown> {
     try {
       if (options !== undefined) {
         checkWaitOptions(options, list, GET_OPTION_NAMES);
         checkTimeout(options);
         checkSignal(options, this.name);
+        const names = this.#internals.clusterNamesFor(options);
+        if (names !== undefined) return names.get(target, options);
       }
       if (Array.isArray(target)) return this.#internals.pendingReads.getMany(target, options);
       const found = this.#resolver.resolve(target as Target, ReadMode.IN_MEMORY);
@@ -353,11 +376,11 @@ export class Store implements Disposable {
    * @throws TimedOutError, FreedError, ObjectLostError, DecodeError.
    * @example `const { rows } = store.getSync(ref, { timeoutMs: 1000 });`
    */
-  getSync<T>(target: Target<T>, options?: { timeoutMs?: number }): T;
-  getSync<T>(targets: readonly Target<T>[], options?: { timeoutMs?: number }): T[];
-  getSync<const R extends Target | readonly Target[]>(target: R, options?: { timeoutMs?: number }): ValueOf<R>;
-  getSync(target: Target | readonly Target[], options?: { timeoutMs?: number }, list?: unknown): unknown {
-    if (options !== undefined) checkWaitOptions(options, list, GET_OPTION_NAMES);
+  getSync<T>(target: Target<T>, options?: { timeoutMs?: Duration }): T;
+  getSync<T>(targets: readonly Target<T>[], options?: { timeoutMs?: Duration }): T[];
+  getSync<const R extends Target | readonly Target[]>(target: R, options?: { timeoutMs?: Duration }): ValueOf<R>;
+  getSync(target: Target | readonly Target[], options?: { timeoutMs?: Duration }, list?: unknown): unknown {
+    if (options !== undefined) checkWaitOptions(options, list, GET_SYNC_OPTION_NAMES);
     return Array.isArray(target)
       ? this.#internals.pendingReads.getSyncMany(target, options)
       : this.#internals.pendingReads.getSync(target as Target, options);
@@ -401,7 +424,7 @@ export class Store implements Disposable {
    * ```
    */
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T> {
-    return this.#following.follow(name, options) as Follower<T>;
+    return this.#following.follow(name, options, this.#internals.clusterNamesFor(options)) as Follower<T>;
   }
 
   /**
@@ -415,13 +438,15 @@ export class Store implements Disposable {
    * console.log(features.value.rows.length); // always the latest version
    * ```
    */
-  current<T = unknown>(name: string): Current<T> {
-    return this.#following.current(name) as Current<T>;
+  current<T = unknown>(name: string, options?: CurrentOptions): Current<T> {
+    if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES);
+    return this.#following.current(name, this.#internals.clusterNamesFor(options)) as Current<T>;
   }
 
   get #following(): Following {
     let following = followed.get(this);
     if (following === undefined) {
+      const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
       following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc.collectable, this);
       followed.set(this, following);
     }
@@ -544,7 +569,7 @@ export class Store implements Disposable {
    * @example `for (const { name, bytes } of store.objects()) console.log(name, bytes);`
    */
   objects(options?: { after?: string }): Generator<ObjectInfo, void> {
-    checkOptions(options, "{ after: text }");
+    checkOptions(options, "{ after: text }", OBJECTS_OPTION_NAMES);
     return printableObjectsOf(this.#inspected, this.#callSites, options?.after);
   }
 
@@ -588,7 +613,7 @@ export class Store implements Disposable {
   usage(): Usage[] {
     const rows = holderRows(this.#inspected);
     if (this.#callSites === undefined) return usageOf(rows);
-    const others = rows.filter(({ pid }) => pid !== process.pid);
+    const others = rows.filter(row => !isThisProcess(row));
     return [...usageOf(others), ...usageBySite(this.#segment, this.#callSites)];
   }
 
@@ -613,12 +638,13 @@ export class Store implements Disposable {
    * ```
    */
   subscribe(options?: SubscribeOptions): Subscription {
-    checkOptions(options, '{ kinds: ["free"] }');
+    checkOptions(options, '{ kinds: ["free"] }', SUBSCRIBE_OPTION_NAMES);
     return new Subscription(this.#segment, this.#internals.waits, options ?? {});
   }
 
   /**
-   * Scans the whole segment and verifies every count. Other processes cannot use the store during the scan.
+   * Scans the whole segment and verifies every count. In a large store the scan gives way to other processes. If they
+   * keep it busy, it verifies each object but not the totals; `plasmid fsck` always verifies everything.
    *
    * @throws CorruptError with the first fault or all `damaged` objects; InvalidArgumentError if checksums are off.
    * @example `store.check(); // returns if the store is intact`

@@ -15,8 +15,6 @@ export type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];
 
 /**
  * Identifies a shared structure, such as a lock, counter or channel. Structures are listed among the store's objects.
- *
- * @example `for (const { structure } of store.objects()) if (structure?.kind === "lock") console.log(structure.name);`
  */
 export interface StructureName {
   kind: keyof typeof StructureKind;

@@ -4,18 +4,10 @@ import { Home } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome } from "../object/ref.ts";
 
-/**
- * Identifies an object: a ref, an exported ref string, or a name.
- *
- * @example `const targets: Target[] = [ref, "features"];`
- */
+/** Identifies an object: a ref, an exported ref string, or a name. */
 export type Target<T = unknown> = ObjectRef<T> | string;
 
-/**
- * The value type of a target, or the value types of a list of targets.
- *
- * @example `type Values = ValueOf<[ObjectRef<number>, ObjectRef<Date>]>; // [number, Date]`
- */
+/** The value type of a target, or the value types of a list of targets. */
 export type ValueOf<R> =
   R extends ObjectRef<infer T> ? T : R extends string ? unknown : { -readonly [K in keyof R]: ValueOf<R[K]> };
 
@@ -75,5 +67,7 @@ function remoteLossError(segment: Segment, ref: ObjectRef): ObjectLostError | un
   if (origin === undefined || (known!.isHere && origin.node === known!.node)) return undefined;
   const object = `plasmid:${idText(ref)}@${origin.slot}/${origin.node}`;
   const what = "the object's node is gone or no longer has it, and no other node has a copy";
-  return new ObjectLostError(what, { store: segment.name, object });
+  const advice =
+    "Put it again. A result is recomputed only if its task is idempotent, and the node that submitted it is alive.";
+  return new ObjectLostError(what, { store: segment.name, object }, advice);
 }

@@ -40,3 +40,18 @@ export const LAZY_COLLECTION_DELAY_MS = 100;
 
 /** Once the timer for such a collection is this late, calls assume that the event loop is blocked, and run it. */
 export const BLOCKED_LOOP_MS = 5;
+
+/** Timeout of a request to the local server, added to any wait that it asks for. Without it, a suspended server would hang the caller. */
+export const LOCAL_SERVER_TIMEOUT_MS = 10_000;
+
+/** A wait for a name is split into requests of this duration, because `fetch` and the server time out longer ones. */
+export const NAME_WAIT_ROUND_MS = 60_000;
+
+/** Delay before the lookup of a followed cluster-wide name is retried. */
+export const NAME_RETRY_BACKOFF_MS = { initial: 50, max: 1000 };
+
+/** How long a task's result or a fetched object waits for memory before it is written straight to a spill directory. */
+export const OVERFLOW_DELAY_MS = 200;
+
+/** How often a server retries a lock that a stopped process holds. */
+export const STUCK_LOCK_POLL_MS = 20;

@@ -19,6 +19,8 @@ import {
 export class SavedStore {
   readonly #from: ByteReader;
   readonly header: StoreHeader;
+  /** `EndHeader.cache`, once `load` has finished. */
+  cacheState: unknown;
 
   private constructor(from: ByteReader, header: StoreHeader) {
     this.#from = from;
@@ -51,6 +53,7 @@ export class SavedStore {
       if ("objects" in header) {
         await verifyChecksum(this.#from, sum);
         if (header.objects !== number) throw new SaveFileError(`the file has ${number} objects of ${header.objects}`);
+        this.cacheState = header.cache;
         return number;
       }
       if (!("inband" in header)) throw new SaveFileError(`the record at byte ${at} is not an object`);

@@ -1,5 +1,5 @@
 /**
- * The file of a saved store. docs/format.md describes it.
+ * The file of a saved store. docs/internals/format.md describes it.
  *
  *   START | record | record | ...
  *   record: length of the header (4 bytes) | header | in-band bytes | buffers | CRC-32 of the record so far (4 bytes)
@@ -38,6 +38,8 @@ export interface ObjectHeader {
 /** The last record. A file without it is truncated. */
 export interface EndHeader {
   objects: number;
+  /** The tables and clock of a cache. This layer only carries them. */
+  cache?: unknown;
 }
 
 /** A file is not a saved store, or it is damaged. */
@@ -78,8 +80,12 @@ export function readWord(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
 }
 
-export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader): Uint8Array {
-  return encode(header, { standard: true });
+/** `format` is that of an object's message. */
+export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader, format = 1): Uint8Array {
+  if (format === 1) return encode(header, { standard: true });
+  // With another key, c123aaf0 refuses the record. Otherwise it would load an object that it cannot decode.
+  const { inband, ...others } = header as ObjectHeader;
+  return encode({ ...others, inband2: inband }, { standard: true });
 }
 
 const isCountArray = (value: unknown) => Array.isArray(value) && value.every(isCount);
@@ -93,6 +99,7 @@ export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | Objec
     throw new SaveFileError(`the record at byte ${at} is damaged: ${(error as Error).message}`);
   }
   if (typeof header === "object" && header !== null) {
+    if ("inband2" in header) header.inband = header.inband2;
     const { store, capacity, maxObjects, inband, buffers, contains = [], pins = 0, name = "", objects } = header;
     if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) return header as unknown as StoreHeader;
     const isObject = isCount(inband) && isCountArray(buffers) && isCountArray(contains);

@@ -1,4 +1,7 @@
 import { FreedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
+import { toFormat1 } from "../codec/convert.ts";
+import { FORMAT_VERSION } from "../codec/wire/constants.ts";
+import { formatOf } from "../codec/wire/header.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { ObjectInfo } from "../store/admin/object-info.ts";
@@ -25,10 +28,16 @@ export interface Saved {
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 
 /**
- * Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`.
+ * Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. Messages
+ * of a later `format` are converted. `cacheState` is called after the last object, and returns `EndHeader.cache`.
  */
-export async function saveStore(store: Store, to: ByteWriter): Promise<Saved> {
-  const saver = new Saver(store, to);
+export async function saveStore(
+  store: Store,
+  to: ByteWriter,
+  format = FORMAT_VERSION,
+  cacheState?: () => unknown,
+): Promise<Saved> {
+  const saver = new Saver(store, to, format);
   const { capacity, maxObjects } = store.stats();
   await to.write(START);
   await saver.record({ store: store.name, capacity, maxObjects });
@@ -44,7 +53,8 @@ export async function saveStore(store: Store, to: ByteWriter): Promise<Saved> {
     seen++;
     if (reachable(info)) await saver.save(info);
   }
-  await saver.record({ objects: saver.count });
+  const cache = cacheState?.();
+  await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
   return { objects: saver.count, bytes: to.position, left: Math.max(0, seen - saver.count) };
 }
@@ -56,10 +66,14 @@ class Saver {
   readonly #copier: ObjectCopier<number>;
   readonly #bindings = new Map<string, Binding>();
 
-  constructor(store: Store, to: ByteWriter) {
+  constructor(store: Store, to: ByteWriter, format: number) {
     this.#store = store;
     this.#to = to;
-    this.#copier = new ObjectCopier(store, object => this.#write(object));
+    this.#copier = new ObjectCopier(store, object => {
+      const { message } = object;
+      if (formatOf(message.inband) <= format) return this.#write(object);
+      return this.#write({ ...object, message: { ...message, inband: toFormat1(message) } });
+    });
   }
 
   remember(info: ObjectInfo): void {
@@ -82,7 +96,7 @@ class Saver {
   }
 
   async record(header: StoreHeader | ObjectHeader | EndHeader, message?: EncodedValue): Promise<void> {
-    const bytes = encodeHeader(header);
+    const bytes = encodeHeader(header, message && formatOf(message.inband));
     const sum = new Checksum();
     for (const part of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
       sum.add(part);

@@ -12,7 +12,7 @@ export interface HeapMap {
   cache: number[];
 }
 
-const GRANULE = 64;
+const ALIGNMENT = 64;
 
 /** Builds the map in small steps, so that other work can run in between. */
 export function* heapMapOf(segment: Segment, parts: number): Generator<void, HeapMap> {
@@ -25,7 +25,7 @@ export function* heapMapOf(segment: Segment, parts: number): Generator<void, Hea
   } while (next[0] !== 0);
   const column = (field: number) => Array.from({ length: parts }, (_, i) => u64(words, i * HeapPart.size + field));
   return {
-    partBytes: Math.ceil(capacity / GRANULE / parts) * GRANULE,
+    partBytes: Math.ceil(capacity / ALIGNMENT / parts) * ALIGNMENT,
     kept: column(HeapPart.kept),
     cache: column(HeapPart.cache),
   };

@@ -1,6 +1,7 @@
 import type { HolderSummary } from "../../base/errors.ts";
+import type { ProcessId } from "../../base/process-id.ts";
 import { HoldKind } from "../../native/code.ts";
-import { HolderRow, HoldRow, HoldSum, u64 } from "../../native/layout.ts";
+import { HolderRow, HoldRow, HoldSum, processAt, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
@@ -18,9 +19,7 @@ export interface HoldSummary {
 }
 
 /** What one process holds. For pid 0, the three totals instead cover pinned, contained and unreferenced objects. */
-export interface HolderRowSummary {
-  pid: number;
-  elsewhere?: true;
+export interface HolderRowSummary extends ProcessId {
   leased: HoldSummary;
   handled: HoldSummary;
   draft: HoldSummary;
@@ -35,28 +34,21 @@ export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary
     yield;
   } while (next[0] !== 0);
   // After the first row, pid 0 marks an unused client slot.
-  return rowsOf(segment, words, MAX_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
+  return rowsOf(words, MAX_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
 }
 
 /** Returns totals of what each process holds. The first row covers the objects that belong to no process. */
 export function holderRows(segment: Segment): HolderRowSummary[] {
   const { core, at } = segment;
   const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
-  return rowsOf(segment, words, segment.check(core.plasmid_holders(at, words, MAX_ROWS)));
+  return rowsOf(words, segment.check(core.plasmid_holders(at, words, MAX_ROWS)));
 }
 
-/** Returns `{ elsewhere: true }` for a process in another pid namespace. */
-function elsewhereOf({ core, at }: Segment, pid: number): { elsewhere?: true } {
-  return pid !== 0 && core.plasmid_is_elsewhere(at, pid) === 1 ? { elsewhere: true } : {};
-}
-
-function rowsOf(segment: Segment, words: Uint32Array, count: number): HolderRowSummary[] {
+function rowsOf(words: Uint32Array, count: number): HolderRowSummary[] {
   return Array.from({ length: count }, (_, i) => {
     const at = i * HolderRow.size;
-    const pid = words[(at + HolderRow.pid) >> 2]!;
     return {
-      pid,
-      ...elsewhereOf(segment, pid),
+      ...processAt(words, at, HolderRow),
       leased: summary(words, at + HolderRow.leased),
       handled: summary(words, at + HolderRow.handled),
       draft: summary(words, at + HolderRow.draft),
@@ -74,28 +66,21 @@ function summary(words: Uint32Array, at: number): HoldSummary {
 
 /** Converts rows to the result of `Store.holders`. */
 export function holdersOf(rows: readonly HolderRowSummary[]): HolderSummary[] {
-  return rows.map(({ pid, elsewhere, leased, handled, draft }) => ({
-    pid,
-    ...(elsewhere && { elsewhere }),
+  return rows.map(({ leased, handled, draft, ...holder }) => ({
+    ...holder,
     leasedCount: leased.count,
     leasedBytes: leased.bytes,
     handledCount: handled.count,
     handledBytes: handled.bytes,
-    draftCount: pid === 0 ? 0 : draft.count,
-    draftBytes: pid === 0 ? 0 : draft.bytes,
+    draftCount: holder.pid === 0 ? 0 : draft.count,
+    draftBytes: holder.pid === 0 ? 0 : draft.bytes,
   }));
 }
 
-/**
- * One holder of an object.
- *
- * @example `for (const { pid, kind, count } of store.holders(ref)) console.log(pid, kind, count);`
- */
-export interface Holder {
+/** One holder of an object. */
+export interface Holder extends ProcessId {
   /** The holding process, or 0 for pins and containing objects. */
   pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  elsewhere?: true;
   /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
   /** Number of views, refs, pins or containers. Always 1 for another process, whose real count is unknown here. */
@@ -112,10 +97,8 @@ export function holdersOfTarget(segment: Segment, refs: Refs, target: Target): H
   const count = refs.call(target, list, false);
   return Array.from({ length: count }, (_, i) => {
     const at = i * HoldRow.size;
-    const pid = words[(at + HoldRow.pid) >> 2]!;
     return {
-      pid,
-      ...elsewhereOf(segment, pid),
+      ...processAt(words, at, HoldRow),
       kind: HoldKind[words[(at + HoldRow.kind) >> 2]!]!,
       count: words[(at + HoldRow.count) >> 2]!,
     };

@@ -1,6 +1,6 @@
 import { isAbsolute } from "node:path";
 import { showValue } from "../../base/arguments.ts";
-import { InvalidArgumentError, NoSpaceError, PlatformError, SystemError } from "../../base/errors.ts";
+import { InvalidArgumentError, NoSpaceError, OutOfMemoryError, PlatformError, SystemError } from "../../base/errors.ts";
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 
@@ -15,7 +15,8 @@ export function openInProcess<T>(name: string, open: () => T): T {
   try {
     return open();
   } catch (error) {
-    if (!(error instanceof NoSpaceError || error instanceof SystemError)) throw error;
+    if (!(error instanceof NoSpaceError || error instanceof OutOfMemoryError || error instanceof SystemError))
+      throw error;
   }
   // A closed store holds its memory until its views are garbage collected, and tests open many stores in a row.
   symbols().host?.collect();

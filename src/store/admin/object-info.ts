@@ -9,11 +9,7 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 const ROWS = 64;
 const SHOWN_OBJECTS = 100;
 
-/**
- * Describes one object in a store.
- *
- * @example `const pinned = [...store.objects()].filter(({ pins }) => pins > 0);`
- */
+/** Describes one object in a store. */
 export interface ObjectInfo {
   /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
@@ -46,6 +42,8 @@ export interface ObjectInfo {
   handles: number;
   /** Pid of the process that created the object. */
   creator: number;
+  /** Set if the creator is in another pid namespace: the inode number of that namespace. */
+  creatorNamespace?: number;
   /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
   mine: { leased: boolean; handled: boolean; made: boolean };
   /** The source line that created the object, if this Store recorded it with `callSites`. */
@@ -75,6 +73,7 @@ export class ObjectRows {
     const ref = new ObjectRef(word(0), word(4), word(8), word(12), word(16), null, null).toString();
     const { name, structure } = this.names(row);
     const mine = word(ObjectRow.mine);
+    const creatorNamespace = word(ObjectRow.creatorNamespace);
     return {
       ref,
       name,
@@ -89,6 +88,7 @@ export class ObjectRows {
       leases: word(ObjectRow.leases),
       handles: word(ObjectRow.handles),
       creator: word(ObjectRow.creator),
+      ...(creatorNamespace !== 0 && { creatorNamespace }),
       pinned: { forGood: (mine & Mine.PINNED) !== 0, byName: (mine & Mine.PINNED_BY_NAME) !== 0 },
       mine: {
         leased: (mine & Mine.LEASED) !== 0,

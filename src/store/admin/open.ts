@@ -1,7 +1,6 @@
 import { warnOnce } from "../../base/arguments.ts";
-import { CapacityError, InvalidArgumentError, StoreNotFoundError } from "../../base/errors.ts";
+import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
-import { OpenFlag } from "../../native/code.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
 import { checkStoreName } from "../name.ts";
 import { type OpenOptions, openSettings } from "../options.ts";
@@ -57,24 +56,17 @@ function openWith(
 // Handles `capacity: 0`, which opens the existing store. The first release allowed this, so it must keep working.
 function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
   const advice = "Use a positive size, or omit it to use the capacity of the existing store.";
-  try {
-    const segment = Segment.open(directory, name, { ...settings, flags: settings.flags | OpenFlag.EXISTING });
-    warnOnce("capacity", () => `capacity is 0. ${advice}`);
-    return segment;
-  } catch (error) {
-    throw error instanceof StoreNotFoundError ? new InvalidArgumentError("capacity is 0", {}, advice) : error;
-  }
+  const segment = Segment.openIfExists(directory, name, settings);
+  if (segment === undefined) throw new InvalidArgumentError("capacity is 0", {}, advice);
+  warnOnce("capacity", () => `capacity is 0. ${advice}`);
+  return segment;
 }
 
 // Opens the store whatever its size, or creates it with the default size. Retries if another process was faster.
 function openAnyCapacity(directory: string, name: string, settings: OpenSettings, fallback?: number): Segment {
-  const existing = { ...settings, flags: settings.flags | OpenFlag.EXISTING };
   for (;;) {
-    try {
-      return Segment.open(directory, name, existing);
-    } catch (error) {
-      if (!(error instanceof StoreNotFoundError)) throw error;
-    }
+    const existing = Segment.openIfExists(directory, name, settings);
+    if (existing !== undefined) return existing;
     try {
       return Segment.open(directory, name, { ...settings, capacity: fallback ?? defaultCapacity(directory) });
     } catch (error) {

@@ -5,11 +5,7 @@ import { PayloadCheck, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRows } from "./object-info.ts";
 
-/**
- * What `Store.check` verifies.
- *
- * @example `const options: CheckOptions = { payloads: true };`
- */
+/** What `Store.check` verifies. */
 export interface CheckOptions {
   /**
    * Also verifies the checksums of all objects in memory, without blocking other processes. Corrupt objects are

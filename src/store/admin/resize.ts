@@ -1,14 +1,14 @@
 import { CapacityError } from "../../base/errors.ts";
+import { parseSize, type Size } from "../../base/size.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import { parseSize, type Size } from "../size.ts";
 import { warnIfBeyondMemory } from "./directory.ts";
 
 /** Raises the capacity of a store. @throws as `Store.resize`. */
 export function resizeStore(segment: Segment, capacity: Size): void {
   const { core, at, name } = segment;
-  const bytes = parseSize(capacity);
+  const bytes = parseSize(capacity, "capacity");
   const code = core.plasmid_resize(at, bytes);
   if (code === Code.CAPACITY && isInProcess()) {
     const what = "an in-process store cannot be resized";

@@ -1,5 +1,6 @@
+import { type ProcessId, processKey } from "../../base/process-id.ts";
 import { ServerChange, Waits } from "../../native/code.ts";
-import { Ref, WaitRow } from "../../native/layout.ts";
+import { Process, processAt, Ref, WaitRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
@@ -27,10 +28,11 @@ export class ServerAccess {
     this.#codec = codec;
   }
 
-  /** Makes this process the store's server. Returns 0, or the pid of the current server if there is one. */
-  claim(): number {
+  /** Makes this process the store's server. Returns the current server instead, if there is one. */
+  claim(): ProcessId | undefined {
     this.#codec.disallowUserCode();
-    return this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
+    const pid = this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
+    return pid === 0 ? undefined : processAt(this.#segment.counts, 0, Process);
   }
 
   /** Gives up the server role. */
@@ -66,14 +68,14 @@ export class ServerAccess {
   /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */
   localRef({ a, b, c, d }: ObjectRef): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
-    const token = core.plasmid_retain(at, 0, a, b, c, d);
+    const token = this.#segment.checkLock(core.plasmid_retain(at, 0, a, b, c, d));
     if (token < 0) return undefined;
     const slot = words[0]!;
     core.plasmid_forget(at, token);
     return new ObjectRef(slot, a, b, c, d, null, null);
   }
 
-  /** Returns what each process is currently waiting for, by pid. Omits processes that are not waiting. */
+  /** Returns what each process is currently waiting for, by `processKey`. Omits processes that are not waiting. */
   waits(): Map<number, Wait[]> {
     const words = new Uint32Array((MAX_WAIT_ROWS * WaitRow.size) / 4);
     const count = this.#segment.check(this.#segment.core.plasmid_waits(this.#segment.at, words, MAX_WAIT_ROWS));
@@ -81,7 +83,7 @@ export class ServerAccess {
     for (let at = 0; at < count * WaitRow.size; at += WaitRow.size) {
       const bits = words[(at + WaitRow.waits) >> 2]!;
       waits.set(
-        words[(at + WaitRow.pid) >> 2]!,
+        processKey(processAt(words, at, WaitRow)),
         Waits.filter((_, bit) => (bits & (1 << bit)) !== 0),
       );
     }

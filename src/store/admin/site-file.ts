@@ -6,14 +6,15 @@
  * holds a checksum (8 bytes), a length (1 byte) and the call site in UTF-8. The checksum also covers the ref, so
  * readers reject both half-written records and records of other objects.
  */
-import { dlopen } from "bun:ffi";
-import { closeSync, constants, fstatSync, openSync, readdirSync, readlinkSync, readSync, writeSync } from "node:fs";
+
+import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from "node:fs";
+import type { ProcessId } from "../../base/process-id.ts";
+import { procDirectory } from "../../base/procfs.ts";
 import { isInProcess } from "../../native/backend.ts";
+import { createMemoryFile, descriptorsOf, isMemoryFile } from "../../native/memory-file.ts";
 
 /** The name by which readers find the memfd. Increment its number whenever the file layout changes. */
 const NAME = "plasmid-call-sites-1";
-const LINK = `/memfd:${NAME} (deleted)`;
-const MFD_CLOEXEC = 1;
 const RECORDS = 65_536;
 const RECORD_BYTES = 256;
 const LENGTH_AT = 8;
@@ -39,10 +40,13 @@ export function publishSite(store: string, ref: string, site: string): void {
 }
 
 /** Reads an object's call site from another process, in short steps. Returns undefined if it can't be found. */
-export function* siteSteps(pid: number, store: string, ref: string): Generator<void, string | undefined> {
-  for (const descriptor of descriptorsOf(pid)) {
+export function* siteSteps(creator: ProcessId, store: string, ref: string): Generator<void, string | undefined> {
+  const directory = procDirectory(creator);
+  if (directory === undefined) return undefined;
+  for (const descriptor of descriptorsOf(directory)) {
+    const path = `${directory}/fd/${descriptor}`;
     // Check every descriptor: a process has several call site files if two threads created one concurrently.
-    const site = isSiteFile(pid, descriptor) ? readSite(`/proc/${pid}/fd/${descriptor}`, store, ref) : undefined;
+    const site = isMemoryFile(path, NAME) ? readSite(path, store, ref) : undefined;
     if (site !== undefined) return site;
     yield;
   }
@@ -51,32 +55,8 @@ export function* siteSteps(pid: number, store: string, ref: string): Generator<v
 
 function openOwn(): number | null {
   if (isInProcess()) return null;
-  const existing = descriptorsOf("self").find(descriptor => isSiteFile("self", descriptor));
-  if (existing !== undefined) return Number(existing);
-  try {
-    // The name "libc.so.6" also works on musl.
-    const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
-    const file = symbols.memfd_create(Buffer.from(`${NAME}\0`), MFD_CLOEXEC);
-    return file < 0 ? null : file;
-  } catch {
-    return null;
-  }
-}
-
-function descriptorsOf(pid: number | "self"): string[] {
-  try {
-    return readdirSync(`/proc/${pid}/fd`);
-  } catch {
-    return [];
-  }
-}
-
-function isSiteFile(pid: number | "self", descriptor: string): boolean {
-  try {
-    return readlinkSync(`/proc/${pid}/fd/${descriptor}`) === LINK;
-  } catch {
-    return false;
-  }
+  const existing = descriptorsOf("/proc/self").find(descriptor => isMemoryFile(`/proc/self/fd/${descriptor}`, NAME));
+  return existing === undefined ? (createMemoryFile(NAME) ?? null) : Number(existing);
 }
 
 function readSite(path: string, store: string, ref: string): string | undefined {

@@ -1,5 +1,6 @@
 import { checkOptions, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
 import type { Segment } from "../../native/segment.ts";
 
 /** Options for `Store.trim`. */
@@ -8,10 +9,12 @@ export interface TrimOptions {
   unit: "bytes";
 }
 
+const OPTION_NAMES = new OptionNames<TrimOptions>("trim", { unit: 1 });
+
 /** Implements `Store.trim`. Returns bytes, or whole MiB without options. */
 export function trimHeap(segment: Segment, options: TrimOptions | undefined): number {
   const { core, at } = segment;
-  checkOptions(options, '{ unit: "bytes" }');
+  checkOptions(options, '{ unit: "bytes" }', OPTION_NAMES);
   if (options?.unit === undefined) return segment.check(core.plasmid_trim(at));
   if (options.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
   throw new InvalidArgumentError(

@@ -1,18 +1,13 @@
+import type { ProcessId } from "../../base/process-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { CallSites } from "./call-sites.ts";
 import type { HolderRowSummary, HoldSummary } from "./holders.ts";
 import { type ObjectInfo, objectsOf } from "./object-info.ts";
 
-/**
- * Totals for the objects that one process holds in one way, such as through leases or through refs.
- *
- * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
- */
-export interface Usage {
+/** Totals for the objects that one process holds in one way, such as through leases or through refs. */
+export interface Usage extends ProcessId {
   /** The holding process, or 0 for the kinds `pin`, `containment` and `cache`. */
   pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  elsewhere?: true;
   /** Processes hold leases (views), handles (refs) and drafts. `cache` counts unreferenced, evictable objects. */
   kind: "lease" | "handle" | "draft" | "pin" | "containment" | "cache";
   /** The number of objects. An object may be in several rows. */
@@ -31,17 +26,17 @@ const PROCESS_KINDS = ["lease", "handle", "draft"] as const;
 export function usageOf(rows: readonly HolderRowSummary[]): Usage[] {
   const now = Date.now();
   const usage: Usage[] = [];
-  for (const { pid, elsewhere, leased, handled, draft } of rows) {
-    const kinds = pid === 0 ? (["pin", "containment", "cache"] as const) : PROCESS_KINDS;
+  for (const { leased, handled, draft, ...holder } of rows) {
+    const kinds = holder.pid === 0 ? (["pin", "containment", "cache"] as const) : PROCESS_KINDS;
     for (const [i, sum] of [leased, handled, draft].entries()) {
-      if (sum.count > 0) usage.push({ ...rowOf(pid, kinds[i]!, sum, now), ...(elsewhere && { elsewhere }) });
+      if (sum.count > 0) usage.push(rowOf(holder, kinds[i]!, sum, now));
     }
   }
   return usage;
 }
 
-function rowOf(pid: number, kind: Usage["kind"], sum: HoldSummary, now: number): Usage {
-  return { pid, kind, count: sum.count, bytes: sum.bytes, oldestMs: Math.max(0, now - sum.oldestS * 1000) };
+function rowOf(holder: ProcessId, kind: Usage["kind"], sum: HoldSummary, now: number): Usage {
+  return { ...holder, kind, count: sum.count, bytes: sum.bytes, oldestMs: Math.max(0, now - sum.oldestS * 1000) };
 }
 
 /** Returns this process's `Usage` rows, split by the source line that created the objects. */

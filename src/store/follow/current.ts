@@ -4,9 +4,15 @@ import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
-import type { NameVersions } from "./name-versions.ts";
+import type { Versions } from "./name-versions.ts";
 
 const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
+
+/** Options for `store.current`. */
+export interface CurrentOptions {
+  /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
+  anywhere?: boolean;
+}
 
 /** Stops watching a name when its `Current` is collected. */
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
@@ -29,7 +35,7 @@ export class Current<T = unknown> implements Listener {
   readonly #at: Segment["at"];
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
-  readonly #versions: NameVersions;
+  readonly #versions: Versions;
   readonly #reader: { peek(ref: ObjectRef): unknown };
   /** A ref that keeps the object of `#value` in the store; `NONE` if there is no value. */
   #kept: ObjectRef = NONE;
@@ -45,7 +51,7 @@ export class Current<T = unknown> implements Listener {
     segment: Segment,
     refs: Refs,
     waits: WaitQueue,
-    versions: NameVersions,
+    versions: Versions,
     reader: { peek(ref: ObjectRef): unknown },
     onDropped: () => void,
   ) {
@@ -61,6 +67,7 @@ export class Current<T = unknown> implements Listener {
     waits.listen(self);
     dropped.register(this, () => {
       waits.unlisten(self);
+      versions.stop?.();
       onDropped();
     });
     this.onWake();
@@ -147,9 +154,5 @@ export class Current<T = unknown> implements Listener {
   }
 }
 
-/**
- * A `Current` that has a value.
- *
- * @example `const features: ReadyCurrent<{ rows: Float64Array }> = await store.current<{ rows: Float64Array }>("features").ready;`
- */
+/** A `Current` that has a value. */
 export type ReadyCurrent<T = unknown> = Current<T> & { readonly value: T; readonly ref: ObjectRef<T> };

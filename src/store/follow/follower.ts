@@ -6,21 +6,18 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { countAsWait } from "../wait/thread-waits.ts";
 import { signalOf, type WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
-import type { NameVersions } from "./name-versions.ts";
+import type { CurrentOptions } from "./current.ts";
+import type { Versions } from "./name-versions.ts";
 
-/**
- * Options for `store.follow`.
- *
- * @example `const options: FollowOptions = { whenUnbound: "end", signal: AbortSignal.timeout(1000) };`
- */
-export interface FollowOptions {
+/** Options for `store.follow`. */
+export interface FollowOptions extends CurrentOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
   /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
   whenUnbound?: "wait" | "end";
 }
 
-const OPTION_NAMES = new OptionNames<FollowOptions>("follow", { signal: 1, whenUnbound: 1 });
+const OPTION_NAMES = new OptionNames<FollowOptions>("follow", { anywhere: 1, signal: 1, whenUnbound: 1 });
 
 const ENDS = [AbortedError, StoreClosedError, StoreDestroyedError];
 const GONE = [FreedError, ObjectLostError];
@@ -41,7 +38,7 @@ const nothing = () => undefined;
  * ```
  */
 export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDisposable {
-  readonly #versions: NameVersions;
+  readonly #versions: Versions;
   readonly #waits: WaitQueue;
   readonly #read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>;
   readonly #waiting: WaitOptions;
@@ -54,7 +51,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   /** @internal */
   constructor(
     store: string,
-    versions: NameVersions,
+    versions: Versions,
     waits: WaitQueue,
     read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>,
     options: FollowOptions | undefined,
@@ -120,6 +117,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
         else if (!GONE.some(type => error instanceof type)) throw error;
       }
     }
+    this.#versions.stop?.();
     return { done: true, value: undefined };
   }
 

@@ -1,5 +1,6 @@
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
 import type { CollectableObjects } from "../wait/collectable-objects.ts";
@@ -7,11 +8,11 @@ import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { Current } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
-import { NameVersions } from "./name-versions.ts";
+import { NameVersions, type Versions } from "./name-versions.ts";
+import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
 
-export interface VersionReader {
+export interface VersionReader extends VersionFetcher {
   peek(ref: ObjectRef): unknown;
-  get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
 }
 
 /** Implements `Store.follow` and `Store.current`. */
@@ -22,7 +23,7 @@ export class Following {
   readonly #reader: VersionReader;
   readonly #collectable: CollectableObjects;
   /** All readers of a name share one `Current`. */
-  readonly #currents = new Map<string, WeakRef<Current>>();
+  readonly #currents = { local: new Map<string, WeakRef<Current>>(), published: new Map<string, WeakRef<Current>>() };
 
   constructor(segment: Segment, refs: Refs, waits: WaitQueue, collectable: CollectableObjects, reader: VersionReader) {
     this.#collectable = collectable;
@@ -32,22 +33,25 @@ export class Following {
     this.#reader = reader;
   }
 
-  follow(name: string, options: FollowOptions | undefined): Follower {
+  /** With `names`, follows the published name. */
+  follow(name: string, options: FollowOptions | undefined, names: ClusterNames | undefined): Follower {
     this.#check();
-    const versions = this.#versionsOf(name);
+    const versions = this.#versionsOf(name, names, false);
     const read = (ref: ObjectRef, waiting: WaitOptions) => this.#reader.get(ref, waiting);
     return new Follower(this.#segment.name, versions, this.#waits, read, options);
   }
 
-  current(name: string): Current {
+  /** With `names`, tracks the published name. */
+  current(name: string, names: ClusterNames | undefined): Current {
     this.#check();
-    const known = this.#currents.get(name)?.deref();
+    const currents = this.#currents[names === undefined ? "local" : "published"];
+    const known = currents.get(name)?.deref();
     if (known !== undefined) return known;
-    const versions = this.#versionsOf(name);
+    const versions = this.#versionsOf(name, names, true);
     const current = new Current(this.#segment, this.#refs, this.#waits, versions, this.#reader, () => {
-      if (this.#currents.get(name)?.deref() === undefined) this.#currents.delete(name);
+      if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
-    this.#currents.set(name, new WeakRef(current));
+    currents.set(name, new WeakRef(current));
     return current;
   }
 
@@ -58,7 +62,11 @@ export class Following {
   }
 
   /** @throws BadNameError */
-  #versionsOf(name: string): NameVersions {
-    return new NameVersions(this.#segment, this.#refs, this.#collectable, checkObjectName(name));
+  #versionsOf(name: string, names: ClusterNames | undefined, prefetches: boolean): Versions {
+    checkObjectName(name);
+    if (names === undefined) return new NameVersions(this.#segment, this.#refs, this.#collectable, name);
+    const check = () => this.#check();
+    const wake = () => this.#waits.poll();
+    return new PublishedVersions(name, { names, store: this.#reader, check, wake, prefetches });
   }
 }

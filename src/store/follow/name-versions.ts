@@ -8,8 +8,24 @@ const REBOUND = 0;
 /** Result of `plasmid_watch_rebound` if the name is unbound. */
 const UNBOUND = 2;
 
-/** Tracks the successive objects bound to a name, without retaining them. */
-export class NameVersions {
+/** The successive objects bound to a name. */
+export interface Versions {
+  /** Whether the name was bound at the last call of `next`. */
+  readonly isBound: boolean;
+  /**
+   * Returns a ref to the latest version if it is new. Otherwise requests a wake-up for when the binding changes.
+   *
+   * @throws if the store cannot be used.
+   */
+  next(): ObjectRef | undefined;
+  /** Makes `next` return the last version again. */
+  repeat(): void;
+  /** Ends any work in the background, until the next call of `next`. */
+  stop?(): void;
+}
+
+/** Tracks the successive objects bound to a name in this store, without retaining them. */
+export class NameVersions implements Versions {
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #collectable: CollectableObjects;
@@ -25,16 +41,10 @@ export class NameVersions {
     this.#name = name;
   }
 
-  /** Whether the name was bound at the last call of `next`. */
   get isBound(): boolean {
     return this.#isBound;
   }
 
-  /**
-   * Returns a ref to the latest version if it is new. Otherwise requests a wake-up for when the binding changes.
-   *
-   * @throws if the store cannot be used.
-   */
   next(): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
     for (;;) {
@@ -50,7 +60,6 @@ export class NameVersions {
     }
   }
 
-  /** Makes `next` return the last version again. */
   repeat(): void {
     this.#last = [0, 0, 0, 0];
   }

@@ -1,3 +1,4 @@
+import { startTimeout } from "../../base/clock.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { Item, Span, u64 } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
@@ -38,9 +39,10 @@ export class ArrivingObject {
     items.words.set(words, Item.ref >> 2);
   }
 
-  /** Allocates space for the object. Returns the core's result code. */
-  create(): number {
+  /** Allocates space for the object, in memory or in a spill file. Returns the core's result code. */
+  create(onDisk = false): number {
     const segment = this.#segment;
+    this.#items.setOnDisk(onDisk);
     const code = segment.core.plasmid_create(segment.at, this.#items.words);
     if (code < 0) return code;
     this.#token = code;
@@ -73,13 +75,15 @@ export class ArrivingObject {
     }
   }
 
-  /** Seals the object without retaining it. If this throws, the draft must be aborted. */
-  seal(): void {
+  /** Seals the object, and keeps it in memory for `holdMs`. If this throws, the draft must be aborted. */
+  seal(holdMs = 0): void {
     const { core, at } = this.#segment;
     const token = core.plasmid_seal(at, this.#token);
     if (token < 0) throw this.#segment.failure(token);
     core.plasmid_forget(at, token);
-    this.#release();
+    // The draft's view has a lease on the object.
+    if (holdMs > 0) startTimeout(() => this.#release(), holdMs).unref();
+    else this.#release();
   }
 
   /** Discards the received data. The object's placeholder remains, so it can be fetched again. */

@@ -1,6 +1,6 @@
 import { ptr } from "bun:ffi";
-import { startInterval } from "../../base/clock.ts";
-import { Code, ItemFlag, ObjectState, ServerChange } from "../../native/code.ts";
+import { MAX_TIMER_MS, startInterval } from "../../base/clock.ts";
+import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
 import { Exchange, Home, Item, setU64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -10,10 +10,12 @@ import { objectInfoOf } from "../admin/object-info.ts";
 import type { Origins } from "../remote/origins.ts";
 import { RemoteRows } from "../remote/rows.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
+import { SlotChanges } from "./slot-changes.ts";
 import { SpilledFile } from "./spilled-file.ts";
 
 /** The arguments of `isPromised`, which runs for every actor call. */
@@ -22,8 +24,6 @@ const QUERIED_STATE = new Int32Array(1);
 
 /** Rows read or written per native call. */
 const ROWS = 1024;
-
-const ENDED_STATES = [ObjectState.indexOf("freed"), ObjectState.indexOf("gone")];
 
 const copyRange = Buffer.prototype.copy as (this: Uint8Array, ...range: [Uint8Array, number, number, number]) => number;
 
@@ -39,6 +39,8 @@ export interface FetchRequest {
 
 /** Store operations used only by the server of a cluster node. */
 export class NodeAccess {
+  readonly changes: SlotChanges;
+  readonly lock: LockGate;
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
@@ -48,6 +50,8 @@ export class NodeAccess {
   readonly #item = new Uint32Array(Item.size / 4);
 
   constructor(segment: Segment, waits: WaitQueue, reclaimer: SpaceReclaimer, home: RefHome, origins: Origins) {
+    this.changes = new SlotChanges(segment);
+    this.lock = waits.lock;
     this.#segment = segment;
     this.#waits = waits;
     this.#reclaimer = reclaimer;
@@ -60,14 +64,30 @@ export class NodeAccess {
     return this.#origins.node;
   }
 
+  /** Returns the time since the machine booted, which is the same in every time namespace. */
+  uptimeMs(): number {
+    return this.#segment.core.plasmid_uptime_ms();
+  }
+
   /** Makes the store a node of a cluster. This process must be its server. */
   join(): void {
-    this.#change(ServerChange.JOIN);
+    this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.JOIN));
   }
 
   /** Leaves the cluster, so that objects are no longer fetched for this store. */
   leave(): void {
-    this.#change(ServerChange.LEAVE);
+    const code = this.#segment.core.plasmid_server(this.#segment.at, ServerChange.LEAVE);
+    if (code !== Code.DESTROYED) this.#segment.check(code);
+  }
+
+  /**
+   * Like `leave`, but reads of remote objects wait up to `graceMs` for the next server. Returns false, and changes
+   * nothing, if the store does not outlive this process.
+   */
+  leaveForRestart(graceMs: number): boolean {
+    const code = this.#segment.core.plasmid_server_restart(this.#segment.at, graceMs);
+    // If the lock is stuck, only the local programs are not told. To them it looks like a crash.
+    return code === 1 || code === Code.LOCK_TIMEOUT;
   }
 
   /** Returns a ref that doesn't retain its object. `words` holds the slot and id, signed or unsigned. */
@@ -157,7 +177,8 @@ export class NodeAccess {
     core.plasmid_node(at, home);
     const [low, high] = [home[0]!, home[1]!];
     for (const [i, { slot, a, b, c, d }] of references.entries()) {
-      const isLocal = core.plasmid_home_of(at, slot, a, b, c, d, home) < 0 || (home[0] === 0 && home[1] === 0);
+      const code = this.#segment.checkLock(core.plasmid_home_of(at, slot, a, b, c, d, home));
+      const isLocal = code < 0 || (home[0] === 0 && home[1] === 0);
       const row = i * 7;
       words[row] = isLocal ? slot : home[Home.slot >> 2]!;
       words[row + 1] = a;
@@ -188,13 +209,16 @@ export class NodeAccess {
   }
 
   /** Allocates an incoming object, waiting for space if needed. @throws StoreFullError, FreedError, ObjectLostError */
-  async receive(words: Uint32Array, layout: ArrivingLayout, options: WaitOptions): Promise<ArrivingObject> {
+  async receive(
+    words: Uint32Array,
+    layout: ArrivingLayout,
+    options: WaitOptions & { timeoutMs: number },
+  ): Promise<ArrivingObject> {
     const object = new ArrivingObject(this.#segment, words, layout);
-    const attempt = () => object.create();
-    let code = attempt();
+    let code = object.create();
     if (SpaceReclaimer.isOutOfSpace(code)) {
       const bytes = layout.buffers.reduce((sum, length) => sum + length, layout.inband);
-      code = await this.#reclaimer.reclaimAsync(attempt, bytes, options);
+      code = await this.#reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
     }
     this.#segment.check(code);
     return object;
@@ -263,7 +287,13 @@ export class NodeAccess {
   /** Fails a fetch with `code`. FREED and LOST are permanent; other codes only fail the reads that are waiting. */
   fail(words: ArrayLike<number>, code: number): void {
     const { core, at } = this.#segment;
-    core.plasmid_fail(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, code);
+    this.#whenUnlocked(() => core.plasmid_fail(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, code));
+  }
+
+  /** Fails the reads that are waiting for an object with LOST. Later ones request it again, as its node may return. */
+  reportMissing(words: ArrayLike<number>): void {
+    const { core, at } = this.#segment;
+    this.#whenUnlocked(() => core.plasmid_missing(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!));
   }
 
   /**
@@ -272,28 +302,30 @@ export class NodeAccess {
    */
   redirect(words: ArrayLike<number>, home?: Origin): boolean {
     const { core, at } = this.#segment;
-    const { node, slot } = home ?? { node: "0".repeat(16), slot: 0 };
-    const row = Uint32Array.of(Number.parseInt(node.slice(8), 16), Number.parseInt(node.slice(0, 8), 16), slot, 0);
-    return core.plasmid_redirect(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, row) === 0;
+    const code = core.plasmid_redirect(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, homeRow(home));
+    return this.#segment.checkLock(code) === 0;
   }
 
-  /** A counter that changes whenever an entry for a remote object is added or removed. */
-  get remoteChanges(): number {
-    return this.#segment.core.plasmid_remote_changes(this.#segment.at);
+  /**
+   * Records that a remote object has moved to `home`. Without `home`, the local copy becomes an object of this node.
+   * Returns false if the object is not remote, or if that copy is missing.
+   */
+  rehome(words: ArrayLike<number>, home?: Origin): boolean {
+    const { core, at } = this.#segment;
+    const code = core.plasmid_rehome(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, homeRow(home));
+    return this.#segment.checkLock(code) === 0;
   }
 
-  /** Yields batches of live remote objects: their refs (seven words each), and whether each is retained locally. */
-  *remotes(): Generator<{ refs: Uint32Array; kept: readonly boolean[] }, void> {
+  /** Yields batches of the remote objects that something retains, as refs of seven words. */
+  *retainedRemotes(): Generator<Uint32Array[], void> {
     for (const { rows, count } of this.#remoteRows()) {
-      const refs = new Uint32Array(count * 7);
-      const kept: boolean[] = [];
+      const batch: Uint32Array[] = [];
       for (let i = 0; i < count; i++) {
-        // A freed or lost object keeps its entry while refs to it exist.
-        if (ENDED_STATES.includes(rows.field(i, "state"))) continue;
-        rows.get(i, refs, kept.length * 7);
-        kept.push(rows.field(i, "kept") !== 0);
+        if (rows.field(i, "kept") === 0) continue;
+        batch.push(new Uint32Array(7));
+        rows.get(i, batch.at(-1)!, 0);
       }
-      yield { refs: refs.subarray(0, kept.length * 7), kept };
+      yield batch;
     }
   }
 
@@ -308,12 +340,15 @@ export class NodeAccess {
     }
   }
 
-  /** Returns the state of each ref (five words each): 0, or a code such as FREED. */
+  /** Returns the state of each ref (five words each): 0, or a code such as FREED. @throws LockTimeoutError */
   states(refs: Int32Array): Int32Array {
     const { core, at } = this.#segment;
-    const count = refs.length / 5;
-    const states = new Int32Array(count);
-    if (count > 0) this.#segment.check(core.plasmid_states(at, refs, count, states));
+    const states = new Int32Array(refs.length / 5);
+    for (let from = 0; from < states.length; from += ROWS) {
+      const some = states.subarray(from, from + ROWS);
+      this.#segment.check(core.plasmid_states(at, refs.subarray(from * 5), some.length, some));
+      if (some.includes(Code.LOCK_TIMEOUT)) throw this.#segment.failure(Code.LOCK_TIMEOUT);
+    }
     return states;
   }
 
@@ -326,12 +361,26 @@ export class NodeAccess {
     return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
   }
 
-  /** Pins an object for other nodes. Returns three words that identify the pin, or an error code. */
-  pin(words: ArrayLike<number>, ttlMs: number): readonly [number, number, number] | number {
-    const { core, at, words: exchange } = this.#segment;
-    const [slot, a, b, c, d] = [words[0]!, words[1]!, words[2]!, words[3]!, words[4]!];
-    const code = core.plasmid_export(at, slot, a, b, c, d, 0, ttlMs);
-    return code < 0 ? code : [exchange[0]!, exchange[1]!, exchange[2]!];
+  /**
+   * Makes `changes` report an object's removal. Given `isNeeded`, also pins or unpins it for other nodes. Returns its
+   * slot, or undefined if it is gone. @throws LockTimeoutError
+   */
+  track(words: ArrayLike<number>, isNeeded?: boolean): number | undefined {
+    const { core, at } = this.#segment;
+    const pin = isNeeded === undefined ? PeerPin.UNCHANGED : isNeeded ? PeerPin.SET : PeerPin.CLEAR;
+    const code = core.plasmid_track(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, pin);
+    const isGone = code === Code.FREED || code === Code.LOST || code === Code.DESTROYED;
+    return isGone ? undefined : this.#segment.check(code);
+  }
+
+  /** Returns the node that this store counts as an object's home. @throws LockTimeoutError */
+  homeOf(words: Uint32Array): string | undefined {
+    return this.#origins.originOf(this.refOf(words))?.node;
+  }
+
+  /** Makes the pins for other nodes last for `ttlMs` from now, even if this process exits. */
+  renewPeerPins(ttlMs: number): void {
+    this.#segment.core.plasmid_renew_peer_pins(this.#segment.at, Math.min(ttlMs, MAX_TIMER_MS));
   }
 
   /** Registers a callback for when another process needs space and requests a garbage collection. */
@@ -363,16 +412,15 @@ export class NodeAccess {
     return ref;
   }
 
-  unpin(words: ArrayLike<number>, [pin, first, second]: readonly [number, number, number]): void {
-    const { core, at } = this.#segment;
-    const token = core.plasmid_adopt(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, pin, first, second);
-    if (token > 0) core.plasmid_forget(at, token);
-  }
-
   /** Frees the local copy of an object. */
   free(words: ArrayLike<number>): void {
     const { core, at } = this.#segment;
-    core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
+    this.#whenUnlocked(() => core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!));
+  }
+
+  // Makes a call whose result does not matter, but which must not be skipped because the lock is stuck.
+  #whenUnlocked(call: () => number): void {
+    this.lock.run(() => this.#segment.checkLock(call()));
   }
 
   // Stores a large received object in two steps, create and seal, so the core copies it without holding its lock.
@@ -411,8 +459,9 @@ export class NodeAccess {
     this.#segment.check(core.plasmid_promise(at, rows.words, 1));
     return rows;
   }
+}
 
-  #change(change: number): void {
-    this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, change));
-  }
+/** Returns a `plasmid_home`. Node 0 is this store. */
+function homeRow({ node, slot }: Origin = { node: "0".repeat(16), slot: 0 }): Uint32Array {
+  return Uint32Array.of(Number.parseInt(node.slice(8), 16), Number.parseInt(node.slice(0, 8), 16), slot, 0);
 }

@@ -1,4 +1,5 @@
 import { constants, type FileHandle, open } from "node:fs/promises";
+import { formatOf, MAX_HEADER_BYTES } from "../../codec/wire/header.ts";
 import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
@@ -24,6 +25,8 @@ export class SpilledFile {
   readonly #file: FileHandle;
   /** The byte ranges of the encoded value and then of each buffer. */
   readonly #parts: Part[];
+  /** The first bytes of the encoded value. */
+  readonly #head: Uint8Array;
   /** The refs in the value. They don't retain their objects. */
   readonly references: readonly ObjectRef[];
 
@@ -32,6 +35,7 @@ export class SpilledFile {
     this.#place = place;
     this.#file = file;
     this.#parts = [{ at: 0, bytes: place[DiskPlace.inband >> 2]! }];
+    this.#head = new Uint8Array(Math.min(MAX_HEADER_BYTES, this.#parts[0]!.bytes));
     this.references = references;
   }
 
@@ -46,7 +50,7 @@ export class SpilledFile {
     try {
       file = await open(pathOf(place), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
       const opened = new SpilledFile(segment, place, file, references);
-      await opened.#readTable();
+      await Promise.all([opened.#readTable(), opened.#read(opened.#head, 0)]);
       return opened;
     } catch {
       await file?.close();
@@ -57,6 +61,11 @@ export class SpilledFile {
   /** The object's file offset and path, which change when spill files are compacted. */
   get place(): string {
     return `${u64(this.#place, DiskPlace.offset)} ${pathOf(this.#place)}`;
+  }
+
+  /** The format of the encoded value. */
+  get format(): number {
+    return formatOf(this.#head);
   }
 
   /** The length of the encoded value, then of each buffer. */

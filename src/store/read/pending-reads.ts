@@ -87,7 +87,7 @@ export class PendingReads {
     return values;
   }
 
-  getSync(target: Target, options: { timeoutMs?: number } | undefined): unknown {
+  getSync(target: Target, options: WaitOptions | undefined): unknown {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
     if (!("absent" in found)) return found.value;
@@ -95,7 +95,7 @@ export class PendingReads {
     return this.#block(targetOf(target), deadline, call);
   }
 
-  getSyncMany(targets: readonly Target[], options: { timeoutMs?: number } | undefined): unknown[] {
+  getSyncMany(targets: readonly Target[], options: WaitOptions | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.BLOCKING);
     using call = new BlockingCall();
@@ -128,7 +128,9 @@ export class PendingReads {
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
     const poll = () => {
       const codes = this.#readiness.watchMany(pending);
-      pending = pending.filter((target, i) => codes[i] === 1 || !this.#readiness.watch(target));
+      pending = pending.filter(
+        (target, i) => codes[i] === 1 || (codes[i] !== Code.LOST && !this.#readiness.watch(target)),
+      );
       return targets.length - pending.length >= count;
     };
     await this.#waits.until(

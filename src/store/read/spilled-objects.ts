@@ -3,6 +3,7 @@ import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { statsOf } from "../admin/stats.ts";
 import { formatTarget, type Target } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
@@ -17,6 +18,8 @@ export class SpilledObjects {
   readonly #reclaimer: SpaceReclaimer;
   /** Bytes of objects copied to this process's own memory since the last forced garbage collection. */
   #copied = 0;
+  /** The buffers of private copies that may still be in use. Undefined unless `copyWhenFull` was called. */
+  #copies: { readonly buffer: WeakRef<ArrayBuffer>; readonly bytes: number }[] | undefined;
 
   constructor(segment: Segment, codec: ObjectCodec, reclaimer: SpaceReclaimer) {
     this.#segment = segment;
@@ -32,6 +35,14 @@ export class SpilledObjects {
    */
   restoreOrCopy(code: number, ref: ObjectRef, target: Target): ValueWithBuffers | null {
     return code === Code.SPILLED && this.#restore(ref, target) ? null : this.#copy(ref, target);
+  }
+
+  /**
+   * From now on, reads an object into private memory if the store has no room to restore it, up to the store's capacity
+   * in total. Task workers do this, because the tasks that lease the space may be waiting for each other.
+   */
+  copyWhenFull(): void {
+    this.#copies = [];
   }
 
   /** Collects garbage and retries. Returns `code` unchanged if a collection is unlikely to help. */
@@ -58,10 +69,20 @@ export class SpilledObjects {
     let code = attempt();
     // The spill limit may have been reached only because garbage refs in this process still retain spilled objects.
     if (isRefused) code = this.collect(attempt, code);
+    if (SpaceReclaimer.isOutOfSpace(code) && this.#copies !== undefined) {
+      const isAtLimit = this.#isAtCopyLimit();
+      code = this.#reclaimer.collect(attempt, code, isAtLimit);
+      if (isAtLimit) this.#copies = this.#copies.filter(({ buffer }) => buffer.deref() !== undefined);
+      if (SpaceReclaimer.isOutOfSpace(code) && !this.#isAtCopyLimit()) return false;
+    }
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, 0);
     if (isRefused) return false;
     if (code >= 0 || code === Code.FREED || code === Code.NOT_SEALED) return true;
     throw this.#segment.failure(code, formatTarget(target), true);
+  }
+
+  #isAtCopyLimit(): boolean {
+    return this.#copies!.reduce((sum, { bytes }) => sum + bytes, 0) >= statsOf(this.#segment).capacity;
   }
 
   // Copies an object to this process's private memory and decodes it. Returns null if it changed concurrently.
@@ -72,7 +93,10 @@ export class SpilledObjects {
     if (code === Code.NO_MEMORY) code = this.#reclaimer.collect(attempt, code, true);
     if (code >= 0) {
       const copy = this.#codec.leased();
-      for (const { byteLength } of copy.buffers) this.#copied += byteLength;
+      for (const buffer of copy.buffers) {
+        this.#copied += buffer.byteLength;
+        this.#copies?.push({ buffer: new WeakRef(buffer), bytes: buffer.byteLength });
+      }
       return copy;
     }
     if (code === Code.SPILLED || code === Code.FREED || code === Code.NOT_SEALED) return null;

@@ -35,8 +35,9 @@ export class Origins {
     if (node === undefined) return undefined;
     const { core, at } = this.#segment;
     const words = this.#words;
-    const isLocal = core.plasmid_home_of(at, slot, a, b, c, d, words) < 0 || u64(words, Home.node) === 0;
-    if (isLocal) return { node, slot: slot >>> 0, isHere: true };
+    const code = this.#segment.checkLock(core.plasmid_home_of(at, slot, a, b, c, d, words));
+    if (code < 0) return { node, slot: slot >>> 0, isHere: true };
+    if (u64(words, Home.node) === 0) return { node, slot: words[Home.slot >> 2] || slot >>> 0, isHere: true };
     return { node: formatNode(words[0]!, words[1]!), slot: words[Home.slot >> 2]! };
   }
 }

@@ -54,7 +54,7 @@ export class RemoteRows {
     return this.field(i, "status") | 0;
   }
 
-  field(i: number, name: "state" | "token" | "status" | "priority" | "kept"): number {
+  field(i: number, name: "ref" | "state" | "token" | "status" | "priority" | "kept"): number {
     return this.words[i * WORDS + (Remote[name] >> 2)]!;
   }
 }

@@ -1,5 +1,6 @@
+import type { ProcessId } from "../../base/process-id.ts";
 import { Code } from "../../native/code.ts";
-import { Claimed, ClaimRow, u64 } from "../../native/layout.ts";
+import { Claimed, ClaimRow, processAt, u64 } from "../../native/layout.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { SharedStructure, SharedStructures } from "./structures.ts";
 
@@ -44,7 +45,7 @@ export interface ClaimInfo {
   /** The two halves of the key. */
   low: number;
   high: number;
-  pid: number;
+  process: ProcessId;
   /** True if the thread holds the permits, false if it is waiting for them. */
   owns: boolean;
   permits: number;
@@ -59,7 +60,7 @@ export class Claims {
   readonly #structures: SharedStructures;
   readonly #structure: SharedStructure;
   /** After a failed attempt, the process that holds the permits or is next in line. */
-  pid = 0;
+  ahead: ProcessId = { pid: 0 };
   /** Whether the last attempt failed because the table of holders and waiters was full. */
   isFull = false;
   /** After a failed `acquireOrEnqueue`, this thread's row in the table of waiters; 0 if the table was full. */
@@ -135,7 +136,7 @@ export class Claims {
       return {
         low: word(ClaimRow.key),
         high: word(ClaimRow.key + 4),
-        pid: word(ClaimRow.pid),
+        process: processAt(rows, at, ClaimRow),
         owns: word(ClaimRow.owns) === 1,
         permits: word(ClaimRow.permits),
         token: u64(rows, at + ClaimRow.token),
@@ -162,7 +163,7 @@ export class Claims {
     const code = segment.core.plasmid_claim(segment.at, this.#structure.token, row, low, high, permits, limit, flags);
     if (code < 0 && code !== Code.TABLE_FULL) throw segment.failure(code);
     this.isFull = code === Code.TABLE_FULL;
-    if (code !== 1) this.pid = segment.counts[Claimed.pid / 4]!;
+    if (code !== 1) this.ahead = processAt(segment.counts, 0, Claimed);
     return code === 1;
   }
 

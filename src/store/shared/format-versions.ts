@@ -1,4 +1,4 @@
-/** The format versions of shared structures. docs/format.md lists them. */
+/** The format versions of shared structures. docs/internals/format.md lists them. */
 import { VersionError } from "../../base/errors.ts";
 import { ChannelHeader } from "../../native/layout.ts";
 import { StructureKind } from "../structure-name.ts";

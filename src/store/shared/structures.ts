@@ -1,6 +1,7 @@
 import { coalesced } from "../../base/clock.ts";
+import type { ProcessId } from "../../base/process-id.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
-import { Structure, u64 } from "../../native/layout.ts";
+import { Process, processAt, Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { Refs } from "../refs.ts";
@@ -102,6 +103,19 @@ export class SharedStructures {
   exists({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
     return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;
+  }
+
+  /** Returns a number by which a structure can refer to this process. Unlike a pid, it is valid in every container. */
+  clientId(): number {
+    return this.segment.check(this.segment.core.plasmid_client_id(this.segment.at));
+  }
+
+  /** Returns the process with this `clientId`, or undefined if it has closed the store or died. */
+  processOf(clientId: number): ProcessId | undefined {
+    const words = new Uint32Array(Process.size / 4);
+    this.segment.check(this.segment.core.plasmid_client_process(this.segment.at, clientId, words));
+    const found = processAt(words, 0, Process);
+    return found.pid === 0 ? undefined : found;
   }
 
   /** Writes a key of at most 170 characters to the exchange buffer. Returns its length in bytes. */

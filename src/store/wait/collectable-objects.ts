@@ -118,10 +118,7 @@ export class CollectableObjects {
     else this.#startTimer();
   }
 
-  /**
-   * Call when the application is about to receive a name's new version, which probably makes garbage of about its size.
-   * Checks even if the core has reported no change, because writers of release c123aaf0 report none.
-   */
+  /** Call when the application is about to receive a name's new version, which probably makes garbage of about its size. */
   expectVersion(version: ObjectRef): void {
     this.#version = version;
     this.#checkSoon();

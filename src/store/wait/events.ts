@@ -1,5 +1,6 @@
+import type { ProcessId } from "../../base/process-id.ts";
 import { EventKind } from "../../native/code.ts";
-import { EventRow, u64 } from "../../native/layout.ts";
+import { EventRow, processAt, u64 } from "../../native/layout.ts";
 import { refAt } from "../../object/ref.ts";
 import { namesOf, type StructureName } from "../structure-name.ts";
 
@@ -14,7 +15,7 @@ import { namesOf, type StructureName } from "../structure-name.ts";
  * if (event?.kind === "seal") console.log(event.name, event.bytes);
  * ```
  */
-export interface ObjectEvent {
+export interface ObjectEvent extends ProcessId {
   /**
    * - `existing`: the object existed when the subscription began.
    * - `seal`: a process put or sealed it.
@@ -38,19 +39,8 @@ export interface ObjectEvent {
   time: Date;
 }
 
-/**
- * A process that had the store open died without closing it, and was reaped.
- *
- * @example
- * ```ts
- * async function reportDeaths(): Promise<void> {
- *   for await (const event of store.subscribe({ kinds: ["death"] })) {
- *     if (event.kind === "death") console.log(`process ${event.pid} died`);
- *   }
- * }
- * ```
- */
-export interface DeathEvent {
+/** A process that had the store open died without closing it, and was reaped. */
+export interface DeathEvent extends ProcessId {
   kind: "death";
   /** The process that died. */
   pid: number;
@@ -58,22 +48,14 @@ export interface DeathEvent {
   time: Date;
 }
 
-/**
- * Reports events that were dropped because the subscriber was too slow.
- *
- * @example `const missed = (event: StoreEvent) => (event.kind === "gap" ? event.missed : 0);`
- */
+/** Reports events that were dropped because the subscriber was too slow. */
 export interface GapEvent {
   kind: "gap";
   /** The number of missed events of any kind. */
   missed: number;
 }
 
-/**
- * The events of `store.subscribe`.
- *
- * @example `const isEviction = (event: StoreEvent) => event.kind === "evict";`
- */
+/** The events of `store.subscribe`. */
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
 /** Decodes a row returned by `plasmid_next_events`. */
@@ -81,9 +63,9 @@ export function eventOf(rows: Buffer, words: Uint32Array, start: number): StoreE
   const at = start >> 2;
   const kind = EventKind[words[at + (EventRow.kind >> 2)]!]!;
   if (kind === "gap") return { kind, missed: u64(words, start + EventRow.bytes) };
-  const pid = words[at + (EventRow.pid >> 2)]!;
+  const source = processAt(words, start, EventRow);
   const time = new Date(u64(words, start + EventRow.atMs));
-  if (kind === "death") return { kind, pid, time };
+  if (kind === "death") return { kind, ...source, time };
   const ref = at + (EventRow.ref >> 2);
   const nameBytes = words[at + (EventRow.nameBytes >> 2)]!;
   const nameAt = start + EventRow.name;
@@ -92,7 +74,7 @@ export function eventOf(rows: Buffer, words: Uint32Array, start: number): StoreE
     ref: refAt(words, ref).toString(),
     ...namesOf(rows, nameAt, nameBytes),
     bytes: u64(words, start + EventRow.bytes),
-    pid,
+    ...source,
     time,
   };
 }

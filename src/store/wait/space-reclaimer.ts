@@ -1,10 +1,12 @@
 import { coalesced, now } from "../../base/clock.ts";
-import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
+import { SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
+import { formatBytes } from "../../base/size-text.ts";
 import { Code, Shortage } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
-import { SPACE_POLL_MS } from "../timeouts.ts";
+import { OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
@@ -170,6 +172,28 @@ export class SpaceReclaimer {
     }
   }
 
+  /**
+   * Like `reclaimAsync`, but in a store that spills, a long wait ends with `attempt(true)`, which creates the object on
+   * disk. Waiting longer could deadlock: the space may be fragmented, or leased by tasks that wait for this object.
+   */
+  async reclaimOrOverflow(
+    attempt: (onDisk: boolean) => number,
+    bytes: number,
+    options: WaitOptions & { timeoutMs: number },
+  ): Promise<number> {
+    const wait = (timeoutMs: number) => this.reclaimAsync(() => attempt(false), bytes, { ...options, timeoutMs });
+    if (options.timeoutMs <= OVERFLOW_DELAY_MS || statsOf(this.#segment).spillFolders === 0)
+      return await wait(options.timeoutMs);
+    try {
+      return await wait(OVERFLOW_DELAY_MS);
+    } catch (error) {
+      if (!isFull(error) && !(error instanceof SpillError)) throw error;
+    }
+    const code = attempt(true);
+    const isRefused = SpaceReclaimer.isOutOfSpace(code) || code === Code.SPILL;
+    return isRefused ? await wait(options.timeoutMs - OVERFLOW_DELAY_MS) : code;
+  }
+
   /** Collects garbage and retries. After a recent collection, returns `code` unchanged unless `again` is true. */
   collect(attempt: () => number, code: number, again = false): number {
     const isRecent = now() - this.#gc.at < RECENT_MS;
@@ -269,13 +293,16 @@ export class SpaceReclaimer {
     if (code === Code.NO_SPACE) return this.#segment.failure(code);
     const { name } = this.#segment;
     const holders = holdersOf(holderRows(this.#segment));
+    const { largest, quota, charged, capacity, maxObjects } = statsOf(this.#segment);
     if (code === Code.TABLE_FULL) {
-      return new TableFullError("the store's object table is full", { store: name }, holders);
+      const what = `the store's object table is full: its limit is ${maxObjects} objects (maxObjects)`;
+      return new TableFullError(what, { store: name }, holders);
     }
-    const { largest, quota, charged } = statsOf(this.#segment);
     // With a quota or a full disk, only the core's detail message says which limit was hit.
     const detailed = quota > 0 || code === Code.SPILL_LIMIT;
-    const reason = detailed ? String(this.#segment.core.plasmid_detail()) : "the store is full";
+    const reason = detailed
+      ? String(this.#segment.core.plasmid_detail())
+      : `the store is full (capacity ${formatBytes(capacity)})`;
     const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;
     const what = `${reason}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
     const share = quota > 0 ? { quota, charged } : undefined;

@@ -1,5 +1,6 @@
 import { checkInteger, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, type PlasmidError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -11,11 +12,7 @@ const ROWS = 64;
 const DEFAULT_BUFFER = 4096;
 const MAX_BUFFER = 2 ** 24;
 
-/**
- * Options for `store.subscribe`.
- *
- * @example `const options: SubscribeOptions = { kinds: ["seal"], existing: true };`
- */
+/** Options for `store.subscribe`. */
 export interface SubscribeOptions {
   /** Ends the subscription when aborted. Default: none. */
   signal?: AbortSignal;
@@ -26,6 +23,13 @@ export interface SubscribeOptions {
   /** Maximum events buffered in this process, on top of the last 16,384 that the store keeps. Default: 4,096. */
   buffer?: number;
 }
+
+export const SUBSCRIBE_OPTION_NAMES = new OptionNames<SubscribeOptions>("subscribe", {
+  signal: 1,
+  kinds: 1,
+  existing: 1,
+  buffer: 1,
+});
 
 // Cleans up after garbage-collected subscriptions. The core unsubscribes when their `#handle` is collected.
 const dropped = new FinalizationRegistry<() => void>(forget => forget());

@@ -1,41 +1,34 @@
 import { checkOptions, showValue, warnIgnoredOptions, warnOnce } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
+import { type Duration, parseDuration, tryParseDuration } from "../../base/duration.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
 import type { OptionNames } from "../../base/option-names.ts";
 import { race } from "../../base/race.ts";
 
-/**
- * Timeout and cancellation for a call that waits.
- *
- * @example `await store.get("features", { timeoutMs: 5000, signal: AbortSignal.timeout(1000) });`
- */
+/** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {
-  /** Timeout in milliseconds; 0 means don't wait. Default: no limit. */
-  timeoutMs?: number;
+  /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
+  timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
 
-/** @throws InvalidArgumentError if `timeoutMs` is not a non-negative number. */
-export function timeoutOf(options: { timeoutMs?: number } | undefined, fallback = Infinity): number {
-  const timeoutMs = options?.timeoutMs ?? fallback;
-  if (isTimeout(timeoutMs)) return timeoutMs;
-  throw new InvalidArgumentError(
-    `timeoutMs is ${showValue(timeoutMs)}`,
-    {},
-    "use a non-negative number of milliseconds",
-  );
+/** Options for `store.get`. */
+export interface GetOptions extends WaitOptions {
+  /** Looks the name up across the cluster instead of in the local store. Default: false. */
+  anywhere?: boolean;
 }
 
-function isTimeout(timeoutMs: unknown): boolean {
-  return typeof timeoutMs === "number" && timeoutMs >= 0;
+/** Returns `timeoutMs` in milliseconds. @throws InvalidArgumentError if it is not a duration. */
+export function timeoutOf(options: WaitOptions | undefined, fallback = Infinity): number {
+  return parseDuration(options?.timeoutMs ?? fallback, "timeoutMs");
 }
 
 /** Warns about an invalid `timeoutMs` up front; otherwise it would only surface when the call has to wait. */
 export function checkTimeout(options: WaitOptions | null): void {
   const timeoutMs = options?.timeoutMs ?? 0;
-  if (isTimeout(timeoutMs)) return;
-  const advice = "A get that has to wait will fail. Use a non-negative number of milliseconds.";
+  if (tryParseDuration(timeoutMs) !== undefined) return;
+  const advice = 'A get that has to wait will fail. Use a non-negative number of milliseconds, or a string like "5s".';
   warnOnce("timeoutMs", () => `timeoutMs is ${showValue(timeoutMs)}. ${advice}`);
 }
 

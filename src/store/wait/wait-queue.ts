@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
 import { whenAborted } from "../../base/race.ts";
+import type { LockGate } from "./lock-gate.ts";
 import { beginWait } from "./thread-waits.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
@@ -41,6 +42,7 @@ export interface Listener {
 
 /** A store's pending waits. Each settles once: on success, error, timeout, abort, or when the store closes. */
 export class WaitQueue implements WakeHandler {
+  readonly lock: LockGate;
   readonly #pending = new Set<PendingWait>();
   readonly #listeners = new Set<WeakRef<Listener>>();
   readonly #store: string;
@@ -49,7 +51,8 @@ export class WaitQueue implements WakeHandler {
   readonly #ended: (closed: boolean) => PlasmidError;
 
   /** `ended` creates the error for waits still pending when the store is closed (true) or destroyed (false). */
-  constructor(store: string, ended: (closed: boolean) => PlasmidError) {
+  constructor(store: string, lock: LockGate, ended: (closed: boolean) => PlasmidError) {
+    this.lock = lock;
     this.#store = store;
     this.#ended = ended;
   }
@@ -78,7 +81,7 @@ export class WaitQueue implements WakeHandler {
     return new Promise((resolve, reject) => {
       const timeoutMs = timeoutOf(options);
       const signal = checkSignal(options, this.#store);
-      if (poll()) {
+      if (this.#isOver(poll)) {
         this.#wakeLoop.rest();
         resolve();
         return;
@@ -126,7 +129,7 @@ export class WaitQueue implements WakeHandler {
     for (const pending of this.#pending) {
       if (groups !== ALL_GROUPS && (pending.interest.groups & groups) === 0) continue;
       try {
-        if (pending.poll()) pending.finish();
+        if (this.#isOver(pending.poll)) pending.finish();
         else count += pending.count();
       } catch (error) {
         pending.finish(error);
@@ -134,6 +137,19 @@ export class WaitQueue implements WakeHandler {
     }
     this.#pauseMs = count > MAX_UNTHROTTLED ? count / OBJECTS_PER_MS : 0;
   }
+
+  // In a server, a wait outlasts a stuck lock. Its poll may not have requested a wake-up, so it is repeated afterwards.
+  #isOver(poll: () => boolean): boolean {
+    try {
+      return poll();
+    } catch (error) {
+      if (!this.lock.catches(error)) throw error;
+      this.lock.run(this.#pollAll);
+      return false;
+    }
+  }
+
+  readonly #pollAll = (): void => this.poll();
 
   /** Stops all listeners before the store closes. */
   stopListeners(): void {

@@ -13,11 +13,7 @@ export interface DraftLayout {
   readonly [name: string]: readonly [type: ViewConstructor, length: number] | DraftLayout;
 }
 
-/**
- * The views of a layout, under the same names.
- *
- * @example `const layout = { x: [Float64Array, 10] } as const; type Point = ViewsOf<typeof layout>; // { x: Float64Array }`
- */
+/** The views of a layout, under the same names. */
 export type ViewsOf<L extends DraftLayout> = {
   [K in keyof L]: L[K] extends readonly [new (length: number) => infer V extends View, number]
     ? V

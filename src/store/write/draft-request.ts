@@ -1,5 +1,6 @@
 import { checkOptions } from "../../base/arguments.ts";
-import { PUT_OPTION_NAMES, type PutOptions } from "../options.ts";
+import type { OptionNames } from "../../base/option-names.ts";
+import type { PutOptions } from "../options.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Draft, ViewConstructor, ViewFactory } from "./draft.ts";
 import { type DraftLayout, layOut } from "./draft-layout.ts";
@@ -20,10 +21,11 @@ export function parseDraftRequest(
   type: ViewConstructor | DraftLayout,
   length: number | PutOptions | undefined,
   options: PutOptions | undefined,
+  names: OptionNames,
 ): DraftRequest {
   const isLayout = typeof type === "object" && type !== null;
   const given = ((isLayout ? length : options) ?? {}) as PutOptions & WaitOptions;
-  checkOptions(given, '{ name: "rows" }', PUT_OPTION_NAMES);
+  checkOptions(given, '{ name: "rows" }', names);
   const laidOut = isLayout ? layOut(type) : { type, length: length as number };
   const publication = given.anywhere ? publisherOf(home, given) : undefined;
   return {

@@ -4,11 +4,7 @@ import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";
 
-/**
- * A typed array over an ArrayBuffer.
- *
- * @example `const view: View = new Float64Array(10);`
- */
+/** A typed array over an ArrayBuffer. */
 export type View =
   | Int8Array<ArrayBuffer>
   | Uint8Array<ArrayBuffer>
@@ -23,15 +19,7 @@ export type View =
   | BigInt64Array<ArrayBuffer>
   | BigUint64Array<ArrayBuffer>;
 
-/**
- * The constructor of a view.
- *
- * @example
- * ```ts
- * const type: ViewConstructor = Float64Array;
- * store.allocate(type, 10).seal();
- * ```
- */
+/** The constructor of a view. */
 export interface ViewConstructor<V extends View = View> {
   readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
@@ -39,11 +27,7 @@ export interface ViewConstructor<V extends View = View> {
   new (length: number): V;
 }
 
-/**
- * Named typed arrays over one ArrayBuffer.
- *
- * @example `const views: Views = { x: new Float64Array(10), place: { y: new Int32Array(10) } };`
- */
+/** Named typed arrays over one ArrayBuffer. */
 export interface Views {
   readonly [name: string]: View | Views;
 }

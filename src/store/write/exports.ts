@@ -1,4 +1,5 @@
-import { checkInteger, showValue } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
+import { parseWholeMs } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { ExportFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -27,8 +28,8 @@ export class Exports {
 
   /** Pins an object for `ObjectRef.export`, and returns the pin's identifier. */
   pin(target: ObjectRef, options: ExportOptions): PinName {
-    const { ttlMs = 0, owner } = options;
-    if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, MAX_TTL_MS);
+    const { owner } = options;
+    const ttlMs = options.ttlMs === undefined ? 0 : parseWholeMs(options.ttlMs, "ttlMs", 1, MAX_TTL_MS);
     if (owner !== undefined && owner !== "process") {
       throw new InvalidArgumentError(`owner is ${showValue(owner)}`, {}, 'use "process", or omit it');
     }
@@ -50,6 +51,12 @@ export class Exports {
     const [pin, first, second] = pinNameOf(text) ?? [0, 0, 0];
     const { core, at } = this.#segment;
     return this.#refs.adopt(this.#segment.check(core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second), text));
+  }
+
+  /** How long the object's exports still pin it, in milliseconds. Ignores those that only end with their process. */
+  timeLeft({ slot, a, b, c, d }: ObjectRef): number {
+    const ms = this.#segment.core.plasmid_export_time(this.#segment.at, slot, a, b, c, d);
+    return ms === 2 ** 31 - 1 ? Number.POSITIVE_INFINITY : Math.max(0, ms);
   }
 
   /** Removes a pin. If the target is an exported string that identifies a pin, removes exactly that one. */

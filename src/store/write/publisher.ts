@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import type { ClusterNames } from "../cluster/cluster-names.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 
-/** Publishes a name cluster-wide. @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
-export type Publisher = (name: string, ref: ObjectRef, replace: boolean) => Promise<void>;
+export const NO_CLUSTER_ADVICE = 'use the store of connect() from "plasmid-store/cluster", or of Pool.connect()';
 
 /** Publishes the name of one object after its put. */
 interface Publication {
@@ -15,19 +15,18 @@ interface Publication {
 
 /** @throws InvalidArgumentError if the object has no name, or the store belongs to no cluster */
 export function publisherOf(
-  home: { readonly publisher: Publisher | undefined; readonly name: string; readonly refs: Refs },
+  home: { readonly clusterNames: ClusterNames | undefined; readonly name: string; readonly refs: Refs },
   { name, replace = false }: PutOptions,
 ): Publication {
-  const { publisher, name: store } = home;
+  const { clusterNames, name: store } = home;
   if (name === undefined)
     throw new InvalidArgumentError("`anywhere` requires a name", { store }, "pass the `name` option");
-  if (publisher === undefined) {
-    const advice = 'use the store of connect(), from "plasmid-store/cluster"';
-    throw new InvalidArgumentError("only a node of a cluster can publish names", { store }, advice);
-  }
+  if (clusterNames === undefined)
+    throw new InvalidArgumentError("only a node of a cluster can publish names", { store }, NO_CLUSTER_ADVICE);
   // Other nodes resolve the name to the replaced version until the directory has the new one, so keep it until then.
   const replaced = replace ? home.refs.find(name) : undefined;
-  const publish = (ref: ObjectRef) => publisher(name, ref, replace).finally(() => replaced?.[Symbol.dispose]());
+  const publish = (ref: ObjectRef) =>
+    clusterNames.publish(name, ref, replace).finally(() => replaced?.[Symbol.dispose]());
   return {
     inBackground(ref) {
       publish(ref).catch(error =>

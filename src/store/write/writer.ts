@@ -63,7 +63,7 @@ export class Writer {
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
     // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
-    const bytes = codec.encodeSmall(value);
+    const bytes = codec.encodeSmall(value, undefined, options?.identity);
     if (typeof bytes !== "number") return this.#putLarge(bytes, options);
     if (options !== undefined) return this.#putSmallWith(bytes, options);
     const token = this.#core.plasmid_put_small(this.#at, bytes);
@@ -89,7 +89,7 @@ export class Writer {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putEvictable(value, options, condition));
     this.#refs.writeName(options.name);
-    const bytes = codec.encodeSmall(value);
+    const bytes = codec.encodeSmall(value, undefined, options.identity);
     if (typeof bytes !== "number") {
       const object = { ...bytes, flags: flagsOf(options), name: nameOf(options) };
       const items = this.#createObjects([object], options.name, condition);
@@ -114,7 +114,7 @@ export class Writer {
   }
 
   /** Like `fulfil`, but waits asynchronously for space. */
-  fulfilAsync(ref: ObjectRef, value: unknown, options: WaitOptions): boolean | Promise<boolean> {
+  fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
     const done = this.#beginFulfil(ref, value);
     if (typeof done === "boolean") return done;
     const { object, attempt } = done;
@@ -124,9 +124,12 @@ export class Writer {
     object.inband = object.inband.slice();
     object.buffers = object.buffers.map(privateCopy);
     const items = itemsOf(ref, object);
-    const again = () => this.#core.plasmid_create(this.#at, items.words);
+    const again = (onDisk: boolean) => {
+      items.setOnDisk(onDisk);
+      return this.#core.plasmid_create(this.#at, items.words);
+    };
     return this.#reclaimer
-      .reclaimAsync(again, payloadBytes(object), options)
+      .reclaimOrOverflow(again, payloadBytes(object), options)
       .then(draft => this.#sealPromised(ref, draft));
   }
 
@@ -300,7 +303,7 @@ export class Writer {
   }
 
   #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {
-    return this.codec.encode(value, flagsOf(options), nameOf(options), blobs, keep);
+    return this.codec.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
   }
 
   /** Like `#encode`, but reads the value's Blobs first. */

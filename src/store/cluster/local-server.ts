@@ -1,0 +1,129 @@
+import type { IncomingMessage } from "node:http";
+import { join } from "node:path";
+import { MAX_TIMER_MS, timeoutSignal } from "../../base/clock.ts";
+import {
+  AbortedError,
+  DirectoryUnavailableError,
+  type FailureContext,
+  NameTakenError,
+  NodeUnavailableError,
+  ObjectNotFoundError,
+  PlasmidError,
+  TimedOutError,
+} from "../../base/errors.ts";
+import { directoryOf } from "../admin/directory.ts";
+import { LOCAL_SERVER_TIMEOUT_MS } from "../timeouts.ts";
+
+/** A node of the cluster, as its server describes it. */
+export interface NodeInfo {
+  /** The node id used in refs: 16 hexadecimal digits. */
+  readonly id: string;
+  /** Display name. */
+  readonly name: string;
+  /** The URL of its server. */
+  readonly address: string;
+  /** The size of its store in bytes. */
+  readonly capacity: number;
+  /** The bytes used by objects. */
+  readonly used: number;
+  /** "draining": it is being retired. "restarting": its server has stopped, and the others wait for a new one. */
+  readonly state: "active" | "draining" | "restarting";
+  /** Whether this is the local node. */
+  readonly isSelf: boolean;
+}
+
+export interface RequestOptions {
+  /** Sent as JSON. */
+  body?: unknown;
+  signal?: AbortSignal;
+  /** Added to the timeout, for a request that asks the server to wait for something. Default: 0. */
+  waitMs?: number;
+  /** Lets the process exit while the request is pending. Only for requests without a body. Default: false. */
+  isBackground?: boolean;
+}
+
+/** Rebuilds an error reported by the server. Its message already includes the context and advice. */
+function errorOf(code: string, message: string, context: FailureContext): PlasmidError {
+  if (code === "ERR_PLASMID_NAME_TAKEN") return new NameTakenError(message, {}, "");
+  if (code === "ERR_PLASMID_NOT_FOUND") return new ObjectNotFoundError(message, {});
+  if (code === "ERR_PLASMID_DIRECTORY_UNAVAILABLE") return new DirectoryUnavailableError(message, {}, "");
+  if (code === "ERR_PLASMID_NODE_UNAVAILABLE") return new NodeUnavailableError(message, {}, "");
+  if (code === "ERR_PLASMID_STOPPING") return new NodeUnavailableError("the server is stopping", context);
+  if (code === "ERR_PLASMID_TIMED_OUT") return new TimedOutError(message, context);
+  return new PlasmidError(code, message);
+}
+
+/** Like `fetch`, which always keeps the process alive. */
+async function fetchInBackground(
+  path: string,
+  { method, unix, signal }: { method: string; unix: string; signal: AbortSignal },
+): Promise<Response> {
+  // Imported on demand, because few programs need it.
+  const http = await import("node:http");
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const request = http.request({ method, socketPath: unix, path, signal, agent: false }, resolve);
+    request
+      .on("socket", socket => socket.unref())
+      .on("error", reject)
+      .end();
+  });
+  return new Response(Buffer.concat(await response.toArray()), { status: response.statusCode! });
+}
+
+/** HTTP client for the local server's Unix socket. */
+export class LocalServer {
+  readonly #socket: string;
+  readonly #context: FailureContext;
+  readonly #answerMs: number;
+
+  /** `store` is only used in error messages. */
+  constructor(store: string | undefined, options: { directory?: string; socket?: string; answerMs?: number }) {
+    this.#answerMs = options.answerMs ?? LOCAL_SERVER_TIMEOUT_MS;
+    this.#socket = options.socket ?? join(directoryOf(options), "serve.sock");
+    this.#context = store === undefined ? {} : { store };
+  }
+
+  /** Sends a request. @throws NodeUnavailableError, AbortedError, or the error that the server reports */
+  async request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
+    const { body, signal, waitMs = 0, isBackground = false } = options;
+    const timeout = timeoutSignal(Math.min(waitMs + this.#answerMs, MAX_TIMER_MS));
+    const init = {
+      method,
+      unix: this.#socket,
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+      ...(body !== undefined && {
+        body: JSON.stringify(body),
+        headers: { "content-type": "application/json" },
+      }),
+    };
+    let response: Response;
+    let text: string;
+    try {
+      response = await (isBackground
+        ? fetchInBackground(path, init)
+        : fetch(`http://localhost${path}`, init as RequestInit));
+      text = await response.text();
+    } catch (cause) {
+      if (signal?.aborted)
+        throw new AbortedError("the wait was aborted by its signal", { ...this.#context, cause: signal.reason });
+      const [what, advice] = timeout.aborted
+        ? [`the server on ${this.#socket} does not answer`, "resume its process if it is stopped, or restart it"]
+        : [`no server answers on ${this.#socket}`, "start one: plasmid serve NAME"];
+      throw new NodeUnavailableError(what, { ...this.#context, cause }, advice);
+    }
+    let answer: { error?: { code?: string; message?: string } } | undefined;
+    try {
+      answer = text === "" ? undefined : JSON.parse(text);
+    } catch (cause) {
+      const what = `the reply from ${this.#socket} is not JSON`;
+      throw new NodeUnavailableError(
+        what,
+        { ...this.#context, cause },
+        "check that this is the socket of plasmid serve",
+      );
+    }
+    if (response.ok) return answer as T;
+    const { code = "ERR_PLASMID_NODE_UNAVAILABLE", message = `status ${response.status}` } = answer?.error ?? {};
+    throw errorOf(code, message, this.#context);
+  }
+}

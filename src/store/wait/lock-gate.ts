@@ -1,0 +1,121 @@
+import { now, startTimeout } from "../../base/clock.ts";
+import { LockTimeoutError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
+import { Code } from "../../native/code.ts";
+import type { Segment } from "../../native/segment.ts";
+import { STUCK_LOCK_POLL_MS } from "../timeouts.ts";
+
+export interface LockListener {
+  stuck?(error: LockTimeoutError): void;
+  resumed?(stuckMs: number): void;
+  /** Postponed work has thrown. */
+  failed(error: unknown): void;
+}
+
+/**
+ * Postpones a server's work while a stopped process holds the store's lock. On a server's event loop the core does not
+ * wait for such a lock, but fails at once. In any other process the gate is disabled, and work simply runs.
+ */
+export class LockGate {
+  readonly #segment: Segment;
+  /** In order of arrival. */
+  #postponed = new Set<() => void>();
+  #listener: LockListener | undefined;
+  #error: LockTimeoutError | undefined;
+  #since = 0;
+
+  constructor(segment: Segment) {
+    this.#segment = segment;
+  }
+
+  /** Call it only on the event loop of the store's server. */
+  enable(listener: LockListener): void {
+    this.#listener = listener;
+  }
+
+  /** The error that names the holder, while the lock is known to be stuck. */
+  get error(): LockTimeoutError | undefined {
+    return this.#error;
+  }
+
+  /** How long the lock has been known to be stuck, or 0. */
+  get stuckMs(): number {
+    return this.#error === undefined ? 0 : now() - this.#since;
+  }
+
+  /** Tries the lock, and returns `error`. */
+  probe(): LockTimeoutError | undefined {
+    if (this.#error === undefined) this.catches(this.#tryLock());
+    return this.#error;
+  }
+
+  /** Whether `error` says that the lock is stuck. If so, work is postponed from now on until the lock is free. */
+  catches(error: unknown): boolean {
+    if (this.#listener === undefined || !(error instanceof LockTimeoutError)) return false;
+    if (this.#error !== undefined) return true;
+    this.#error = error;
+    this.#since = now();
+    this.#listener.stuck?.(error);
+    startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
+    return true;
+  }
+
+  /**
+   * Runs `work` now, or after earlier postponed work once the lock is free. If it runs into the stuck lock, it is run
+   * again from its start, so it must be repeatable up to its last use of the lock.
+   */
+  run(work: () => void): void {
+    if (this.#error !== undefined || !this.#attempt(work)) this.#postponed.add(work);
+  }
+
+  /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError after `timeoutMs` or an abort */
+  async retry<T>(work: () => T | Promise<T>, limit: { timeoutMs?: number; signal?: AbortSignal } = {}): Promise<T> {
+    const end = now() + (limit.timeoutMs ?? Infinity);
+    for (;;) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!this.catches(error)) throw error;
+        const { promise, resolve } = Promise.withResolvers<void>();
+        const giveUp = () => {
+          this.#postponed.delete(resolve);
+          throw error;
+        };
+        this.#postponed.add(resolve);
+        await race(promise, { timeoutMs: end - now(), signal: limit.signal, onTimeout: giveUp, onAbort: giveUp });
+      }
+    }
+  }
+
+  #attempt(work: () => void): boolean {
+    try {
+      work();
+      return true;
+    } catch (error) {
+      if (this.catches(error)) return false;
+      throw error;
+    }
+  }
+
+  // Draining also ends the refs and drafts that were released while the lock was stuck.
+  #tryLock(): LockTimeoutError | undefined {
+    const code = this.#segment.core.plasmid_drain(this.#segment.at);
+    return code === Code.LOCK_TIMEOUT ? (this.#segment.failure(code) as LockTimeoutError) : undefined;
+  }
+
+  readonly #poll = (): void => {
+    const { stuckMs } = this;
+    this.#error = this.#tryLock();
+    if (this.#error !== undefined) return void startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
+    this.#listener!.resumed?.(stuckMs);
+    for (const work of this.#postponed) {
+      this.#postponed.delete(work);
+      try {
+        if (!this.#attempt(work)) this.#postponed = new Set([work, ...this.#postponed]);
+      } catch (error) {
+        this.#listener!.failed(error);
+      }
+      if (this.#error !== undefined) return;
+    }
+  };
+}
