@@ -1,4 +1,5 @@
 import { describe, expect, jest, spyOn, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import { STATS_NAME, StatsRecorder } from "../../src/cache/stats.ts";
@@ -13,6 +14,7 @@ import {
   StoreNotFoundError,
   unregister,
 } from "../../src/index.ts";
+import { isInProcess } from "../../src/native/backend.ts";
 import { StructureKind } from "../../src/store/shared/structures.ts";
 import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
 
@@ -132,7 +134,7 @@ describe("expiry", () => {
     const cache = freshCache<number>({ ttl: "1m" });
     using store = Store.open(`cache/${cache.name}`, { directory });
     const figures = store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true })!;
-    const { clockLead } = new StatsRecorder(figures);
+    const { clockLead } = new StatsRecorder(store.internals.structures, figures);
     clockLead[0] = 86_400_000;
     cache.set("key", 1);
     cache.set("lasting", 2, { ttl: Infinity });
@@ -387,6 +389,36 @@ test("a closed or destroyed cache refuses to delete values", () => {
   ] as const) {
     for (const act of [() => cache.clear(), () => cache.deleteByTag("tag"), () => cache.delete("key")])
       expect(act).toThrow(type);
+  }
+});
+
+test("a closed cache releases its memory while it is still referenced, and its calls throw StoreClosedError", async () => {
+  const cache = freshCache({ lifetime: "last-close" });
+  const inner = cache.namespace("inner");
+  cache.set("key", 1, { tags: ["tag"], ttl: "1h" });
+  cache.expireByTag("tag");
+  const { promise, resolve } = Promise.withResolvers();
+  const started = Promise.withResolvers();
+  const computing = cache.getOrSet("slow", () => {
+    started.resolve();
+    return promise;
+  });
+  await started.promise;
+  const mappings = () =>
+    isInProcess()
+      ? []
+      : readFileSync("/proc/self/maps", "utf8")
+          .split("\n")
+          .filter(line => line.includes(cache.name));
+  expect(mappings().length > 0).toBe(!isInProcess());
+  cache.close();
+  while (mappings().length > 0) await Bun.sleep(5);
+  resolve(1);
+  await expect(computing).rejects.toThrow(StoreClosedError);
+  for (const closed of [cache, inner, cache.namespace("later")]) {
+    for (const method of ["get", "entry", "has", "set", "delete", "expire", "expireByTag", "clear", "stats"] as const)
+      expect(() => closed[method]("key", 1), method).toThrow(StoreClosedError);
+    await expect(closed.getOrSet("key", () => 1)).rejects.toThrow(StoreClosedError);
   }
 });
 

@@ -27,6 +27,7 @@ const step = fc.record({
     fc.record({ kind: fc.constant("set" as const), key, value: fc.anything({ maxDepth: 1 }), tags: fc.subarray(TAGS) }),
     fc.record({ kind: fc.constantFrom("get", "delete", "expire", "entry", "compute") as fc.Arbitrary<"get">, key }),
     fc.record({ kind: fc.constant("untag" as const), tag }),
+    fc.record({ kind: fc.constant("expireTag" as const), tag }),
     fc.record({ kind: fc.constant("clear" as const) }),
     fc.record({ kind: fc.constant("keys" as const) }),
   ),
@@ -52,6 +53,9 @@ test("a cache of several threads and namespaces agrees with a map", async () => 
         } else if (act.kind === "untag") {
           cache.deleteByTag(act.tag);
           for (const one of within(space)) if (known.get(one)!.tags.includes(act.tag)) known.delete(one);
+        } else if (act.kind === "expireTag") {
+          cache.expireByTag(act.tag);
+          for (const one of within(space)) if (known.get(one)!.tags.includes(act.tag)) known.get(one)!.isStale = true;
         } else if (act.kind === "clear") {
           cache.clear();
           for (const one of within(space)) known.delete(one);

@@ -40,6 +40,12 @@ function rest<T>(channel: Channel<T>): Promise<T[]> {
 
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
+test("a send that times out is not advised to use the overflow that it already has", async () => {
+  using channel = Channel.open<number>(freshStore(), "jobs", { capacity: 1 });
+  await channel.send(1);
+  await expect(channel.send(2, { timeoutMs: 0 })).rejects.toThrow("Use a longer timeoutMs");
+});
+
 test("messages of any size arrive in the order in which they were sent", async () => {
   const store = freshStore();
   using channel = Channel.open<unknown>(store, "all");

@@ -5,6 +5,7 @@ import { cleanUpAfterEach, directory, freshStore, repetitions } from "../store/f
 import { type Body, type Child, startProcess } from "../store/process.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { advanceClock, HOUR } from "./clock.ts";
 import { Model, type ModelReceiver } from "./model.ts";
 
 cleanUpAfterEach();
@@ -21,16 +22,16 @@ interface Receiver extends ModelReceiver {
 
 type Request =
   | { act: "open"; store: string; name: string }
-  | { act: "send"; number: number }
+  | { act: "send"; number: number; delay: number }
   | { act: "receive"; receiver: number; leases: boolean }
   | { act: "next" | "leave"; receiver: number }
-  | { act: "settle"; receiver: number; number: number; again: boolean };
+  | { act: "settle"; receiver: number; number: number; again: boolean; delay: number };
 
 /** Runs the requests one after the other. */
 const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, directory) => {
   const { Channel } = (await import(module)) as typeof import("../../src/channel/index.ts");
   type Message = { number: number; bytes: Uint8Array };
-  type Request = { act: string; store: string; name: string; number: number; receiver: number } & Record<
+  type Request = { act: string; store: string; name: string; number: number; receiver: number; delay: number } & Record<
     string,
     boolean
   >;
@@ -39,7 +40,16 @@ const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, direc
   const receivers = new Map<number, AsyncIterator<Message | Job<Message>>>();
   // In a channel that fans out, several receivers have a job of the same message.
   const jobs = new Map<string, Job<Message>>();
-  const does = async ({ act, store: from, name, number, receiver, leases, again }: Request): Promise<unknown> => {
+  const does = async ({
+    act,
+    store: from,
+    name,
+    number,
+    receiver,
+    leases,
+    again,
+    delay,
+  }: Request): Promise<unknown> => {
     if (act === "open") {
       store?.close();
       store = plasmid.Store.open(from, { directory, mustExist: true });
@@ -48,11 +58,11 @@ const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, direc
     }
     // Every fourth message is large enough to be read in place.
     if (act === "send")
-      return channel.trySend({ number, bytes: new Uint8Array(number % 4 === 3 ? 40_000 : 10).fill(number) });
+      return channel.trySend({ number, bytes: new Uint8Array(number % 4 === 3 ? 40_000 : 10).fill(number) }, { delay });
     if (act === "receive")
       return void receivers.set(receiver, leases ? channel.leased() : channel[Symbol.asyncIterator]());
     if (act === "leave") return void (await receivers.get(receiver)!.return!());
-    if (act === "settle") return jobs.get(`${receiver}/${number}`)![again ? "retry" : "done"]();
+    if (act === "settle") return jobs.get(`${receiver}/${number}`)![again ? "retry" : "done"]({ delay });
     const { value } = await receivers.get(receiver)!.next();
     const message = "value" in value ? value.value : value;
     if (message.bytes.some((byte: number) => byte !== message.number % 256)) throw new Error("a message is damaged");
@@ -132,7 +142,8 @@ const pick = <T>(list: readonly T[], n: number): T | undefined => list[n % Math.
 function requestOf(model: Model<Receiver>, { act, who, which, flag }: Step, id: number): Request | undefined {
   const own = model.receivers.filter(({ actor }) => actor === who);
   const receiver = pick(own, which);
-  if (act === "send") return { act, number: model.sent };
+  const delay = !model.fansOut && which % 4 === 0 ? HOUR : 0;
+  if (act === "send") return { act, number: model.sent, delay };
   if (act === "receive") return own.length < 3 ? { act, receiver: id, leases: flag } : undefined;
   if (receiver === undefined) return undefined;
   if (act === "next") return model.next(receiver).length > 0 ? { act, receiver: receiver.id } : undefined;
@@ -141,14 +152,14 @@ function requestOf(model: Model<Receiver>, { act, who, which, flag }: Step, id: 
     own.flatMap(({ id, jobs }) => jobs.map(({ number }) => ({ receiver: id, number }))),
     which,
   );
-  return job && { act: "settle", ...job, again: flag };
+  return job && { act: "settle", ...job, again: flag, delay };
 }
 
 /** Applies a successful request to the model. */
 function apply(model: Model<Receiver>, actor: number, request: Request, result: unknown): void {
   const receiver = model.receivers.find(({ id }) => "receiver" in request && id === request.receiver);
   if (request.act === "send") {
-    expect(result).toBe(model.send());
+    expect(result).toBe(model.send(request.delay > 0));
   } else if (request.act === "receive") {
     model.receivers.push({ actor, id: request.receiver, leases: request.leases, jobs: [], queue: [], again: [] });
   } else if (request.act === "next") {
@@ -159,12 +170,12 @@ function apply(model: Model<Receiver>, actor: number, request: Request, result: 
     model.leave(receiver!);
   } else if (request.act === "settle") {
     expect(result).toBe(true);
-    const { jobs, again } = receiver!;
+    const { jobs } = receiver!;
     jobs.splice(
       jobs.findIndex(({ number }) => number === request.number),
       1,
     );
-    if (request.again) (model.fansOut ? again : model.again).push(request.number);
+    if (request.again) model.retry(receiver!, request.number, request.delay > 0);
   }
 }
 
@@ -173,22 +184,23 @@ function leaveAll(model: Model<Receiver>, actor: number): void {
 }
 
 /** How far a send may have come: it drops the oldest message, counts that, and then adds its own. */
-const SENDS: ((model: Model<Receiver>) => unknown)[] = [
+const SENDS: ((model: Model<Receiver>, isDelayed: boolean) => unknown)[] = [
   () => {},
-  model => model.send(),
+  (model, isDelayed) => model.send(isDelayed),
   model => model.isDropping && model.drop(),
   model => model.isDropping && model.drop() && model.dropped--,
 ];
 
 /** Applies the part of a send that explains the channel. The actor's own receivers were still there then. */
-function sendOfDead(model: Model<Receiver>, actor: number, { length, dropped }: Channel<unknown>): void {
+function sendOfDead(model: Model<Receiver>, actor: number, isDelayed: boolean, channel: Channel<unknown>): void {
+  const { length, dropped, delayed } = channel;
   const fitting = SENDS.find(send => {
     const copy = Object.assign(new Model<Receiver>(model.options), structuredClone({ ...model }));
-    send(copy);
+    send(copy, isDelayed);
     leaveAll(copy, actor);
-    return copy.length === length && copy.dropped === dropped;
+    return copy.length === length && copy.dropped === dropped && copy.delayed.length === delayed;
   });
-  fitting?.(model);
+  fitting?.(model, isDelayed);
 }
 
 /**
@@ -199,7 +211,8 @@ function bury(model: Model<Receiver>, actor: number, request: Request, channel: 
   const last = request.act === "next" ? model.receivers.find(({ id }) => id === request.receiver) : undefined;
   const taken = last === undefined || last.leases ? [] : model.next(last);
   const done = request.act === "settle" && !request.again ? [request.number] : [];
-  if (request.act === "send") sendOfDead(model, actor, channel);
+  if (request.act === "send") sendOfDead(model, actor, request.delay > 0, channel);
+  if (request.act === "settle" && channel.delayed > model.delayed.length) apply(model, actor, request, true);
   leaveAll(model, actor);
   const { length } = channel;
   if (model.fansOut || length === model.length) return [];
@@ -237,6 +250,11 @@ test("a channel agrees with a naive model while its processes are killed and sto
     const model = new Model<Receiver>(options);
     let unsure: number[] = [];
     for (const step of steps) {
+      if (step.which === 7) {
+        advanceClock(store, name, 2 * HOUR);
+        model.tick();
+        expect(channel.delayed).toBe(0);
+      }
       const request = requestOf(model, step, id++);
       if (request === undefined) continue;
       if (step.fate === "dies") {
@@ -247,19 +265,18 @@ test("a channel agrees with a naive model while its processes are killed and sto
         const ask = step.fate === "stops" ? cast.stop(step.who, request, step.afterUs) : cast.ask(step.who, request);
         apply(model, step.who, request, await ask);
       }
-      const seen = [channel.length, channel.receivers, channel.dropped];
-      expect(seen).toEqual([model.length, model.receivers.length, model.dropped]);
+      const seen = [channel.length, channel.receivers, channel.dropped, channel.delayed];
+      expect(seen).toEqual([model.length, model.receivers.length, model.dropped, model.delayed.length]);
     }
     for (const receiver of [...model.receivers]) {
       await cast.ask(receiver.actor, { act: "leave", receiver: receiver.id });
       model.leave(receiver);
     }
+    advanceClock(store, name, 2 * HOUR);
     channel.end();
     const left = (await Array.fromAsync(channel)).map(({ number }) => number);
-    const expected = [...model.queue, ...model.again].filter(
-      number => left.includes(number) || !unsure.includes(number),
-    );
-    expect(model.queue.length + model.again.length - expected.length).toBe(unsure.length > 0 ? 1 : 0);
+    const expected = model.waiting.filter(number => left.includes(number) || !unsure.includes(number));
+    expect(model.waiting.length - expected.length).toBe(unsure.length > 0 ? 1 : 0);
     expect(left.sort((a, b) => a - b)).toEqual(expected.sort((a, b) => a - b));
     Channel.destroy(store, name);
   };

@@ -3,6 +3,7 @@ import { Channel, type Job } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, collected, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { advanceClock, HOUR } from "./clock.ts";
 import { Model, type ModelReceiver, messageOf, numberOf } from "./model.ts";
 
 cleanUpAfterEach();
@@ -14,6 +15,8 @@ interface Receiver extends ModelReceiver {
 
 interface Real {
   channels: Channel<unknown>[];
+  /** Lets all delays expire. */
+  tick(): void;
 }
 
 type Command = fc.AsyncCommand<Model<Receiver>, Real>;
@@ -28,10 +31,11 @@ function command(
     run: async (model, real) => {
       await run(model, real);
       const [channel] = real.channels;
-      expect([channel!.length, channel!.receivers, channel!.dropped]).toEqual([
+      expect([channel!.length, channel!.receivers, channel!.dropped, channel!.delayed]).toEqual([
         model.length,
         model.receivers.length,
         model.dropped,
+        model.delayed.length,
       ]);
     },
     toString: () => text,
@@ -43,17 +47,23 @@ const pick = <T>(list: readonly T[], n: number): T => list[n % list.length]!;
 const hasReceiver = ({ receivers }: Model<Receiver>) => receivers.length > 0;
 const hasJob = ({ receivers }: Model<Receiver>) => receivers.some(({ jobs }) => jobs.length > 0);
 
-function settle(n: number, again: boolean): Command {
+const isQueue = ({ fansOut }: Model<Receiver>) => !fansOut;
+
+function settle(n: number, again: boolean, delay = 0): Command {
   const run = (model: Model<Receiver>) => {
     const receiver = pick(
       model.receivers.filter(({ jobs }) => jobs.length > 0),
       n,
     );
     const [{ number, job }] = receiver.jobs.splice(n % receiver.jobs.length, 1) as [{ number: number; job: Job }];
-    expect(again ? job.retry() : job.done()).toBe(true);
-    if (again) (model.fansOut ? receiver : model).again.push(number);
+    expect(again ? job.retry({ delay }) : job.done()).toBe(true);
+    if (again) model.retry(receiver, number, delay > 0);
   };
-  return command(`${again ? "retry" : "done"} ${n}`, run, hasJob);
+  return command(
+    `${again ? "retry" : "done"} ${n} ${delay}`,
+    run,
+    model => hasJob(model) && (delay === 0 || isQueue(model)),
+  );
 }
 
 const index = fc.nat({ max: 20 });
@@ -105,6 +115,23 @@ const commands = [
   ),
   index.map(n => settle(n, false)),
   index.map(n => settle(n, true)),
+  index.map(n => settle(n, true, HOUR)),
+  index.map(n =>
+    command(
+      `trySend ${n} with a delay`,
+      (model, { channels }) => {
+        const value = messageOf(model.sent);
+        expect(pick(channels, n).trySend(value, { delay: HOUR })).toBe(model.send(true));
+      },
+      isQueue,
+    ),
+  ),
+  fc.constant(
+    command("tick", (model, { tick }) => {
+      tick();
+      model.tick();
+    }),
+  ),
   index.map(n =>
     command(
       `leave ${n}`,
@@ -133,15 +160,17 @@ test("a channel agrees with a naive model after any sequence of calls", async ()
       const name = `jobs/${runs++}`;
       const channels = stores.map(each => Channel.open<unknown>(each, name, options));
       const model = new Model<Receiver>(options);
+      const tick = () => advanceClock(store, name, 2 * HOUR);
       try {
-        await fc.asyncModelRun(() => ({ model, real: { channels } }), sequence);
+        await fc.asyncModelRun(() => ({ model, real: { channels, tick } }), sequence);
         for (const receiver of [...model.receivers]) {
           await receiver.iterator.return!();
           model.leave(receiver);
         }
+        tick();
         channels[0]!.end();
         const left = (await Array.fromAsync(channels[0]!)).map(numberOf).sort((a, b) => a - b);
-        expect(left).toEqual([...model.queue, ...model.again].sort((a, b) => a - b));
+        expect(left).toEqual(model.waiting.sort((a, b) => a - b));
       } finally {
         for (const channel of channels) channel.close();
         Channel.destroy(store, name);

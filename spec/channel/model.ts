@@ -19,6 +19,10 @@ export class Model<R extends ModelReceiver> {
   queue: number[] = [];
   /** Messages that came back. They may arrive before or after the others. */
   again: number[] = [];
+  /** Messages that were sent or retried with a delay, in the order in which they are due. */
+  delayed: number[] = [];
+  /** The messages in the order in which they joined the end of the queue. */
+  arrivals: number[] = [];
   readonly receivers: R[] = [];
   readonly options: Required<ChannelOptions>;
 
@@ -32,7 +36,12 @@ export class Model<R extends ModelReceiver> {
 
   get length(): number {
     if (this.fansOut) return new Set(this.receivers.flatMap(({ queue }) => queue)).size;
-    return this.queue.length + this.again.length + this.receivers.flatMap(({ jobs }) => jobs).length;
+    return this.waiting.length + this.receivers.flatMap(({ jobs }) => jobs).length;
+  }
+
+  /** The messages of a queue that no receiver has. */
+  get waiting(): number[] {
+    return [...this.queue, ...this.again, ...this.delayed];
   }
 
   /** Whether the next send drops a message. */
@@ -58,31 +67,43 @@ export class Model<R extends ModelReceiver> {
     for (const list of [this.queue, this.again]) if (list.includes(number)) list.splice(list.indexOf(number), 1);
   }
 
+  /** A receiver has given back the message. */
+  retry(receiver: R, number: number, isDelayed: boolean): void {
+    (isDelayed ? this.delayed : this.fansOut ? receiver.again : this.again).push(number);
+  }
+
+  /** All delays have expired. */
+  tick(): void {
+    this.arrivals = [...this.arrivals.filter(number => !this.delayed.includes(number)), ...this.delayed];
+    this.queue.push(...this.delayed.splice(0));
+  }
+
   /** The leased messages of a receiver go to the others. */
   leave(receiver: R): void {
     this.receivers.splice(this.receivers.indexOf(receiver), 1);
     if (!this.fansOut) this.again.push(...receiver.jobs.map(({ number }) => number));
   }
 
-  /** Ends the oldest message that no program has. */
+  /** Ends the oldest message that no program has, or else the delayed one that is due first. */
   drop(): boolean {
     const lists = this.fansOut ? this.receivers.map(({ queue }) => queue) : [this.queue, this.again];
-    const oldest = Math.min(...lists.flat());
+    const oldest = this.arrivals.find(number => lists.flat().includes(number)) ?? this.delayed.shift() ?? Infinity;
     for (const list of lists) if (list.includes(oldest)) list.splice(list.indexOf(oldest), 1);
     this.dropped++;
     return oldest !== Infinity;
   }
 
   /** Returns false if the channel refuses the message. */
-  send(): boolean {
+  send(isDelayed = false): boolean {
     const { capacity, overflow } = this.options;
     const number = this.sent;
     if (this.fansOut && this.receivers.length === 0) return ++this.sent > 0;
     if (this.length === capacity && overflow !== "drop-oldest") return false;
     this.sent++;
     if (this.isDropping && !this.drop()) return true;
+    this.arrivals.push(number);
     if (this.fansOut) for (const { queue } of this.receivers) queue.push(number);
-    else this.queue.push(number);
+    else (isDelayed ? this.delayed : this.queue).push(number);
     return true;
   }
 }

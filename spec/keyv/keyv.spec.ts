@@ -77,5 +77,21 @@ for (const [version, KeyvClass] of [
       expect(await keyv.deleteMany(["a", "b"])).toBeTruthy();
       expect(await keyv.getMany(["a", "b"])).toEqual([undefined, undefined]);
     });
+
+    test("reports missing keys and treats a negative ttl like Keyv's built-in store", async () => {
+      const resultsOf = async (keyv: Keyv) => {
+        await keyv.setMany(["a", "b", "c", "d", "e"].map(key => ({ key, value: "old" })));
+        return [
+          await keyv.deleteMany(["a", "missing"]),
+          await keyv.deleteMany(["a", "missing"]),
+          await keyv.delete(["b", "c"]),
+          await keyv.deleteMany([]),
+          await keyv.set("d", "new", -1000),
+          await keyv.setMany([{ key: "e", value: "new", ttl: -1000 }]),
+          await keyv.getMany(["d", "e"]),
+        ];
+      };
+      expect(await resultsOf(new KeyvClass({ store: adapter() }))).toEqual(await resultsOf(new KeyvClass()));
+    });
   });
 }

@@ -9,16 +9,24 @@ test("each key has its own limit, counted over all users of the store", () => {
   const store = freshStore();
   let made = 0;
   // The window is so long that no use expires during the test.
-  const uses = fc.record({ key: fc.constantFrom("a", "b", "é".repeat(300), ""), uses: fc.integer({ min: 1, max: 5 }) });
+  const uses = fc.record({
+    key: fc.constantFrom("a", "b", "é".repeat(300), ""),
+    uses: fc.integer({ min: 1, max: 5 }),
+    resets: fc.nat(7).map(n => n === 7),
+  });
   fc.assert(
     fc.property(fc.array(uses, { maxLength: 40 }), fc.integer({ min: 5, max: 30 }), (steps, limit) => {
       const name = `api${made++}`;
       const options = { limit, window: "7d", keys: 16 };
       const limiters = [new RateLimiter(store, name, options), new RateLimiter(sameStore(store), name, options)];
       const truth = new Map<string, number>();
-      for (const [i, { key, uses }] of steps.entries()) {
+      for (const [i, { key, uses, resets }] of steps.entries()) {
+        const other = limiters[(i + 1) % 2]!;
+        if (resets && truth.delete(key)) other.reset(key);
         const used = truth.get(key) ?? 0;
         const ok = used + uses <= limit;
+        const peeked = other.peek(key, uses);
+        expect([peeked.ok, peeked.remaining, peeked.retryAfterMs > 0]).toEqual([ok, limit - used, !ok]);
         const { retryAfterMs, ...answer } = limiters[i % 2]!.take(key, uses);
         expect(answer).toEqual({ ok, remaining: limit - used - (ok ? uses : 0) });
         expect(retryAfterMs > 0 && retryAfterMs <= 7 * 86_400_000).toBe(!ok);
@@ -56,6 +64,19 @@ test("with more keys than a limiter has room for, keys get fewer requests, never
   expect(heavy.take("heavy").ok).toBe(false);
 });
 
+test("peek takes no room from other keys, and peek and reset are right for keys that the table has no room for", () => {
+  const limiter = new RateLimiter(freshStore(), "api", { limit: 2, window: "1h", keys: 16 });
+  for (let key = 0; key < 31; key++) limiter.take(`user ${key}`, 2);
+  for (let key = 0; key < 100; key++)
+    expect(limiter.peek(`new ${key}`)).toEqual({ ok: true, remaining: 2, retryAfterMs: 0 });
+  // From here on, unknown keys start with the uses of the evicted ones.
+  limiter.take("one too many");
+  expect(limiter.peek("unknown")).toMatchObject({ ok: false, remaining: 0 });
+  limiter.reset("unknown");
+  expect([limiter.take("unknown", 2).ok, limiter.take("unknown").ok]).toEqual([true, false]);
+  for (let key = 0; key < 31; key++) expect(limiter.peek(`user ${key}`).ok).toBe(false);
+});
+
 test("a limiter with another window counts separately, and a freed limiter restarts", () => {
   const store = freshStore();
   const limiter = new RateLimiter(store, "api", { limit: 1, window: "1h" });
@@ -88,6 +109,9 @@ test("invalid arguments cause errors that name them", () => {
   }
   const limiter = new RateLimiter(store, "api", options);
   expect(() => limiter.take(5 as never)).toThrow("key is 5");
+  expect(() => limiter.peek(5 as never)).toThrow("key is 5");
+  expect(() => limiter.reset(5 as never)).toThrow("key is 5");
+  expect(() => limiter.peek("x", 6)).toThrow("limit is 5");
   expect(() => limiter.take("x", 6)).toThrow("limit is 5");
   expect(() => limiter.take("x", 0)).toThrow("uses is 0");
   expect(limiter.take("x")).toEqual({ ok: true, remaining: 4, retryAfterMs: 0 });

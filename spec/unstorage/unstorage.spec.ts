@@ -1,7 +1,8 @@
 import { afterAll, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { createStorage, prefixStorage } from "unstorage";
-import { plasmidDriver } from "../../src/unstorage/index.ts";
+import { Store } from "../../src/index.ts";
+import defaultDriver, { plasmidDriver } from "../../src/unstorage/index.ts";
 import { directory, freshName } from "../cache/caches.ts";
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -43,4 +44,38 @@ test("a storage keeps its items in a shared cache", async () => {
   expect(await other.getKeys()).toEqual([]);
   await storage.dispose();
   await other.dispose();
+});
+
+test("a ttl is seconds per call, milliseconds in the options, or a duration string in both", async () => {
+  for (const [inOptions, perCall, ms] of [
+    [60_000, undefined, 60_000],
+    ["1m", 0, 60_000],
+    ["1m", 3600, 3_600_000],
+    ["1m", "3600", 3_600_000],
+    [undefined, "1h", 3_600_000],
+  ] as const) {
+    const driver = plasmidDriver({ name: freshName(), capacity: "4MiB", directory, ttl: inOptions });
+    const storage = createStorage({ driver });
+    await storage.setItem("item", 1, { ttl: perCall });
+    await storage.setItemRaw("raw", new Uint8Array(1), { ttl: perCall });
+    for (const key of ["item", "raw"]) expect(driver.getInstance().remainingTtl(key)).toBeWithin(ms / 10, ms + 1);
+    await storage.dispose();
+  }
+});
+
+test("a negative ttl removes the item, and a malformed one is refused", async () => {
+  const storage = createStorage({ driver: plasmidDriver({ name: freshName(), capacity: "4MiB", directory }) });
+  await storage.setItem("item", "old");
+  await expect(storage.setItem("item", "new", { ttl: "soon" })).rejects.toThrow("Use seconds, or a string");
+  await storage.setItem("item", "new", { ttl: -1 });
+  expect(await storage.getItem("item")).toBeNull();
+  await storage.dispose();
+});
+
+test("the default export, configured as by Nitro, opens its cache on first use", () => {
+  const name = freshName();
+  const driver = defaultDriver({ driver: "plasmid-store/unstorage", name, capacity: "4MiB", directory });
+  const exists = () => Store.list({ directory }).includes(`cache/${name}`);
+  expect([exists(), driver.hasItem("item"), exists()]).toEqual([false, false, true]);
+  driver.dispose();
 });

@@ -1,6 +1,7 @@
 import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
@@ -15,13 +16,15 @@ import type { ComputeRequest, Outcome } from "./flights.ts";
 import { deepFreeze } from "./freeze.ts";
 import { EntryNames } from "./names.ts";
 import {
-  CALL_OPTION_NAMES,
   type CacheOptions,
   type ComputeContext,
+  DESTROY_OPTION_NAMES,
   type Durations,
   durationsOf,
+  GET_OR_SET_OPTION_NAMES,
   type GetOrSetOptions,
   OPEN_OPTION_NAMES,
+  SET_OPTION_NAMES,
   type SetOptions,
   tagsOf,
 } from "./options.ts";
@@ -38,17 +41,7 @@ const MAX_CACHED_NAMESPACES = 64;
 const lastReturnedBy = new WeakMap<object, number>();
 let jobCount = 0;
 
-/**
- * A cached value with its expiry state.
- *
- * @example
- * ```ts
- * using cache = Cache.open<number>("numbers", { capacity: "16MiB", lifetime: "last-close" });
- * cache.set("one", undefined as never);
- * const entry: CachedEntry<number> | undefined = cache.entry("one");
- * console.log(entry?.isStale); // false: there is a value, which is undefined
- * ```
- */
+/** A cached value with its expiry state. */
 export interface CachedEntry<T> {
   readonly value: T;
   /** True if the value has expired but is within its `grace` period, so that `getOrSet` may still return it. */
@@ -62,7 +55,7 @@ export interface CachedEntry<T> {
  *
  * @example
  * ```ts
- * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m", grace: "10m" });
+ * using cache = Cache.open<string>("pages", { ttl: "1m", grace: "10m" });
  * const page = await cache.getOrSet("/users", async () => "<ul>…</ul>", { tags: ["users"] });
  * cache.deleteByTag("users");
  * console.log(cache.get("/users")); // undefined
@@ -108,15 +101,15 @@ export class Cache<T = unknown> implements Disposable {
    * @throws InvalidArgumentError, and the errors of `Store.open`.
    * @example
    * ```ts
-   * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m" });
+   * using cache = Cache.open<string>("pages", { ttl: "1m" });
    * ```
    */
-  static open<T = unknown>(name: string, options?: CacheOptions): Cache<T> {
+  static open<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T> {
     checkOptionsStrict(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
     const settings = options ?? {};
     for (const option of ["tags", "signal"] as const) {
       if ((settings as GetOrSetOptions)[option] === undefined) continue;
-      OPEN_OPTION_NAMES.warnOnce(option, `Cache.open ignores the option "${option}". Pass it to each call.`);
+      OPEN_OPTION_NAMES.warnOnce(option, () => `Cache.open ignores the option "${option}". Pass it to each call.`);
     }
     const { decoded = "fresh" } = settings;
     checkChoice(decoded, "decoded", ["fresh", "shared"]);
@@ -134,13 +127,13 @@ export class Cache<T = unknown> implements Disposable {
    * @throws StoreNotFoundError if the cache does not exist.
    * @example
    * ```ts
-   * Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" }).close();
+   * Cache.open("pages").close(); // the cache outlives its processes
    * Cache.destroy("pages");
    * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
-    checkOptionsStrict(options, '{ directory: "/run/team" }');
-    Store.destroy(storeNameOf(name), options);
+    checkOptionsStrict(options, '{ directory: "/run/team" }', DESTROY_OPTION_NAMES);
+    Store.destroy(storeNameOf(name), { directory: options?.directory });
   }
 
   /**
@@ -190,11 +183,11 @@ export class Cache<T = unknown> implements Disposable {
   /**
    * Stores a value. If there is no space, removes the key's old value and returns false.
    *
-   * @throws InvalidArgumentError; EncodeError if the value can't be encoded.
+   * @throws InvalidArgumentError; EncodeError if the value can't be encoded; the error of a `ttl` function.
    * @example `cache.set("/groups", "text", { ttl: "30s", tags: ["groups"] });`
    */
-  set(key: string, value: T, options?: SetOptions): boolean {
-    const times = this.#timesOf(options);
+  set(key: string, value: T, options?: SetOptions<T>): boolean {
+    const times = this.#timesOf(options, SET_OPTION_NAMES);
     return this.#entries.write(this.#names.of(key), key, value, times, this.#slotsOf(options)) !== undefined;
   }
 
@@ -209,7 +202,7 @@ export class Cache<T = unknown> implements Disposable {
   async getOrSet(
     key: string,
     compute: (context: ComputeContext<T>) => T | Promise<T>,
-    options?: GetOrSetOptions,
+    options?: GetOrSetOptions<T>,
   ): Promise<T> {
     if (typeof compute !== "function") {
       throw new InvalidArgumentError(`compute is ${showValue(compute)}`, {}, "pass a function that returns the value");
@@ -256,9 +249,18 @@ export class Cache<T = unknown> implements Disposable {
    * @example `cache.deleteByTag("users");`
    */
   deleteByTag(tag: string): void {
-    tagsOf({ tags: [tag] });
-    const { invalidations } = this.#entries;
-    this.#entries.invalidate(invalidations.slotOfTag(this.#levels.at(-1)!, tag));
+    this.#entries.invalidate(this.#slotOfTag(tag));
+  }
+
+  /**
+   * Expires all values with this tag, in this cache and its namespaces. During their `grace` period, `getOrSet` still
+   * returns them while new ones are computed. A computation in progress stores a stale value. Tags are hashed, as for
+   * `deleteByTag`.
+   *
+   * @example `cache.expireByTag("users");`
+   */
+  expireByTag(tag: string): void {
+    this.#entries.expireTag(this.#slotOfTag(tag));
   }
 
   /**
@@ -293,7 +295,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns a sub-cache with separate keys. `clear` and `deleteByTag` on this cache also apply to it.
+   * Returns a sub-cache with separate keys. This cache's `clear`, `deleteByTag` and `expireByTag` also apply to it.
    *
    * @example
    * ```ts
@@ -336,13 +338,13 @@ export class Cache<T = unknown> implements Disposable {
     this.close();
   }
 
-  #timesOf(options: GetOrSetOptions | undefined): Durations {
-    checkOptionsStrict(options, '{ ttl: "30s" }', CALL_OPTION_NAMES);
+  #timesOf(options: GetOrSetOptions<T> | undefined, names: OptionNames = GET_OR_SET_OPTION_NAMES): Durations {
+    checkOptionsStrict(options, '{ ttl: "30s" }', names);
     return durationsOf(options, this.#times);
   }
 
   // A hit doesn't use the options. Validate them anyway, so that mistakes are reported before the first miss.
-  #checkUnused(options: GetOrSetOptions): void {
+  #checkUnused(options: GetOrSetOptions<T>): void {
     this.#timesOf(options);
     tagsOf(options);
   }
@@ -355,7 +357,7 @@ export class Cache<T = unknown> implements Disposable {
     const { prefix } = this.#names;
     const found = decoded.get(prefix, key);
     if (found !== undefined && objects.isBound(found.ref)) {
-      if (found.checked !== changes && !this.#entries.isAlive(found.entry, this.#levels)) return undefined;
+      if (found.checked !== changes && !this.#entries.revalidate(found.entry, this.#levels)) return undefined;
       found.checked = changes;
       found.isUsed = true;
       return this.#entries.isServable(found.entry) ? entryOf(found) : undefined;
@@ -373,8 +375,13 @@ export class Cache<T = unknown> implements Disposable {
     return other;
   }
 
+  #slotOfTag(tag: string): number {
+    if (typeof tag !== "string") throw new InvalidArgumentError(`the tag is ${showValue(tag)}`, {}, "pass one string");
+    return this.#entries.invalidations.slotOfTag(this.#levels.at(-1)!, tag);
+  }
+
   /** Returns the invalidation table's slots for an entry's tags: one per tag in this namespace and in each parent. */
-  #slotsOf(options: SetOptions | undefined): readonly number[] {
+  #slotsOf(options: SetOptions<T> | undefined): readonly number[] {
     const { invalidations } = this.#entries;
     if (options?.tags === undefined) return NO_SLOTS;
     return tagsOf(options).flatMap(tag => this.#levels.map(level => invalidations.slotOfTag(level, tag)));
@@ -383,7 +390,7 @@ export class Cache<T = unknown> implements Disposable {
   async #compute(
     key: string,
     compute: (context: ComputeContext<T>) => T | Promise<T>,
-    options: GetOrSetOptions | undefined,
+    options: GetOrSetOptions<T> | undefined,
     stale: Entry | undefined,
   ): Promise<T> {
     const { counters, flights, store } = this.#entries;
@@ -452,7 +459,7 @@ export class Cache<T = unknown> implements Disposable {
       name,
       isOutdated: () =>
         (foundRef !== undefined && !entries.objects.isBound(foundRef)) ||
-        (found !== undefined && !entries.isAlive(found, this.#levels)),
+        (found !== undefined && !entries.isCurrent(found, this.#levels)),
       hardTimeout: times.hardTimeout,
       isRefresh: stale !== undefined,
       onWait: () => entries.counters.count(Stat.WAITS),

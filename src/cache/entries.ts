@@ -1,6 +1,7 @@
 import { now, startTimeout } from "../base/clock.ts";
 import { FreedError, NameTakenError, ObjectLostError, StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
+import { parseSize } from "../base/size.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import { isFull } from "../native/failure.ts";
@@ -11,17 +12,17 @@ import { checkStoreName } from "../store/name.ts";
 import { claimBytes } from "../store/shared/claims.ts";
 import { laterFormatError } from "../store/shared/format-versions.ts";
 import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";
-import { parseSize } from "../store/size.ts";
 import { Store } from "../store/store.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
 import type { PutCondition } from "../store/write/put-condition.ts";
 import type { ValueSize } from "./decoded.ts";
 import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
+import { EXPIRATIONS_NAME, Expirations, expirationBytes } from "./expirations.ts";
 import { Failures } from "./failures.ts";
 import { Flights } from "./flights.ts";
-import { Invalidations, invalidationBytes } from "./invalidations.ts";
+import { INVALIDATIONS_NAME, Invalidations, invalidationBytes } from "./invalidations.ts";
 import { type EntryNames, failedName, isHashed } from "./names.ts";
-import { type CacheOptions, type Durations, jitteredTtl } from "./options.ts";
+import { type CacheOptions, type Durations, ttlOf } from "./options.ts";
 import { STATS_BYTES, STATS_NAME, StatsRecorder } from "./stats.ts";
 import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
 
@@ -55,9 +56,12 @@ export class Entries {
   readonly failures: Failures;
   /** The shared memory in which `invalidations` keeps its table. */
   readonly #invalidationTable: SharedStructure;
+  /** The open structures. Each keeps the whole store's memory allocated until it is released. */
+  readonly #tables: SharedStructure[] = [];
   readonly #clock: SharedClock;
+  #expirations: Expirations | undefined;
 
-  constructor(name: string, options: CacheOptions) {
+  constructor(name: string, options: CacheOptions<never>) {
     const { capacity, directory, lifetime } = options;
     this.failures = new Failures(name);
     // Never wait for space: a value that doesn't fit is still returned to the caller.
@@ -68,9 +72,12 @@ export class Entries {
       this.objects = this.store.internals.cachedObjects();
       // Open the statistics table first, because it also holds the format version of the whole cache.
       const counters = this.#structure(STATS_NAME, { bytes: STATS_BYTES });
-      this.#invalidationTable = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
+      this.#invalidationTable = this.#structure(INVALIDATIONS_NAME, {
+        bytes: invalidationBytes(bytes),
+        isVersioned: false,
+      });
       this.invalidations = new Invalidations(this.#invalidationTable);
-      this.counters = new StatsRecorder(counters);
+      this.counters = new StatsRecorder(this.store.internals.structures, counters);
       this.flights = new Flights(
         this.store.internals.structures,
         this.#structure("computing", { bytes: claimBytes(groups) }),
@@ -90,17 +97,18 @@ export class Entries {
 
   /** Returns a key's entry, unless it is past its grace period or invalidated. `levels` identifies its namespaces. */
   read(name: string, key: string, levels: readonly number[], ref?: ObjectRef): Entry | undefined {
-    return this.#validEntry(this.#peek(ref ?? name), name, key, levels);
+    return this.validEntry(this.#peek(ref ?? name), name, key, levels);
   }
 
-  #validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined {
+  /** Like `read`, for an object that is already decoded. */
+  validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined {
     const entry = unpackEntry(stored);
     if (entry === undefined) {
       if (stored !== undefined) this.#rejectLaterVersion(stored, key);
       return undefined;
     }
-    if (!this.isServable(entry) || (isHashed(name) && entry.key !== key)) return undefined;
-    return this.isAlive(entry, levels) ? entry : undefined;
+    if (isHashed(name) && entry.key !== key) return undefined;
+    return this.revalidate(entry, levels) && this.isServable(entry) ? entry : undefined;
   }
 
   // Throws if a newer release wrote the entry. Treating it as a miss would make two releases overwrite each other.
@@ -125,22 +133,66 @@ export class Entries {
     // An entry that never expires needs no clock read, which would cost as much as the rest of a cache hit.
     if (freshUntil === Infinity) return true;
     const time = this.clock();
-    // Reject an entry from the future, whose age is unknown. That happens when a store on disk or from a backup
-    // outlives a reboot, which restarts the clock.
+    // Reject an entry from the future, whose age is unknown. That happens when a store on disk, or a file saved
+    // without its clock, outlives a reboot, which restarts the clock.
     if (createdAt > time + CLOCK_SKEW_MS && createdAt > this.#clock.running() + CLOCK_SKEW_MS) return false;
     entry.isFresh = freshUntil > time;
     return freshUntil + grace > time;
   }
 
-  isAlive({ since, slots }: Pick<Entry, "since" | "slots">, levels: readonly number[]): boolean {
+  /** Applies invalidations to an entry: returns false if it was deleted, and ends its ttl if a tag was expired. */
+  revalidate(entry: Entry, levels: readonly number[]): boolean {
+    if (!this.#isAlive(entry, levels)) return false;
+    const expiredAt = this.#expiredAt(entry);
+    // Another thread's clock may be slightly ahead of this one's.
+    if (expiredAt < entry.freshUntil) entry.freshUntil = Math.min(expiredAt, this.clock());
+    return true;
+  }
+
+  /** Whether nothing that a computation depends on has been deleted or expired since it began. */
+  isCurrent(origin: Pick<Entry, "since" | "slots">, levels: readonly number[]): boolean {
+    return this.#isAlive(origin, levels) && this.#expiredAt({ ...origin, createdAt: 0 }) === Infinity;
+  }
+
+  #expiredAt(entry: Pick<Entry, "since" | "slots" | "createdAt">): number {
+    if (entry.slots.length === 0 || !this.invalidations.hasExpirations) return Infinity;
+    return this.#openExpirations().expiredAt(entry);
+  }
+
+  /** Expires all entries that depend on this tag slot. @throws StoreClosedError, StoreDestroyedError. */
+  expireTag(slot: number): void {
+    this.#checkOpen();
+    try {
+      this.#openExpirations().expire(slot, this.clock());
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      // There is no space for the table. The entries must not stay fresh, so they lose their grace period.
+      this.invalidate(slot);
+    }
+  }
+
+  // Created on first use, so that other caches don't pay for its space.
+  #openExpirations(): Expirations {
+    this.#expirations ??= new Expirations(
+      this.invalidations,
+      this.#structure(EXPIRATIONS_NAME, { bytes: expirationBytes(this.invalidations.tagSlots), isVersioned: false }),
+    );
+    return this.#expirations;
+  }
+
+  #isAlive({ since, slots }: Pick<Entry, "since" | "slots">, levels: readonly number[]): boolean {
     return this.invalidations.isAlive(since, slots) && this.invalidations.isAlive(since, levels);
   }
 
   /** Invalidates all entries that depend on this slot. @throws StoreClosedError, StoreDestroyedError. */
   invalidate(slot: number): void {
-    // Throw if the cache is closed or destroyed. The table stays mapped in that case, so the write below won't fail.
-    this.store.internals.structures.exists(this.#invalidationTable);
+    this.#checkOpen();
     this.invalidations.invalidate(slot);
+  }
+
+  // Throws if the cache is closed or destroyed. Writing to the tables would not report that.
+  #checkOpen(): void {
+    this.store.internals.structures.exists(this.#invalidationTable);
   }
 
   /** Returns the condition for storing a computed result: the key has not been set or deleted since this call. */
@@ -164,7 +216,7 @@ export class Entries {
     slots: readonly number[],
     state?: PutCondition,
   ): number | undefined {
-    const ttl = jitteredTtl(times);
+    const ttl = ttlOf(times, value, key);
     const createdAt = this.clock();
     const since = state?.max ?? this.invalidations.sequence;
     const packed = packEntry(value, createdAt, ttl, times.grace, since, slots, isHashed(name) ? key : undefined);
@@ -187,7 +239,7 @@ export class Entries {
   #hasValue(name: string, key: string, levels: readonly number[], ref: ObjectRef): boolean {
     try {
       // Read through a lease, so that the value's large arrays are released now rather than at garbage collection.
-      return this.store.lease(ref).use(stored => this.#validEntry(stored, name, key, levels) !== undefined);
+      return this.store.lease(ref).use(stored => this.validEntry(stored, name, key, levels) !== undefined);
     } catch {
       // The value was just replaced, or this process can't decode it. Delete the key anyway.
       return true;
@@ -202,16 +254,11 @@ export class Entries {
     const state = { ...this.stateOf(name), isBound: true };
     const entry = state.owner && this.read(name, key, levels, state.owner);
     if (entry === undefined) return false;
-    const { value, createdAt, freshUntil, grace, since, slots } = entry;
-    const time = this.clock();
-    // An entry that was already stale keeps its original grace deadline.
-    const left = grace - Math.max(0, time - freshUntil);
-    this.put(
-      name,
-      packEntry(value, createdAt, Math.floor(time - createdAt), left, since, slots, entry.key),
-      left,
-      state,
-    );
+    // An entry that is already stale keeps its grace deadline.
+    if (!entry.isFresh) return true;
+    const { value, createdAt, grace, since, slots } = entry;
+    const ttl = Math.floor(this.clock() - createdAt);
+    this.put(name, packEntry(value, createdAt, ttl, grace, since, slots, entry.key), grace, state);
     return true;
   }
 
@@ -321,8 +368,10 @@ export class Entries {
 
   close(): void {
     if (this.store.closed) return;
+    const { segment } = this.store.internals.structures;
     this.counters.close();
     this.store.close();
+    for (const { buffer } of this.#tables) segment.detachAndRelease(buffer);
   }
 
   #peek(target: ObjectRef | string): unknown {
@@ -335,7 +384,9 @@ export class Entries {
   }
 
   #structure(name: string, layout: Omit<StructureLayout, "isPersistent">): SharedStructure {
-    return this.store.internals.structures.open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
+    const table = this.store.internals.structures.open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
+    this.#tables.push(table);
+    return table;
   }
 }
 
@@ -360,6 +411,6 @@ function withValuePath(error: unknown): unknown {
 }
 
 /** Returns the per-thread size limit for decoded values. */
-export function decodedBytesOf({ decodedBytes = 32 * 2 ** 20 }: CacheOptions): number {
-  return parseSize(decodedBytes);
+export function decodedBytesOf({ decodedBytes = 32 * 2 ** 20 }: CacheOptions<never>): number {
+  return parseSize(decodedBytes, "decodedBytes");
 }

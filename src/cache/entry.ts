@@ -3,7 +3,8 @@ export interface Entry {
   readonly value: unknown;
   /** When the value was stored. */
   readonly createdAt: number;
-  readonly freshUntil: number;
+  /** The end of the ttl, or the earlier time at which one of the entry's tags was expired. */
+  freshUntil: number;
   /** Whether the ttl had not yet expired at the last check; set by `Entries.isServable`. */
   isFresh: boolean;
   /** Milliseconds after `freshUntil` during which the stale value may still be served. */

@@ -5,5 +5,5 @@
  */
 export type { Duration } from "../base/duration.ts";
 export { Cache, type CachedEntry } from "./cache.ts";
-export type { CacheOptions, ComputeContext, GetOrSetOptions, Jitter, SetOptions } from "./options.ts";
+export type { CacheOptions, ComputeContext, GetOrSetOptions, Jitter, SetOptions, TtlFunction } from "./options.ts";
 export type { CacheFigures, CacheStats } from "./stats.ts";

@@ -1,9 +1,14 @@
 import type { SharedStructure } from "../store/shared/structures.ts";
 
+export const INVALIDATIONS_NAME = "ended";
+
 /** Two header words precede the slots: the last sequence number, and the count of completed invalidations. */
 const FIRST_SLOT = 2;
 const NUMBER = 0;
 const CHANGES = 1;
+
+/** A flag in the upper half of the CHANGES word: a tag of this cache has been expired. */
+const HAS_EXPIRATIONS = 2 ** 30;
 
 /** Bounds on the table's number of slots for tags. For N of them, it has N/4 words for keys and N/4 for namespaces. */
 const MIN_SLOTS = 4096;
@@ -19,7 +24,16 @@ const MAX_PROBES = 32;
 /** The size of the table in a cache of this capacity. */
 export function invalidationBytes(capacity: number): number {
   const wanted = 2 ** Math.round(Math.log2(capacity / BYTES_PER_SLOT));
-  const slots = Math.min(MAX_SLOTS, Math.max(MIN_SLOTS, wanted));
+  return bytesFor(Math.min(MAX_SLOTS, Math.max(MIN_SLOTS, wanted)));
+}
+
+/** The number of slots for tags in a table of this size, or undefined if no table has that size. */
+export function tagSlotsIn(bytes: number): number | undefined {
+  for (let slots = MIN_SLOTS; slots <= MAX_SLOTS; slots *= 2) if (bytesFor(slots) === bytes) return slots;
+  return undefined;
+}
+
+function bytesFor(slots: number): number {
   return (FIRST_SLOT + WORDS_PER_TAG_SLOT * slots) * BigInt64Array.BYTES_PER_ELEMENT;
 }
 
@@ -34,14 +48,15 @@ export class Invalidations {
   /** The number by which native calls identify the shared memory that holds the table. */
   readonly token: number;
   readonly #words: BigInt64Array;
-  readonly #slots: number;
+  /** The number of slots for tags. */
+  readonly tagSlots: number;
   /** The same words as pairs of 32-bit halves. */
   readonly #halves: Int32Array;
 
   constructor({ buffer, token }: SharedStructure) {
     this.token = token;
     this.#words = new BigInt64Array(buffer);
-    this.#slots = (this.#words.length - FIRST_SLOT) / WORDS_PER_TAG_SLOT;
+    this.tagSlots = (this.#words.length - FIRST_SLOT) / WORDS_PER_TAG_SLOT;
     this.#halves = new Int32Array(buffer);
   }
 
@@ -60,23 +75,35 @@ export class Invalidations {
     return this.#halves[CHANGES * 2]!;
   }
 
+  /** Whether `expireByTag` has ever been called on this cache. */
+  get hasExpirations(): boolean {
+    return (this.#halves[CHANGES * 2 + 1]! & HAS_EXPIRATIONS) !== 0;
+  }
+
+  /** Returns the index of a table position among the slots for tags, or undefined if it is another kind of slot. */
+  tagIndexOf(slot: number): number | undefined {
+    return slot >= FIRST_SLOT && slot - FIRST_SLOT < this.tagSlots ? slot - FIRST_SLOT : undefined;
+  }
+
   /** Returns the table position for a tag. `level` is the position for the tag's namespace, and identifies it. */
   slotOfTag(level: number, tag: string): number {
-    return FIRST_SLOT + (Bun.hash.xxHash32(`${level}:${tag}`) % this.#slots);
+    return FIRST_SLOT + (Bun.hash.xxHash32(`${level}:${tag}`) % this.tagSlots);
   }
 
   /** Returns the table position that records deletions of `name`, so that a running computation can detect them. */
   slotOfKey(name: string): number {
-    return FIRST_SLOT + this.#slots + (Bun.hash.xxHash32(name) % (this.#slots / 4));
+    return FIRST_SLOT + this.tagSlots + (Bun.hash.xxHash32(name) % (this.tagSlots / 4));
   }
 
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
     const words = this.#words;
     const hash = BigInt.asIntN(64, Bun.hash.xxHash64(prefix)) || 1n;
-    const pairs = this.#slots / 8;
-    const first = FIRST_SLOT + 1.25 * this.#slots;
+    const pairs = this.tagSlots / 8;
+    const first = FIRST_SLOT + 1.25 * this.tagSlots;
     const home = Number(BigInt.asUintN(32, hash)) % pairs;
+    // A closed cache has released its table. It still returns namespaces, whose calls throw.
+    if (words.length === 0) return first;
     // Each bucket is two words: the namespace's hash, then the sequence number of its last `clear`.
     for (let probe = 0; probe < MAX_PROBES; probe++) {
       const at = first + 2 * ((home + probe) % pairs);
@@ -89,14 +116,29 @@ export class Invalidations {
   /** Invalidates all entries that depend on this slot and whose computation has already started. */
   invalidate(slot: number): void {
     const words = this.#words;
-    const number = Atomics.add(words, NUMBER, 1n) + 1n;
-    for (let now = Atomics.load(words, slot); now < number; ) {
-      const seen = Atomics.compareExchange(words, slot, now, number);
+    this.#raise(slot, Atomics.add(words, NUMBER, 1n) + 1n);
+    // Increment the change counter last, because readers revalidate their entries only when it changes.
+    Atomics.add(words, CHANGES, 1n);
+  }
+
+  /** Skips sequence numbers, so that later invalidations also affect entries that come from another cache. */
+  advanceTo(sequence: number): void {
+    this.#raise(NUMBER, BigInt(sequence));
+  }
+
+  #raise(at: number, number: bigint): void {
+    for (let now = Atomics.load(this.#words, at); now < number; ) {
+      const seen = Atomics.compareExchange(this.#words, at, now, number);
       if (seen === now) break;
       now = seen;
     }
-    // Increment the change counter last, because readers revalidate their entries only when it changes.
-    Atomics.add(words, CHANGES, 1n);
+  }
+
+  /** Takes a sequence number for an expiration, which `record` stores elsewhere. */
+  expire(record: (sequence: bigint) => void): void {
+    Atomics.or(this.#words, CHANGES, BigInt(HAS_EXPIRATIONS) << 32n);
+    record(Atomics.add(this.#words, NUMBER, 1n) + 1n);
+    Atomics.add(this.#words, CHANGES, 1n);
   }
 
   /** Whether none of the slots has been invalidated after sequence number `since`. */

@@ -54,6 +54,36 @@ export function failedName(name: string): string {
   return `${FAILED}${isHashed(name) || Buffer.byteLength(name) < NAME_BYTES ? name : hashed(name)}`;
 }
 
+/** Whether an object holds a cached error rather than a value. */
+export function isFailedName(name: string): boolean {
+  return name.startsWith(FAILED);
+}
+
+/** What an object's name reveals about its entry. */
+export interface EntryName {
+  /** Outermost first. */
+  namespaces: string[];
+  /** Null if the name is hashed, which also hides the namespaces. */
+  key: string | null;
+  isError: boolean;
+}
+
+/** The inverse of `EntryNames.of` and `failedName`. Returns undefined for a name that they cannot produce. */
+export function parseEntryName(name: string): EntryName | undefined {
+  const isError = isFailedName(name);
+  const namespaces: string[] = [];
+  let rest = isError ? name.slice(FAILED.length) : name;
+  if (isHashed(rest)) return { namespaces, key: null, isError };
+  while (!rest.startsWith("=")) {
+    const length = /^\d+(?=:)/.exec(rest)?.[0];
+    if (length === undefined) return undefined;
+    const end = length.length + 1 + Number(length);
+    namespaces.push(rest.slice(length.length + 1, end));
+    rest = rest.slice(end);
+  }
+  return { namespaces, key: rest.slice(1), isError };
+}
+
 function hashed(name: string): string {
   return HASHED + createHash("sha256").update(Buffer.from(name, "utf16le")).digest("base64url");
 }

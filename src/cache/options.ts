@@ -1,24 +1,19 @@
 import { showValue } from "../base/arguments.ts";
-import { type Duration, parseDuration } from "../base/duration.ts";
+import { type Duration, parseDuration, tryParseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import type { Size } from "../store/size.ts";
+import type { Size } from "../base/size.ts";
 
-/**
- * The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string.
- *
- * @example `const jitter: Jitter = 0.1; // with a ttl of 60 s, a value lives for 54 to 60 s`
- */
+/** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
-/**
- * A value's lifetime and tags.
- *
- * @example `const options: SetOptions = { ttl: "30s", grace: "10m", tags: ["users"] };`
- */
-export interface SetOptions {
-  /** How long the value is fresh. Default: the cache's setting. */
-  ttl?: Duration;
+/** Computes a value's ttl when the value is stored. A negative duration counts as 0. */
+export type TtlFunction<T> = (value: T, key: string) => Duration;
+
+/** A value's lifetime and tags. */
+export interface SetOptions<T = unknown> {
+  /** How long the value is fresh, or a function that computes that from the value. Default: the cache's setting. */
+  ttl?: Duration | TtlFunction<T>;
   /**
    * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails. Default: the
    * cache's setting.
@@ -29,16 +24,12 @@ export interface SetOptions {
    * setting.
    */
   jitter?: Jitter;
-  /** Tags for `deleteByTag`. Default: none. */
+  /** Tags for `deleteByTag` and `expireByTag`. Default: none. */
   tags?: readonly string[];
 }
 
-/**
- * How a missing value is computed.
- *
- * @example `const options: GetOrSetOptions = { ttl: "1m", timeout: "200ms", hardTimeout: "5s" };`
- */
-export interface GetOrSetOptions extends SetOptions {
+/** How a missing value is computed. */
+export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
   /**
    * How long to wait for a refresh before returning a stale value. The refresh continues in the background. Default: 0.
    */
@@ -54,12 +45,8 @@ export interface GetOrSetOptions extends SetOptions {
   signal?: AbortSignal;
 }
 
-/**
- * The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults.
- *
- * @example `const options: CacheOptions = { capacity: "256MiB", ttl: "1m", grace: "10m" };`
- */
-export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
+/** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
+export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
   /**
    * The space for values, in bytes or as a string like `"256MiB"`. Default: that of the existing cache, or as for a new
    * store.
@@ -84,16 +71,7 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
   decodedBytes?: Size;
 }
 
-/**
- * The argument of a function that computes a value.
- *
- * @example
- * ```ts
- * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const load = async ({ signal }: ComputeContext<string>) => "text";
- * await cache.getOrSet("/", load);
- * ```
- */
+/** The argument of a function that computes a value. */
 export interface ComputeContext<T> {
   readonly key: string;
   /** Aborted when no caller is waiting for the value, or after `hardTimeout`. */
@@ -102,23 +80,18 @@ export interface ComputeContext<T> {
   readonly stale: T | undefined;
 }
 
-const CALL_NAMES = {
-  ttl: 1,
-  grace: 1,
-  jitter: 1,
-  tags: 1,
+export const SET_OPTION_NAMES = new OptionNames<SetOptions>("cache.set", { ttl: 1, grace: 1, jitter: 1, tags: 1 });
+
+export const GET_OR_SET_OPTION_NAMES = SET_OPTION_NAMES.extend<GetOrSetOptions>("cache.getOrSet", {
   timeout: 1,
   hardTimeout: 1,
   errorTtl: 1,
   signal: 1,
-} as const;
+});
 
-/** The options of `set` and `getOrSet`. */
-export const CALL_OPTION_NAMES = new OptionNames<GetOrSetOptions>("the cache", CALL_NAMES);
+export const DESTROY_OPTION_NAMES = new OptionNames<{ directory?: string }>("Cache.destroy", { directory: 1 });
 
-/** The options of `Cache.open`. */
-export const OPEN_OPTION_NAMES = new OptionNames<CacheOptions & GetOrSetOptions>("Cache.open", {
-  ...CALL_NAMES,
+export const OPEN_OPTION_NAMES = GET_OR_SET_OPTION_NAMES.extend<CacheOptions & GetOrSetOptions>("Cache.open", {
   capacity: 1,
   directory: 1,
   lifetime: 1,
@@ -128,7 +101,7 @@ export const OPEN_OPTION_NAMES = new OptionNames<CacheOptions & GetOrSetOptions>
 
 /** The cache's time settings, parsed. All but `jitter` are in milliseconds. */
 export interface Durations {
-  ttl: number;
+  ttl: number | TtlFunction<never>;
   grace: number;
   jitter: Jitter;
   timeout: number;
@@ -139,12 +112,13 @@ export interface Durations {
 const DEFAULTS: Durations = { ttl: Infinity, grace: 0, jitter: 0, timeout: 0, hardTimeout: Infinity, errorTtl: 0 };
 
 /** Parses the durations in `options`, falling back to the cache's `defaults`. @throws InvalidArgumentError. */
-export function durationsOf(options: GetOrSetOptions | undefined, defaults: Durations = DEFAULTS): Durations {
+export function durationsOf(options: GetOrSetOptions<never> | undefined, defaults: Durations = DEFAULTS): Durations {
   if (options === undefined || options === null) return defaults;
-  const time = (name: "ttl" | "grace" | "timeout" | "hardTimeout" | "errorTtl") =>
+  const time = (name: "grace" | "timeout" | "hardTimeout" | "errorTtl") =>
     options[name] === undefined ? defaults[name] : parseDuration(options[name], name);
+  const { ttl = defaults.ttl } = options;
   return {
-    ttl: time("ttl"),
+    ttl: typeof ttl === "function" ? ttl : parseDuration(ttl, "ttl"),
     grace: time("grace"),
     jitter: checkJitter(options.jitter ?? defaults.jitter),
     timeout: time("timeout"),
@@ -166,14 +140,25 @@ function checkJitter(jitter: Jitter): Jitter {
 }
 
 /** Returns the ttl of a new value, with jitter applied. */
-export function jitteredTtl({ ttl, jitter }: Durations): number {
+export function ttlOf({ ttl: option, jitter }: Durations, value: unknown, key: string): number {
+  const ttl = typeof option === "number" ? option : computedTtl(option(value as never, key));
   if (jitter === 0 || ttl === Infinity) return ttl;
   const maxJitter = typeof jitter === "number" ? ttl * jitter : parseDuration(jitter, "jitter");
   return Math.max(0, ttl - Math.random() * maxJitter);
 }
 
+// A ttl that is computed from a deadline is negative once that has passed.
+function computedTtl(ttl: Duration): number {
+  const isNegative = typeof ttl === "number" ? ttl < 0 : typeof ttl === "string" && isNegativeDuration(ttl);
+  return isNegative ? 0 : parseDuration(ttl, "the result of the ttl function");
+}
+
+function isNegativeDuration(text: string): boolean {
+  return text.startsWith("-") && tryParseDuration(text.slice(1)) !== undefined;
+}
+
 /** Returns the tags in `options`. @throws InvalidArgumentError if they are not an array of strings. */
-export function tagsOf(options: SetOptions | undefined): readonly string[] {
+export function tagsOf(options: SetOptions<never> | undefined): readonly string[] {
   const tags: unknown = options?.tags ?? [];
   if (Array.isArray(tags) && tags.every(tag => typeof tag === "string")) return tags;
   throw new InvalidArgumentError(`tags is ${showValue(tags)}`, {}, 'pass an array of strings, such as ["users"]');

@@ -1,4 +1,5 @@
-import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
+import { type ProcessId, processKey } from "../base/process-id.ts";
+import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
 const ROWS = 128;
@@ -9,8 +10,11 @@ const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 export const Stat = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
 type Stat = (typeof Stat)[keyof typeof Stat];
 
-/** Word 0 of a row holds the id of the process that owns it. In row 0 it holds the cache's format version minus 1. */
-const PID = 0;
+/**
+ * Word 0 of a row identifies its owner: the pid in the low half, and the store's client id in the high half, because a
+ * pid means nothing in another pid namespace. In row 0 it holds the cache's format version minus 1.
+ */
+const OWNER = 0;
 
 /** In row 0, the last word holds how far the cache's clock is ahead of real time, in ms; see `SharedClock`. */
 const CLOCK_LEAD = WORDS - 1;
@@ -19,15 +23,7 @@ const CLOCK_LEAD = WORDS - 1;
 export const STATS_NAME = "figures";
 export const STATS_BYTES = ROWS * WORDS * 8;
 
-/**
- * Hit and miss counters of a cache, for one process or for all.
- *
- * @example
- * ```ts
- * using cache = Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const total: CacheFigures = cache.stats().total;
- * ```
- */
+/** Hit and miss counters of a cache, for one process or for all. */
 export interface CacheFigures {
   /** Calls that found a fresh value. */
   hits: number;
@@ -43,21 +39,15 @@ export interface CacheFigures {
   errors: number;
 }
 
-/**
- * The statistics of a cache.
- *
- * @example
- * ```ts
- * using cache = Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const { total, bytes, capacity }: CacheStats = cache.stats();
- * console.log(total.hits, bytes / capacity); // 0 and a small number
- * ```
- */
+/** The statistics of a cache. */
 export interface CacheStats {
   /** Totals since the cache was created, including processes that have exited. */
   total: CacheFigures;
-  /** By process id, for the processes that have the cache open. */
-  processes: Map<number, CacheFigures>;
+  /**
+   * By pid, for the running processes that have the cache open. A process in another pid namespace has a key above all
+   * pids instead, and its value also has the fields of `ProcessId`.
+   */
+  processes: Map<number, CacheFigures & Partial<ProcessId>>;
   /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */
@@ -70,31 +60,37 @@ export interface CacheStats {
 class StatsTable {
   protected readonly words: Float64Array;
   protected readonly sums: BigInt64Array;
-  protected readonly pids: Int32Array;
+  protected readonly structures: SharedStructures;
 
-  constructor({ buffer }: SharedStructure) {
+  constructor(structures: SharedStructures, { buffer }: SharedStructure) {
     this.words = new Float64Array(buffer);
     this.sums = new BigInt64Array(buffer);
-    this.pids = new Int32Array(buffer);
+    this.structures = structures;
   }
 
   total(): CacheFigures {
     const total = countersOf(Array.from(this.sums.subarray(0, WORDS), Number));
-    for (const counters of this.processes().values()) for (const name of NAMES) total[name] += counters[name];
+    // The row of a dead process keeps its counts until another thread takes it.
+    for (let row = 1; row < ROWS; row++) add(total, countersOf(this.row(row)));
     return total;
   }
 
-  processes(): Map<number, CacheFigures> {
-    const found = new Map<number, CacheFigures>();
+  processes(): CacheStats["processes"] {
+    const found: CacheStats["processes"] = new Map();
     for (let row = 1; row < ROWS; row++) {
-      const pid = this.pids[row * WORDS * 2]!;
-      if (pid === 0) continue;
+      const owner = this.liveOwner(Atomics.load(this.sums, row * WORDS + OWNER));
+      if (owner === undefined) continue;
       const counters = countersOf(this.row(row));
-      const known = found.get(pid);
-      if (known === undefined) found.set(pid, counters);
-      else for (const name of NAMES) known[name] += counters[name];
+      const known = found.get(processKey(owner));
+      if (known === undefined) found.set(processKey(owner), owner.elsewhere ? { ...counters, ...owner } : counters);
+      else add(known, counters);
     }
     return found;
+  }
+
+  protected liveOwner(word: bigint): ProcessId | undefined {
+    const owner = word === 0n ? undefined : this.structures.processOf(Number(word >> 32n));
+    return owner?.pid === Number(word & 0xffff_ffffn) ? owner : undefined;
   }
 
   protected row(row: number): Float64Array {
@@ -107,8 +103,8 @@ export class StatsRecorder extends StatsTable {
   readonly #own: Float64Array;
   readonly #row: number;
 
-  constructor(structure: SharedStructure) {
-    super(structure);
+  constructor(structures: SharedStructures, structure: SharedStructure) {
+    super(structures, structure);
     this.#row = this.#takeRow();
     // If no row is free, count privately and add to the totals on close.
     this.#own = this.#row === 0 ? new Float64Array(WORDS) : this.row(this.#row);
@@ -125,15 +121,16 @@ export class StatsRecorder extends StatsTable {
   /** Adds this thread's counters to the totals, and frees its row. */
   close(): void {
     this.#addToSums(this.#own);
-    if (this.#row !== 0) Atomics.store(this.pids, this.#row * WORDS * 2, 0);
+    if (this.#row !== 0) Atomics.store(this.sums, this.#row * WORDS + OWNER, 0n);
   }
 
   #takeRow(): number {
+    const self = (BigInt(this.structures.clientId()) << 32n) | BigInt(process.pid);
     for (let row = 1; row < ROWS; row++) {
-      const at = row * WORDS * 2;
-      const pid = Atomics.load(this.pids, at);
-      if (pid !== 0 && (pid === process.pid || isAlive(pid))) continue;
-      if (Atomics.compareExchange(this.pids, at, pid, process.pid) !== pid) continue;
+      const at = row * WORDS + OWNER;
+      const owner = Atomics.load(this.sums, at);
+      if (this.liveOwner(owner) !== undefined) continue;
+      if (Atomics.compareExchange(this.sums, at, owner, self) !== owner) continue;
       this.#addToSums(this.row(row));
       return row;
     }
@@ -141,7 +138,7 @@ export class StatsRecorder extends StatsTable {
   }
 
   #addToSums(counters: Float64Array): void {
-    for (let i = PID + 1; i < CLOCK_LEAD; i++) {
+    for (let i = OWNER + 1; i < CLOCK_LEAD; i++) {
       Atomics.add(this.sums, i, BigInt(Math.trunc(counters[i]!)));
       counters[i] = 0;
     }
@@ -153,20 +150,23 @@ export function cacheStatsOf(store: Store, table?: StatsTable): CacheStats | und
   const structure =
     table === undefined &&
     store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
-  const counters = table ?? (structure ? new StatsTable(structure) : undefined);
+  const counters = table ?? (structure ? new StatsTable(store.internals.structures, structure) : undefined);
   if (counters === undefined) return undefined;
+  // Read these first, because they throw if the store is closed, and then the table is gone.
   const { evictedTotal, used, capacity } = store.stats();
-  return { total: counters.total(), processes: counters.processes(), evicted: evictedTotal, bytes: used, capacity };
+  const counted = { total: counters.total(), processes: counters.processes() };
+  // Release the table now, because a server reads it repeatedly, and may not collect garbage for a long time.
+  if (structure) store.internals.segment.detachAndRelease(structure.buffer);
+  return { ...counted, evicted: evictedTotal, bytes: used, capacity };
 }
 
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "ESRCH";
-  }
+function add(sum: CacheFigures, counters: CacheFigures): void {
+  for (const name of NAMES) sum[name] += counters[name];
 }
 
 function countersOf(words: ArrayLike<number>): CacheFigures {
-  return Object.fromEntries(NAMES.map((name, i) => [name, words[PID + 1 + i]!])) as Record<keyof CacheFigures, number>;
+  return Object.fromEntries(NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as Record<
+    keyof CacheFigures,
+    number
+  >;
 }

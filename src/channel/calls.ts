@@ -1,16 +1,26 @@
+import { SharedClock } from "../base/fake-time.ts";
 import { Code } from "../native/code.ts";
-import { ChannelHeader, ChannelState, u64 } from "../native/layout.ts";
+import { CHANNEL_LEAD_AT, ChannelHeader, ChannelState, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
-import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
+import { type ChannelOptions, channelBytes, wordsOf } from "./options.ts";
 
 /** `PLASMID_CHANNEL_ENDED`: the result of a send or receive on a channel that has ended. */
 export const ENDED = 0x7fffffff;
 
+/** `PLASMID_CHANNEL_FULL`: the result of `reject` if the target has no room. */
+export const FULL = 2;
+
+/** `enum plasmid_channel_role`. */
+export const Role = { RECEIVER: 0, SENDER: 1, ISOLATING_RECEIVER: 2 } as const;
+type Role = (typeof Role)[keyof typeof Role];
+
 /** `PLASMID_CHANNEL_PARTIES`: the maximum number of receivers of one channel. */
 const MAX_RECEIVERS = 64;
 
-/** A channel this large or larger wakes blocked senders only when three quarters empty (`SMALL` in channel.c). */
+/** A channel this large or larger wakes blocked senders only when three quarters empty (`BATCHED_WAKE_CAPACITY`). */
 const SMALL_CAPACITY = 64;
 
 /** Wraps the core's functions for one channel: see plasmid.h. */
@@ -24,6 +34,8 @@ export class ChannelCalls {
   readonly #structure: SharedStructure;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
+  /** Reading its fake time advances the channel's clock, so calls that depend on the time do that first. */
+  readonly #clock: SharedClock;
 
   constructor(structures: SharedStructures, structure: SharedStructure, name: string) {
     this.name = name;
@@ -34,6 +46,16 @@ export class ChannelCalls {
     this.#structure = structure;
     this.#core = this.segment.core;
     this.#at = this.segment.at;
+    const lead = new Uint32Array(structure.buffer, CHANNEL_LEAD_AT, 1);
+    this.#clock = new SharedClock(structure.ref.join(), () => this.#core.plasmid_clock_ms(), lead);
+  }
+
+  /** Opens a channel, or creates it with `options`. @throws InvalidArgumentError, BadNameError, StoreFullError. */
+  static open(structures: SharedStructures, name: string, options: ChannelOptions | undefined): ChannelCalls {
+    const [capacity, mode, overflow] = wordsOf(options);
+    const initial = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
+    const layout = { bytes: channelBytes(capacity), references: capacity, initial, isPersistent: true };
+    return new ChannelCalls(structures, structures.open(StructureKind.channel, name, layout)!, name);
   }
 
   /** Releases this handle. The channel stays in the store. */
@@ -42,10 +64,10 @@ export class ChannelCalls {
   }
 
   /** Registers a receiver or a waiting sender, and returns its table row. A sender gets 0 if the table is full. */
-  join(sends: boolean): number {
-    const row = this.#core.plasmid_channel_join(this.#at, this.token, sends ? 1 : 0);
+  join(role: Role): number {
+    const row = this.#core.plasmid_channel_join(this.#at, this.token, role);
     if (row !== Code.TABLE_FULL) return this.check(row);
-    if (sends) return 0;
+    if (role === Role.SENDER) return 0;
     const what = `the channel ${JSON.stringify(this.name)} has ${MAX_RECEIVERS} receivers`;
     throw new ChannelFullError(what, { store: this.segment.name }, "End some of the loops over it first.");
   }
@@ -56,29 +78,59 @@ export class ChannelCalls {
   }
 
   /** Sends `count` messages that start at offset `from` of the exchange area, the buffer shared with native code. */
-  send(sender: number, from: number, count: number): number {
-    return this.#core.plasmid_channel_send(this.#at, this.token, sender, from, count);
+  send(sender: number, from: number, count: number, delayMs: number): number {
+    if (delayMs > 0) this.#clock.fakeTime();
+    return this.#core.plasmid_channel_send_after(this.#at, this.token, sender, from, count, delayMs);
+  }
+
+  sendObject(sender: number, { slot, a, b, c, d }: ObjectRef, delayMs: number): number {
+    if (delayMs > 0) this.#clock.fakeTime();
+    return this.#core.plasmid_channel_send_object_after(this.#at, this.token, sender, slot, a, b, c, d, delayMs);
   }
 
   receive(receiver: number, limit: number, waits: boolean): number {
+    this.#clock.fakeTime();
     return this.check(this.#core.plasmid_channel_receive(this.#at, this.token, receiver, limit, waits ? 1 : 0));
   }
 
-  settle(receiver: number, row: number, again: boolean): boolean {
-    return this.#core.plasmid_channel_settle(this.#at, this.token, receiver, row, again ? 1 : 0) === 1;
+  /** Right after a `receive` that returned 0: the milliseconds until a delay or lease expires, or 0 if none can. */
+  get nextTimerMs(): number {
+    return this.segment.dataWords[0]!;
+  }
+
+  /** Removes a message. Like the next two methods, returns false if the receiver does not hold it. */
+  acknowledge(receiver: number, row: number): boolean {
+    return this.#core.plasmid_channel_settle(this.#at, this.token, receiver, row, 0) === 1;
+  }
+
+  retry(receiver: number, row: number, delayMs: number): boolean {
+    if (delayMs > 0) this.#clock.fakeTime();
+    return this.#core.plasmid_channel_retry_after(this.#at, this.token, receiver, row, delayMs) === 1;
+  }
+
+  limitLease(receiver: number, row: number, ms: number): boolean {
+    this.#clock.fakeTime();
+    return this.#core.plasmid_channel_limit_lease(this.#at, this.token, receiver, row, ms) === 1;
+  }
+
+  /** Moves a message to `target`, or drops it. Returns 1, 0 if it is not held, FULL, ENDED or an error code. */
+  reject(receiver: number, row: number, target: ChannelCalls | undefined): number {
+    return this.#core.plasmid_channel_reject(this.#at, this.token, receiver, row, target?.token ?? 0);
   }
 
   end(): void {
     this.check(this.#core.plasmid_channel_end(this.#at, this.token));
   }
 
-  state(): { dropped: number; length: number; receivers: number } {
+  state(): { dropped: number; length: number; receivers: number; delayed: number } {
+    this.#clock.fakeTime();
     this.check(this.#core.plasmid_channel_look(this.#at, this.token));
     const { dataWords } = this.segment;
     return {
       dropped: u64(dataWords, ChannelState.dropped),
       length: dataWords[ChannelState.length / 4]!,
       receivers: dataWords[ChannelState.receivers / 4]!,
+      delayed: dataWords[ChannelState.delayed / 4]!,
     };
   }
 
@@ -95,10 +147,14 @@ export class ChannelCalls {
     return capacity < SMALL_CAPACITY || Atomics.load(words, ChannelHeader.ready / 4) <= capacity >> 2;
   }
 
-  /** @throws ChannelEndedError if the channel was destroyed. Calls the core only if the channel has ended. */
+  /** Calls the core only if the channel has ended. */
+  get isDestroyed(): boolean {
+    return this.words[ChannelHeader.ended / 4] === 1 && !this.structures.exists(this.#structure);
+  }
+
+  /** @throws ChannelEndedError if the channel was destroyed. */
   checkExists(): void {
-    if (this.words[ChannelHeader.ended / 4] !== 1 || this.structures.exists(this.#structure)) return;
-    throw this.ended("was destroyed");
+    if (this.isDestroyed) throw this.ended("was destroyed");
   }
 
   /** Returns `code`, or throws the matching error if it is negative. */

@@ -1,9 +1,12 @@
-import { inspect } from "node:util";
-import { checkInteger, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
-import { backoffDelay } from "../base/backoff.ts";
+import {
+  checkInteger,
+  checkOptions,
+  checkOptionsStrict,
+  showValue,
+  throwPrivateConstructor,
+} from "../base/arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { pause, whenAborted } from "../base/race.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
@@ -11,34 +14,35 @@ import type { Store } from "../store/store.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
+import { type EachOptions, runEach } from "./each.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
-import { type ChannelOptions, channelBytes, checkSendOptions, optionsOf, wordsOf } from "./options.ts";
+import {
+  type ChannelOptions,
+  checkSendOptions,
+  type DelayOptions,
+  delayOf,
+  LEASE_NAMES,
+  type LeaseLimits,
+  type LeaseOptions,
+  limitsOf,
+  optionsOf,
+} from "./options.ts";
 import { Outbox } from "./outbox.ts";
-import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
-
-/**
- * Options for `each`.
- *
- * @example `await jobs.each(work, { concurrency: 4, signal: AbortSignal.timeout(60_000) });`
- */
-export interface EachOptions {
-  /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
-  concurrency?: number;
-  /** Stops `each` when aborted, after the running work has finished. Default: none. */
-  signal?: AbortSignal;
-  /**
-   * Called with errors that `work` throws. If it throws too, `each` rejects with that error. Default: a process
-   * warning.
-   */
-  onError?: (error: unknown, job: Job) => unknown;
-}
+import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Closes a receiver whose iterator was garbage collected unfinished, as when code calls `next()` once and drops it. */
 const abandoned = new FinalizationRegistry<Inbox>(inbox => inbox.close());
 
-const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", { concurrency: 1, signal: 1, onError: 1 });
+const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", {
+  concurrency: 1,
+  signal: 1,
+  onError: 1,
+  ...LEASE_NAMES,
+});
+const LEASED_OPTION_NAMES = new OptionNames<LeaseOptions>("leased", LEASE_NAMES);
+const TRY_SEND_OPTION_NAMES = new OptionNames<DelayOptions>("trySend", { delay: 1 });
 
 /**
  * A cross-process queue in a store. Any process that opens the store can send and receive. A message can be any value
@@ -82,16 +86,11 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
-    const { structures } = checkStore(store).internals;
-    const [capacity, mode, overflow] = wordsOf(options);
-    const initial = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
-    const layout = { bytes: channelBytes(capacity), references: capacity, initial, isPersistent: true };
-    const structure = structures.open(StructureKind.channel, name, layout)!;
-    const calls = new ChannelCalls(structures, structure, name);
+    const calls = ChannelCalls.open(checkStore(store).internals.structures, name, options);
     const actual = optionsOf(calls.words);
     for (const key of ["capacity", "mode", "overflow"] as const) {
       if (options?.[key] === undefined || options[key] === actual[key]) continue;
-      structures.segment.detachAndRelease(structure.buffer);
+      calls.close();
       const what = `the channel ${JSON.stringify(name)} has the ${key} ${actual[key]}, not ${options[key]}`;
       throw new ChannelOptionsError(what, { store: store.name });
     }
@@ -109,9 +108,14 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return structures.destroy(StructureKind.channel, name, last => new ChannelCalls(structures, last, name).end());
   }
 
-  /** The number of messages in the channel, including leased ones that are not done yet. */
+  /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
   get length(): number {
     return this.#open().state().length;
+  }
+
+  /** The number of messages whose delay has not expired yet. */
+  get delayed(): number {
+    return this.#open().state().delayed;
   }
 
   /** The number of active receivers (loops over the channel) in all processes. */
@@ -119,7 +123,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return this.#open().state().receivers;
   }
 
-  /** The number of messages dropped because the channel was full. */
+  /** The number of messages dropped because the channel was full or, in a queue, after `maxAttempts`. */
   get dropped(): number {
     return this.#open().state().dropped;
   }
@@ -131,17 +135,17 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   /**
    * Sends a message. If the channel is full, waits for room in first-come, first-served order. Messages from one sender
-   * arrive in order. The value may be modified once the call returns.
+   * arrive in order, unless they have a `delay`. The value may be modified once the call returns.
    *
    * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
    * StoreFullError, AbortedError.
    * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
    */
-  send(value: T, options?: WaitOptions): Promise<void> {
+  send(value: T, options?: WaitOptions & DelayOptions): Promise<void> {
     try {
       this.#open();
       checkSendOptions(options);
-      return this.#outbox.send(value, options, () => this.#fullError());
+      return this.#outbox.send(value, this.#delayOf(options), options, () => this.#fullError());
     } catch (error) {
       return Promise.reject(error);
     }
@@ -153,12 +157,12 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @throws (rejects) as `send`. The messages before the one that failed have been sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`
    */
-  sendMany(values: readonly T[], options?: WaitOptions): Promise<void> {
+  sendMany(values: readonly T[], options?: WaitOptions & DelayOptions): Promise<void> {
     try {
       this.#open();
       checkSendOptions(options);
       if (!Array.isArray(values)) throw this.#invalid(`the messages are ${showValue(values)}`, "pass an array");
-      return this.#outbox.sendMany(values, options, () => this.#fullError());
+      return this.#outbox.sendMany(values, this.#delayOf(options), options, () => this.#fullError());
     } catch (error) {
       return Promise.reject(error);
     }
@@ -168,12 +172,13 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * Sends a message without waiting. Returns false if the channel is full, or earlier sends from this thread are
    * waiting.
    *
-   * @throws ChannelEndedError, EncodeError, StoreFullError.
+   * @throws ChannelEndedError, EncodeError, InvalidArgumentError, StoreFullError.
    * @example `if (!jobs.trySend({ id: 1 })) console.log("the receivers are busy");`
    */
-  trySend(value: T): boolean {
+  trySend(value: T, options?: DelayOptions): boolean {
     this.#open();
-    return this.#outbox.trySend(value);
+    checkOptions(options, '{ delay: "5s" }', TRY_SEND_OPTION_NAMES);
+    return this.#outbox.trySend(value, this.#delayOf(options));
   }
 
   /**
@@ -189,7 +194,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   /** Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable {
-    return this.#iterate(false, (message): T => {
+    return this.#iterate(undefined, (message): T => {
       if (message.error !== undefined) throw message.error;
       return message.value as T;
     });
@@ -199,84 +204,32 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * Receives messages with at-least-once delivery. A message is redelivered if `retry` is called, or if the loop or its
    * process exits before `done` is called.
    *
+   * @throws InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
    * @example `for await (const job of jobs.leased()) { await work(job.value); job.done(); }`
    */
-  leased(): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable {
-    return this.#iterate(true, (message, loop) => new Job<T>(loop, message));
+  leased(options?: LeaseOptions): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable {
+    checkOptions(options, "{ maxAttempts: 5 }", LEASED_OPTION_NAMES);
+    return this.#iterate(limitsOf(options), (message, loop) => new Job<T>(loop, message));
   }
 
   /**
    * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
-   * fulfilled. If `work` fails, the message is redelivered after a delay.
+   * fulfilled. If `work` fails, the message is redelivered after a delay that doubles from 10 ms to 10 s.
    *
-   * @throws (rejects) AbortedError; InvalidArgumentError.
-   * @example `await jobs.each(async job => work(job), { concurrency: 4 });`
+   * @throws (rejects) AbortedError; InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
+   * @example `await jobs.each(async job => work(job), { concurrency: 4, maxAttempts: 5, deadLetter: "failed" });`
    */
   async each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void> {
     checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
-    const { concurrency = 1, signal, onError = warn } = options ?? {};
+    const { concurrency = 1, signal, onError } = options ?? {};
     if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
     if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-    if (typeof onError !== "function") throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
+    if (onError !== undefined && typeof onError !== "function")
+      throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
     checkSignal(options, this.#store.name);
-    const inbox = this.#receive(true);
-    const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
-    const stopped = new AbortController();
-    inbox.onStop = () => stopped.abort();
-    /** `running` counts calls of `work` in progress. `open` also counts messages that are waiting to be retried. */
-    let running = 0;
-    let open = 0;
-    let failure: { error: unknown } | undefined;
-    let wake: (() => void) | undefined;
-    const change = () =>
-      new Promise<void>(resolve => {
-        wake = resolve;
-      });
-    /** Runs `work` on a message. Returns the delay in ms before redelivery, or 0 if the message is done. */
-    const attempt = async (job: Job<T>): Promise<number> => {
-      try {
-        await work(job.value, job);
-        job.done();
-        return 0;
-      } catch (error) {
-        await onError(error, job);
-        return backoffDelay(REDELIVERY_BACKOFF_MS, job.attempts - 1);
-      }
-    };
-    const run = async (job: Job<T>) => {
-      running++;
-      open++;
-      const pauseMs = await attempt(job).catch(error => {
-        // `attempt` rejects only if `onError` throws.
-        failure = { error };
-        inbox.stop();
-        return 0;
-      });
-      running--;
-      wake?.();
-      // A message that is waiting for its retry doesn't count against `concurrency`, so other messages can proceed.
-      if (pauseMs > 0) await pause(pauseMs, stopped.signal);
-      job.retry();
-      open--;
-      wake?.();
-    };
-    const removeAbortListener = signal && whenAborted(signal, () => inbox.stop());
-    try {
-      for (;;) {
-        if (slice.isOver()) await slice.yield();
-        const message = await inbox.next();
-        if (message !== undefined) void run(new Job<T>({ inbox }, message));
-        else if (open === 0) break;
-        // The channel is empty, but a message that is still being processed may fail and be redelivered.
-        else await change();
-        while (running >= concurrency) await change();
-      }
-      if (failure !== undefined) throw failure.error;
-      checkSignal(options, this.#store.name);
-    } finally {
-      removeAbortListener?.();
-      inbox.close();
-    }
+    const limits = limitsOf(options);
+    await runEach(this.#receive(limits), work, { concurrency, signal, onError, limits });
+    checkSignal(options, this.#store.name);
   }
 
   /**
@@ -297,19 +250,25 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     this.close();
   }
 
-  #receive(leases: boolean): Inbox {
+  #delayOf(options: DelayOptions | undefined): number {
+    const ms = delayOf(options) ?? 0;
+    if (ms === 0 || this.options.mode === "queue") return ms;
+    throw this.#invalid("a fanout channel cannot delay messages", 'use the mode "queue", or send the message later');
+  }
+
+  #receive(limits: LeaseLimits | undefined): Inbox {
     this.#open();
     const fansOut = this.options.mode === "fanout";
-    const inbox = new Inbox(this.#store, this.#calls, fansOut, leases, ended => this.#inboxes.delete(ended));
+    const inbox = new Inbox(this.#store, this.#calls, fansOut, limits, ended => this.#inboxes.delete(ended));
     this.#inboxes.add(inbox);
     return inbox;
   }
 
   #iterate<R>(
-    leases: boolean,
+    limits: LeaseLimits | undefined,
     convert: (message: Received, loop: Loop) => R,
   ): AsyncIterableIterator<R, undefined> & AsyncDisposable {
-    const inbox = this.#receive(leases);
+    const inbox = this.#receive(limits);
     // A pending `next` call holds `loop`, which keeps the iterator from being garbage collected.
     const loop: Loop = { inbox };
     const resultOf = (message: Received | undefined): IteratorResult<R, undefined> => {
@@ -372,16 +331,12 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   #fullError(): ChannelFullError {
-    const what = `the channel ${JSON.stringify(this.name)} has ${this.options.capacity} messages`;
-    return new ChannelFullError(what, { store: this.#store.name });
+    const what = `the channel ${JSON.stringify(this.name)} has ${this.options.capacity} messages, which is its capacity`;
+    const advice = this.options.overflow === "wait" ? "Use a longer timeoutMs, or add receivers." : undefined;
+    return new ChannelFullError(what, { store: this.#store.name }, advice);
   }
 
   #invalid(what: string, advice: string): InvalidArgumentError {
     return new InvalidArgumentError(what, { store: this.#store.name }, advice);
   }
-}
-
-function warn(error: unknown, job: Job): void {
-  const text = error instanceof Error ? inspect(error) : showValue(error);
-  process.emitWarning(`attempt ${job.attempts} of a message failed; it will be redelivered: ${text}`, "PlasmidWarning");
 }

@@ -3,11 +3,7 @@ import { type FailureContext, StoreError } from "../base/errors.ts";
 
 const FULL_ADVICE = 'Send again later, or open the channel with overflow: "wait".';
 
-/**
- * The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers.
- *
- * @example `if (error instanceof ChannelFullError) console.error("the receivers are too slow:", error.message);`
- */
+/** The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers. */
 export class ChannelFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_FULL";
 
@@ -17,9 +13,8 @@ export class ChannelFullError extends StoreError {
 }
 
 /**
- * The channel no longer accepts messages, because a process called `end` or destroyed it.
- *
- * @example `if (error instanceof ChannelEndedError) console.error("the message was not sent:", error.message);`
+ * The channel no longer accepts messages, because a process called `end` or destroyed it. To reuse the name, destroy
+ * the channel and open it again.
  */
 export class ChannelEndedError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_ENDED";
@@ -30,9 +25,9 @@ export class ChannelEndedError extends StoreError {
 }
 
 /**
- * The channel already exists with different options.
+ * The channel already exists with different options. Open it without options to accept them.
  *
- * @example `Channel.open(store, "jobs", { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
+ * @example `Channel.open(store, jobs.name, { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
  */
 export class ChannelOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";

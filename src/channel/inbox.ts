@@ -1,12 +1,16 @@
-import { now } from "../base/clock.ts";
+import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
-import { type ChannelCalls, ENDED } from "./calls.ts";
+import { type ChannelCalls, ENDED, Role } from "./calls.ts";
+import { DeadLetters } from "./dead-letters.ts";
+import { LeaseTimer } from "./lease-timer.ts";
+import type { LeaseLimits } from "./options.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
+import { LEASE_GRACE_MS } from "./timeouts.ts";
 
 /** A receiver adds one of these to a message's state word in shared memory, to mark the message as taken or leased. */
 const TAKEN = 1;
@@ -55,6 +59,10 @@ export interface Received {
   readonly part: Part | undefined;
   /** The message as it was sent, for decoding it again on a retry. Only set for leased messages of fanout channels. */
   original: Original | undefined;
+  /** True while the message is leased and neither settled nor timed out. */
+  isOpen: boolean;
+  /** Only set for a lease with a time limit. */
+  timer: LeaseTimer | undefined;
 }
 
 /** Returns a DecodeError, so it can be delivered with the message. Rethrows other errors: a later read may succeed. */
@@ -70,6 +78,9 @@ export class Inbox {
   readonly #store: Store;
   readonly #calls: ChannelCalls;
   readonly #leases: boolean;
+  readonly #maxAttempts: number;
+  readonly #timeoutMs: number;
+  readonly #deadLetters: DeadLetters;
   readonly #fansOut: boolean;
   readonly #row: number;
   #batch: Received[] = [];
@@ -79,6 +90,8 @@ export class Inbox {
   #spins = false;
   /** Messages to retry in a fanout channel, where only this receiver gets them again. */
   readonly #retries: Received[] = [];
+  /** The timers of such retries that have a delay. */
+  readonly #retryTimers = new Set<Timeout>();
   /** Large messages kept for a possible retry. Each pins its store object until it is released. */
   readonly #pinned = new Set<Original>();
   /** Number of retries to deliver before the next fetch, so that a steady stream of new messages can't starve them. */
@@ -89,17 +102,29 @@ export class Inbox {
   #isClosed = false;
   /** The number of leased messages for which neither `done` nor `retry` has been called yet. */
   #open = 0;
+  /** Those that have a time limit, by `#keyOf`. */
+  readonly #timed = new Map<unknown, Received>();
+  /** At the last fetch, the milliseconds until a delay or lease of the channel expires; 0 if there was none. */
+  #nextTimerMs = 0;
   readonly #onClose: (inbox: Inbox) => void;
-  /** Called once, when the inbox stops receiving. */
-  onStop: (() => void) | undefined;
 
-  constructor(store: Store, calls: ChannelCalls, fansOut: boolean, leases: boolean, onClose: (inbox: Inbox) => void) {
+  /** With `limits`, the messages are leased. Without, they are taken. */
+  constructor(
+    store: Store,
+    calls: ChannelCalls,
+    fansOut: boolean,
+    limits: LeaseLimits | undefined,
+    onClose: (inbox: Inbox) => void,
+  ) {
     this.#store = store;
     this.#calls = calls;
     this.#fansOut = fansOut;
-    this.#leases = leases;
+    this.#leases = limits !== undefined;
+    this.#maxAttempts = limits?.maxAttempts ?? Infinity;
+    this.#timeoutMs = limits?.timeoutMs ?? Infinity;
     this.#onClose = onClose;
-    this.#row = calls.join(false);
+    this.#deadLetters = new DeadLetters(calls, limits?.deadLetter);
+    this.#row = calls.join(this.#maxAttempts === Infinity ? Role.RECEIVER : Role.ISOLATING_RECEIVER);
   }
 
   /** Returns the next message, or undefined if none is ready. Returns a promise if the message was spilled to disk. */
@@ -113,6 +138,11 @@ export class Inbox {
       if (isEmpty && this.#retriesDue > 0 && !this.#store.closed) return this.#takeRetry();
       if (isEmpty && !this.#fetch(false)) return this.#takeRetry();
       const message = this.#batch[this.#next++]!;
+      if (message.attempts > this.#maxAttempts) {
+        // Its last receiver died, or the dead-letter channel had no room.
+        this.#deadLetters.reject(this.#row, message.row);
+        continue;
+      }
       if (message.isSpilled) return this.#restore(message);
       if (message.ref !== undefined && !this.#read(message, () => this.#store.peek(message.ref!))) continue;
       if (this.#claim(message)) return message;
@@ -123,12 +153,28 @@ export class Inbox {
   async next(): Promise<Received | undefined> {
     for (;;) {
       const message = (await this.take()) ?? (this.#spinForMessage() ? await this.take() : undefined);
-      if (message !== undefined || this.#isEnded || this.#isStopped) return message;
+      if (message !== undefined || this.isFinished) return message;
+      const { structures } = this.#calls;
       const start = now();
-      const poll = () => this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.#isEnded;
-      await this.#calls.structures.until(poll, undefined, () => undefined);
+      let timer: Timeout | undefined;
+      const poll = () => {
+        timer?.cancel();
+        if (this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.isFinished) return true;
+        if (this.#nextTimerMs > 0) timer = startUserTimeout(() => structures.poll(), this.#nextTimerMs);
+        return false;
+      };
+      try {
+        await structures.until(poll, undefined, () => undefined);
+      } finally {
+        timer?.cancel();
+      }
       this.#spins = now() - start < SHORT_WAIT_MS;
     }
+  }
+
+  /** True if the inbox was stopped, or the channel has ended and no retried message is still to come. */
+  get isFinished(): boolean {
+    return this.#isStopped || (this.#isEnded && this.#retryTimers.size === 0 && this.#retries.length === 0);
   }
 
   // Spins briefly, and returns whether a message arrived. This spares the sender an expensive wake-up.
@@ -139,21 +185,105 @@ export class Inbox {
     return false;
   }
 
-  /** Acknowledges a leased message, or with `again` requeues it. Returns false if this receiver no longer holds it. */
-  settle(message: Received, again: boolean): boolean {
+  /** Acknowledges a leased message. Like the next two methods, returns false if this receiver no longer holds it. */
+  acknowledge(message: Received): boolean {
+    if (!this.#maySettle(message)) return false;
+    this.#endLease(message);
+    if (this.#fansOut) this.#release(message.original);
+    const wasHeld = this.#fansOut || this.#calls.acknowledge(this.#row, message.row);
+    this.#closeIfDrained();
+    return wasHeld;
+  }
+
+  /** Requeues a leased message, unless this was its last attempt. */
+  retry(message: Received, delayMs: number): boolean {
+    return this.#maySettle(message) && this.#fail(message, delayMs);
+  }
+
+  /** Restarts the time limit of a leased message. */
+  extend(message: Received): boolean {
+    if (!this.#holds(message) || !this.#limitLease(message.row)) return false;
+    message.timer?.restart();
+    return true;
+  }
+
+  #maySettle(message: Received): boolean {
+    if (this.#isClosed) message.timer?.cancel();
+    return this.#holds(message);
+  }
+
+  #holds(message: Received): boolean {
     if (this.#isClosed) return false;
-    this.#open--;
+    if (message.isOpen && message.timer?.isOverdue) this.#timeOut(message);
+    return message.isOpen;
+  }
+
+  #fail(message: Received, delayMs: number): boolean {
+    this.#endLease(message);
+    const isLast = message.attempts >= this.#maxAttempts;
     let wasHeld = true;
     if (!this.#fansOut) {
-      wasHeld = this.#calls.settle(this.#row, message.row, again);
-    } else if (again && !this.#isStopped) {
-      this.#retries.push({ ...message, attempts: message.attempts + 1 });
-      this.#calls.structures.poll();
-    } else {
+      const { row } = message;
+      this.#isEnded = false;
+      wasHeld = isLast ? this.#deadLetters.reject(this.#row, row) : this.#calls.retry(this.#row, row, delayMs);
+    } else if (isLast || this.#isStopped) {
       this.#release(message.original);
+    } else {
+      this.#retryLocally({ ...message, attempts: message.attempts + 1 }, delayMs);
     }
     this.#closeIfDrained();
     return wasHeld;
+  }
+
+  #retryLocally(message: Received, delayMs: number): void {
+    if (delayMs === 0) {
+      this.#retries.push(message);
+      this.#calls.structures.poll();
+      return;
+    }
+    const ms = Math.min(delayMs, MAX_TIMER_MS);
+    const timer = startUserTimeout(() => {
+      this.#retryTimers.delete(timer);
+      this.#retryLocally(message, delayMs - ms);
+    }, ms);
+    // A receiver that waits for the message keeps the process alive.
+    timer.unref();
+    this.#retryTimers.add(timer);
+  }
+
+  #beginLease(message: Received): Received {
+    this.#open++;
+    message.isOpen = true;
+    if (this.#timeoutMs === Infinity) return message;
+    message.timer = new LeaseTimer(this.#timeoutMs, () => this.#timeOut(message));
+    this.#timed.set(this.#keyOf(message), message);
+    return message;
+  }
+
+  #endLease(message: Received): void {
+    this.#open--;
+    message.isOpen = false;
+    if (message.timer === undefined) return;
+    message.timer.cancel();
+    this.#timed.delete(this.#keyOf(message));
+  }
+
+  // A leased message of a fanout channel has left its row.
+  #keyOf(message: Received): unknown {
+    return this.#fansOut ? message : message.row;
+  }
+
+  // Records the time limit in the channel, so that other threads can take the message back if this one is stuck.
+  #limitLease(row: number): boolean {
+    if (this.#timeoutMs === Infinity || this.#fansOut) return true;
+    return this.#calls.limitLease(this.#row, row, this.#timeoutMs + LEASE_GRACE_MS);
+  }
+
+  // `isHeld` is false if the channel has already taken the message back.
+  #timeOut(message: Received, isHeld = !this.#isClosed): void {
+    if (isHeld) this.#fail(message, 0);
+    else this.#endLease(message);
+    message.timer!.abort(this.#calls.name, this.#store.name);
   }
 
   /** Stops receiving. The inbox closes once all of its leased messages are settled. */
@@ -161,7 +291,6 @@ export class Inbox {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#dropBatch();
-    this.onStop?.();
     this.#closeIfDrained();
     if (!this.#isClosed) this.#calls.structures.poll();
   }
@@ -171,10 +300,12 @@ export class Inbox {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#dropBatch();
-    if (!this.#isStopped) this.onStop?.();
     this.#isStopped = true;
     this.#onClose(this);
+    // The time limits keep running, because nothing else would abort work that hangs.
+    for (const { timer } of this.#timed.values()) timer!.unref();
     if (this.#store.closed) return;
+    this.#deadLetters.close();
     for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
     this.#calls.structures.poll();
@@ -185,6 +316,8 @@ export class Inbox {
     this.#next = 0;
     this.#retries.length = 0;
     this.#retriesDue = 0;
+    for (const timer of this.#retryTimers) timer.cancel();
+    this.#retryTimers.clear();
   }
 
   #closeIfDrained(): void {
@@ -195,13 +328,13 @@ export class Inbox {
     const message = this.#retries.shift();
     if (this.#retriesDue > 0) this.#retriesDue--;
     if (message === undefined) return undefined;
-    this.#open++;
     try {
-      if (message.original !== undefined) return { ...message, value: message.original.decode(), error: undefined };
+      if (message.original !== undefined)
+        Object.assign(message, { value: message.original.decode(), error: undefined });
     } catch (error) {
-      return { ...message, value: undefined, error };
+      Object.assign(message, { value: undefined, error });
     }
-    return message;
+    return this.#beginLease(message);
   }
 
   #release(original: Original | undefined): void {
@@ -209,17 +342,19 @@ export class Inbox {
   }
 
   // Claims a fetched message for the application. Returns false if another receiver got it first.
-  #claim({ row, stateAt, state, ref }: Received): boolean {
+  #claim(message: Received): boolean {
+    const { row, stateAt, state, ref } = message;
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
       const own = state + (this.#leases ? LEASED : TAKEN);
-      if (Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
+      // Set the time limit first, so that the message is never leased without one.
+      if (!this.#limitLease(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
       // Free the message now if it is large or a sender is waiting for room. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
-      if (!this.#leases && isUrgent) this.#calls.settle(this.#row, row, false);
+      if (!this.#leases && isUrgent) this.#calls.acknowledge(this.#row, row);
     }
-    if (this.#leases) this.#open++;
+    if (this.#leases) this.#beginLease(message);
     return true;
   }
 
@@ -273,7 +408,7 @@ export class Inbox {
       message.original = largeOriginal(this.#store, message.ref!, message.value);
       if (message.original.release !== undefined) this.#pinned.add(message.original);
     }
-    if (this.#calls.settle(this.#row, message.row, false)) return true;
+    if (this.#calls.acknowledge(this.#row, message.row)) return true;
     this.#release(message.original);
     return false;
   }
@@ -287,10 +422,18 @@ export class Inbox {
     this.#batch = [];
     const count = this.#calls.receive(this.#row, MAX_BATCH, waits);
     this.#isEnded = count === ENDED;
+    this.#nextTimerMs = count === 0 ? this.#calls.nextTimerMs : 0;
     if (!this.#isEnded) this.#batch = this.#decode(count);
     this.#fetchedAt = now();
     this.#retriesDue = this.#retries.length;
+    if (this.#timed.size > 0) this.#revokeReusedRows();
     return this.#batch.length > 0;
+  }
+
+  // If a fetched row still has a job, the channel took that job's message back. The job must not settle the new one.
+  #revokeReusedRows(): void {
+    const revoked = this.#batch.flatMap(({ row }) => this.#timed.get(row) ?? []);
+    for (const message of revoked) if (message.isOpen) this.#timeOut(message, false);
   }
 
   // Decodes the whole batch at once, because the next call to the core overwrites the exchange area.
@@ -313,6 +456,8 @@ export class Inbox {
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,
+        isOpen: false,
+        timer: undefined,
       };
       if (bytes >= 0) {
         try {

@@ -1,5 +1,6 @@
 /** Cross-process queues. Messages are written once and read in place. */
-export { Channel, type EachOptions } from "./channel.ts";
+export { Channel } from "./channel.ts";
+export type { EachOptions } from "./each.ts";
 export { ChannelEndedError, ChannelFullError, ChannelOptionsError } from "./errors.ts";
 export { Job } from "./job.ts";
-export type { ChannelOptions } from "./options.ts";
+export type { ChannelOptions, DelayOptions, LeaseOptions } from "./options.ts";

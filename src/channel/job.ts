@@ -1,10 +1,18 @@
+import { checkOptions } from "../base/arguments.ts";
+import { type Backoff, backoffDelay } from "../base/backoff.ts";
+import { OptionNames } from "../base/option-names.ts";
 import type { Inbox, Received } from "./inbox.ts";
+import { type DelayOptions, delayOf } from "./options.ts";
+
+const RETRY_OPTION_NAMES = new OptionNames<DelayOptions>("retry", { delay: 1 });
 
 /** The state of one receive loop. */
 export interface Loop {
   readonly inbox: Inbox;
   /** Garbage collecting the iterator closes the receiver, so jobs keep it alive through this field. */
   iterator?: object;
+  /** Gives the delay of a retry that does not specify one. */
+  readonly backoff?: Backoff;
 }
 
 /**
@@ -21,7 +29,7 @@ export interface Loop {
 export class Job<T = unknown> implements Disposable {
   readonly #loop: Loop;
   readonly #message: Received;
-  #isOpen = true;
+  #signal: AbortSignal | undefined;
 
   /** @internal Created by `Channel.leased`. */
   constructor(loop: Loop, message: Received) {
@@ -39,38 +47,54 @@ export class Job<T = unknown> implements Disposable {
     return this.#message.value as T;
   }
 
-  /** The number of times the message has been delivered, including this one. */
+  /**
+   * The number of times the message has been delivered, including this one. With `maxAttempts`, it excludes deliveries
+   * to a process that died or hung while it also held other messages.
+   */
   get attempts(): number {
     return this.#message.attempts;
   }
 
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires. */
+  get signal(): AbortSignal {
+    this.#signal ??= this.#message.timer?.signal ?? new AbortController().signal;
+    return this.#signal;
+  }
+
   /**
-   * Acknowledges the message. Returns false if this receiver no longer holds it, because its loop or channel was closed
-   * first. Another receiver then gets the message.
+   * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
+   * its `leaseTimeout` has expired, or its loop or channel was closed.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */
   done(): boolean {
-    return this.#settle(false);
+    return this.#loop.inbox.acknowledge(this.#message);
   }
 
   /**
-   * Returns the message to the channel for redelivery. Returns false in the same cases as `done`.
+   * Returns the message to the channel for redelivery or, after the last of `maxAttempts`, moves it to the dead-letter
+   * channel. Returns false in the same cases as `done`.
    *
-   * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry() : job.done();`
+   * @throws InvalidArgumentError
+   * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry({ delay: "10ms" }) : job.done();`
    */
-  retry(): boolean {
-    return this.#settle(true);
+  retry(options?: DelayOptions): boolean {
+    checkOptions(options, '{ delay: "5s" }', RETRY_OPTION_NAMES);
+    const { inbox, backoff } = this.#loop;
+    return inbox.retry(this.#message, delayOf(options) ?? (backoff ? backoffDelay(backoff, this.attempts - 1) : 0));
+  }
+
+  /**
+   * Restarts the loop's `leaseTimeout` for this message. Returns false in the same cases as `done`.
+   *
+   * @example `await jobs.each((value, job) => job.extend() && work(value), { leaseTimeout: "30s" });`
+   */
+  extend(): boolean {
+    return this.#loop.inbox.extend(this.#message);
   }
 
   /** Calls `retry` unless the message is already settled. */
   [Symbol.dispose](): void {
     this.retry();
-  }
-
-  #settle(again: boolean): boolean {
-    if (!this.#isOpen) return false;
-    this.#isOpen = false;
-    return this.#loop.inbox.settle(this.#message, again);
   }
 }

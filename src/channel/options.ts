@@ -1,4 +1,6 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { MAX_TIMER_MS } from "../base/clock.ts";
+import { type Duration, parseDuration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
@@ -14,11 +16,7 @@ const DEFAULT_CAPACITY = 1024;
 const MODES = ["queue", "fanout"] as const;
 const OVERFLOWS = ["wait", "drop-oldest", "error"] as const;
 
-/**
- * The settings of a channel. They are fixed by the process that creates it.
- *
- * @example `const frames = Channel.open(store, "frames", { capacity: 16, mode: "fanout", overflow: "drop-oldest" });`
- */
+/** The settings of a channel. They are fixed by the process that creates it. */
 export interface ChannelOptions {
   /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
@@ -31,12 +29,74 @@ export interface ChannelOptions {
   overflow?: "wait" | "drop-oldest" | "error";
 }
 
-const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>("Channel.open", { capacity: 1, mode: 1, overflow: 1 });
-const SEND_OPTION_NAMES = new OptionNames<WaitOptions>("send", { timeoutMs: 1, signal: 1 });
+/** The delay of a message, for `send`, `sendMany`, `trySend` and `job.retry`. */
+export interface DelayOptions {
+  /**
+   * How long the message stays hidden from receivers: milliseconds, or a string such as `"30s"`. It then joins the end
+   * of the queue. Default: 0, except for `job.retry` within `each`, which backs off.
+   */
+  delay?: Duration;
+}
+
+/** The limits that a loop applies to the messages that it leases. */
+export interface LeaseOptions {
+  /**
+   * How often a message may be delivered. After that, it moves to `deadLetter`; without one, it is dropped. If a
+   * process dies or hangs while it holds several messages, that attempt does not count, and each of them is then
+   * delivered alone. Default: no limit.
+   */
+  maxAttempts?: number;
+  /**
+   * The name of the channel that gets the messages that have used up `maxAttempts`. It is created if necessary. While
+   * it is full, the messages stay in this channel and are not delivered. Not for fanout channels. Default: none.
+   */
+  deadLetter?: string;
+  /**
+   * How long a job may stay unsettled: milliseconds, or a string such as `"30s"`, up to 24 days. The attempt then
+   * fails, `job.signal` aborts, and `job.done()` returns false. Default: no limit.
+   */
+  leaseTimeout?: Duration;
+}
+
+/** `LeaseOptions`, validated. */
+export interface LeaseLimits {
+  readonly maxAttempts: number;
+  readonly deadLetter: string | undefined;
+  readonly timeoutMs: number;
+}
+
+export const LEASE_NAMES = { maxAttempts: 1, deadLetter: 1, leaseTimeout: 1 } as const;
+
+const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>(
+  "Channel.open",
+  { capacity: 1, mode: 1, overflow: 1 },
+  Object.fromEntries(Object.keys(LEASE_NAMES).map(name => [name.toLowerCase(), "Pass it to each() or leased()."])),
+);
+const SEND_OPTION_NAMES = new OptionNames<WaitOptions & DelayOptions>("send", { timeoutMs: 1, signal: 1, delay: 1 });
 
 /** Checks the options of `send`. @throws InvalidArgumentError if they are not an object. */
 export function checkSendOptions(options: WaitOptions | undefined): void {
   checkOptionsStrict(options, "{ timeoutMs: 5000 }", SEND_OPTION_NAMES);
+}
+
+/** Returns the delay in milliseconds, or undefined if there is none. @throws InvalidArgumentError */
+export function delayOf(options: DelayOptions | undefined): number | undefined {
+  if (options?.delay === undefined) return undefined;
+  const ms = parseDuration(options.delay, "delay");
+  if (ms !== Infinity) return ms;
+  throw new InvalidArgumentError("delay is Infinity", {}, "use a finite delay");
+}
+
+/** @throws InvalidArgumentError */
+export function limitsOf(options: LeaseOptions | undefined): LeaseLimits {
+  const { maxAttempts = Infinity, deadLetter, leaseTimeout = Infinity } = options ?? {};
+  if (maxAttempts !== Infinity) checkInteger(maxAttempts, "maxAttempts", 1, Infinity);
+  if (deadLetter !== undefined && typeof deadLetter !== "string")
+    throw new InvalidArgumentError(`deadLetter is ${showValue(deadLetter)}`, {}, "pass the name of a channel");
+  if (deadLetter !== undefined && options?.maxAttempts === undefined)
+    throw new InvalidArgumentError("deadLetter is set, but maxAttempts is not", {}, "set both");
+  const timeoutMs = leaseTimeout === Infinity ? Infinity : parseWholeMs(leaseTimeout, "leaseTimeout", 1, MAX_TIMER_MS);
+  return { maxAttempts, deadLetter, timeoutMs };
 }
 
 /** Validates the options and encodes them as the first words of the shared structure. */

@@ -7,7 +7,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
-import { type ChannelCalls, ENDED } from "./calls.ts";
+import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** A message above this size is stored as an object first, so that it isn't copied while the store's lock is held. */
@@ -41,6 +41,7 @@ interface Pending {
 /** The values of one send call, which are sent in order as room becomes available. */
 class SendBatch implements Pending {
   readonly #outbox: Outbox;
+  readonly #delayMs: number;
   #values: readonly unknown[];
   #next = 0;
   /** Set if a value could not be encoded. Only the values before it are sent, and then this error is thrown. */
@@ -54,8 +55,9 @@ class SendBatch implements Pending {
   isBusy = false;
   error: unknown;
 
-  constructor(outbox: Outbox, values: readonly unknown[]) {
+  constructor(outbox: Outbox, values: readonly unknown[], delayMs: number) {
     this.#outbox = outbox;
+    this.#delayMs = delayMs;
     this.#values = values;
   }
 
@@ -72,7 +74,7 @@ class SendBatch implements Pending {
     if (this.#isDropped) return 0;
     for (;;) {
       if (this.#object !== undefined) {
-        const code = this.#outbox.sendObject(row, this.#object);
+        const code = this.#outbox.sendObject(row, this.#object, this.#delayMs);
         if (code !== 1) return code;
         this.#object = undefined;
       } else if (this.#count > 0) {
@@ -169,7 +171,7 @@ class SendBatch implements Pending {
   #sendMessages(row: number): number {
     const { data } = this.#outbox.segment;
     if (this.#copy !== undefined) data.set(this.#copy);
-    const sent = this.#outbox.calls.send(row, 0, this.#count);
+    const sent = this.#outbox.calls.send(row, 0, this.#count, this.#delayMs);
     if (sent === this.#count) {
       this.#count = 0;
       this.#copy = undefined;
@@ -218,40 +220,45 @@ export class Outbox {
   }
 
   /** Sends a value if the channel has room. May block briefly if the store is full. */
-  trySend(value: unknown): boolean {
-    if (this.codec.busy) return this.codec.reentrant(() => this.trySend(value));
+  trySend(value: unknown, delayMs: number): boolean {
+    if (this.codec.busy) return this.codec.reentrant(() => this.trySend(value, delayMs));
     this.#checkEnding();
     if (this.#waiting.length > 0) return false;
-    const code = this.#sendSmall(value);
+    const code = this.#sendSmall(value, delayMs);
     if (code === 1) return true;
     if (code === 0) return false;
     if (typeof code === "number" && !SpaceReclaimer.isOutOfSpace(code)) throw this.#failure(code);
     // `put` reclaims space if the store is full.
     const ref = this.#store.put(value);
-    const sent = this.sendObject(0, ref);
+    const sent = this.sendObject(0, ref, delayMs);
     if (sent !== 1) this.#store.free(ref);
     return this.#check(sent) === 1;
   }
 
   /** See `Channel.send`. `fullError` creates the error for a full channel. */
-  send(value: unknown, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
-    if (this.codec.busy) return this.codec.reentrant(() => this.send(value, options, fullError));
+  send(value: unknown, delayMs: number, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
+    if (this.codec.busy) return this.codec.reentrant(() => this.send(value, delayMs, options, fullError));
     this.#checkEnding();
     if (this.#waiting.length === 0 && options === undefined) {
-      const code = this.#sendSmall(value);
+      const code = this.#sendSmall(value, delayMs);
       if (code === 1) return this.#sent(1);
       if (code === 0 && this.#throwsWhenFull) throw fullError();
     }
-    return this.sendMany([value], options, fullError);
+    return this.sendMany([value], delayMs, options, fullError);
   }
 
   /** See `Channel.sendMany`. */
-  sendMany(values: readonly unknown[], options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
-    if (this.codec.busy) return this.codec.reentrant(() => this.sendMany(values, options, fullError));
+  sendMany(
+    values: readonly unknown[],
+    delayMs: number,
+    options: WaitOptions | undefined,
+    fullError: () => Error,
+  ): Promise<void> {
+    if (this.codec.busy) return this.codec.reentrant(() => this.sendMany(values, delayMs, options, fullError));
     this.#checkEnding();
     timeoutOf(options);
     checkSignal(options, this.segment.name);
-    const batch = new SendBatch(this, values);
+    const batch = new SendBatch(this, values, delayMs);
     if (this.#waiting.length > 0) {
       // Store a large message now rather than copying it for later, unless an earlier send is still waiting for space.
       if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode());
@@ -301,10 +308,8 @@ export class Outbox {
   }
 
   /** Sends an object, and hands its ownership to the channel. */
-  sendObject(row: number, ref: ObjectRef): number {
-    const { core, at } = this.segment;
-    const { slot, a, b, c, d } = ref;
-    const code = core.plasmid_channel_send_object(at, this.calls.token, row, slot, a, b, c, d);
+  sendObject(row: number, ref: ObjectRef, delayMs: number): number {
+    const code = this.calls.sendObject(row, ref, delayMs);
     if (code === NO_RECEIVERS) this.#store.free(ref);
     if (code === 1 || code === NO_RECEIVERS) this.segment.detachAndRelease(ref.handle!);
     return code === NO_RECEIVERS ? 1 : code;
@@ -332,11 +337,11 @@ export class Outbox {
   }
 
   // Fast path for one small message. Returns the core's result, or the `EncodedValue` if it is too large.
-  #sendSmall(value: unknown): number | EncodedValue {
+  #sendSmall(value: unknown, delayMs: number): number | EncodedValue {
     const encoded = this.encode(value);
     if (typeof encoded !== "number") return encoded;
     this.segment.dataWords[(TARGET_AT - Message.size + Message.bytes) >> 2] = encoded;
-    return this.calls.send(0, TARGET_AT - Message.size, 1);
+    return this.calls.send(0, TARGET_AT - Message.size, 1, delayMs);
   }
 
   async #wait(batch: Pending, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
@@ -372,7 +377,7 @@ export class Outbox {
     if (batch.error !== undefined) throw batch.error;
     if (this.#waiting[0] !== batch || batch.isBusy) return false;
     // Register as a waiting sender. If the table of senders is full, this thread gets no wake-up and polls instead.
-    if (this.#row === 0) this.#row = this.calls.join(true);
+    if (this.#row === 0) this.#row = this.calls.join(Role.SENDER);
     const code = batch.send(this.#row);
     if (typeof code !== "number") this.#await(batch, code);
     else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(batch, this.#reclaimSpace(batch));

@@ -3,18 +3,18 @@
  *
  * @module
  */
+
 import { checkOptionsStrict } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
+import { OPEN_OPTION_NAMES } from "../cache/options.ts";
 
-/**
- * The options of `KeyvPlasmid`: the name of the cache, and its settings.
- *
- * @example `const options: KeyvPlasmidOptions = { name: "sessions", capacity: "16MiB" };`
- */
+/** The options of `KeyvPlasmid`: the name of the cache, and its settings. */
 export interface KeyvPlasmidOptions extends CacheOptions {
   /** The name of the cache, as for `Cache.open`. No default. */
   name: string;
 }
+
+const OPTION_NAMES = OPEN_OPTION_NAMES.extend<KeyvPlasmidOptions>("KeyvPlasmid", { name: 1 });
 
 type Listener = (...args: unknown[]) => void;
 
@@ -24,7 +24,7 @@ type Listener = (...args: unknown[]) => void;
  * @example
  * ```ts
  * import Keyv from "keyv";
- * const keyv = new Keyv({ store: new KeyvPlasmid({ name: "sessions", capacity: "16MiB", lifetime: "last-close" }) });
+ * const keyv = new Keyv({ store: new KeyvPlasmid({ name: "sessions" }) });
  * await keyv.set("user/1", { name: "Ada" }, 60_000);
  * console.log(await keyv.get("user/1")); // { name: "Ada" }
  * await keyv.disconnect();
@@ -36,13 +36,24 @@ export class KeyvPlasmid {
   /** Set by Keyv. Each namespace has separate keys. */
   namespace: string | undefined;
   readonly #cache: Cache;
+  #isForKeyv6 = false;
 
   constructor(options: KeyvPlasmidOptions) {
-    checkOptionsStrict(options, '{ name: "sessions" }');
+    checkOptionsStrict(options, '{ name: "sessions" }', OPTION_NAMES);
     const { name, ...settings } = options ?? {};
-    this.#cache = Cache.open(name, settings);
+    this.#cache = Cache.open(name, OPEN_OPTION_NAMES.pick(settings));
     // Keyv 5 supports iteration only if the adapter's URL mentions a backend that it knows.
     this.opts = { ...options, dialect: "plasmid", url: `plasmid:${name}?like=redis` };
+  }
+
+  /**
+   * Only Keyv 6 reads this, when it is given the adapter. Nothing else reveals which version calls `deleteMany`.
+   *
+   * @internal
+   */
+  get capabilities(): undefined {
+    this.#isForKeyv6 = true;
+    return undefined;
   }
 
   get #space(): Cache {
@@ -69,11 +80,16 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. Returns false if there is no space.
+   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. With a negative one, the value has
+   * already expired, so the key is deleted. Returns false if there is no space.
    *
    * @example `await adapter.set("user/1", "Ada", 60_000);`
    */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
+    if (ttl !== undefined && ttl < 0) {
+      this.#space.delete(key);
+      return true;
+    }
     return this.#space.set(key, value, ttl ? { ttl } : undefined);
   }
 
@@ -115,13 +131,17 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Deletes several values. Returns true if any existed.
+   * Deletes several values. Returns true if all existed. If Keyv 6 uses the adapter and only some existed, returns an
+   * array with the result of each key instead.
    *
    * @example `await adapter.deleteMany(["user/1", "user/2"]);`
    */
   async deleteMany(keys: string[]): Promise<boolean> {
     const space = this.#space;
-    return keys.filter(key => space.delete(key)).length > 0;
+    const results = keys.map(key => space.delete(key));
+    if (!results.includes(false)) return true;
+    // Keyv 6 reports a boolean for every key alike. The declared type has to stay that of Keyv 5's adapters.
+    return this.#isForKeyv6 && results.includes(true) ? (results as never) : false;
   }
 
   /**

@@ -1,27 +1,18 @@
+import type { ProcessId } from "../base/process-id.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type ClaimInfo, Claims } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
-/**
- * A process that holds or is waiting for permits of a lock or semaphore.
- *
- * @example `const oldest = Math.max(...listLocks(store).flatMap(({ owners }) => owners.map(({ ms }) => ms)));`
- */
-export interface LockUser {
-  /** The process id. */
-  pid: number;
+/** A process that holds or is waiting for permits of a lock or semaphore. */
+export interface LockUser extends ProcessId {
   /** The number of permits held or requested. */
   permits: number;
   /** How long the permits have been held or awaited, in milliseconds. */
   ms: number;
 }
 
-/**
- * A lock or semaphore that is in use.
- *
- * @example `const free = listLocks(store).every(({ name }) => name !== "migrate");`
- */
+/** A lock or semaphore that is in use. */
 export interface LockInfo {
   /** Whether this is a Lock or a Semaphore. */
   kind: "lock" | "semaphore";
@@ -53,6 +44,6 @@ export function listLocks(store: Store): LockInfo[] {
   return locks;
 }
 
-function userOf({ pid, permits, ms }: ClaimInfo): LockUser {
-  return { pid, permits, ms };
+function userOf({ process, permits, ms }: ClaimInfo): LockUser {
+  return { ...process, permits, ms };
 }

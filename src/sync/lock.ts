@@ -1,12 +1,15 @@
+import { checkOptionsStrict } from "../base/arguments.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
-import { checkAcquireOptions } from "./arguments.ts";
 import { acquire, Permit } from "./permit.ts";
 import { PermitQueue } from "./permit-queue.ts";
 
 const ONE = { low: 0, high: 0, permits: 1, limit: 1 };
+
+const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeoutMs: 1, signal: 1 });
 
 /**
  * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
@@ -28,7 +31,7 @@ export class Lock extends Permit {
    */
   static acquire(store: Store, name: string, options?: WaitOptions): Promise<Lock> {
     try {
-      checkAcquireOptions(options);
+      checkOptionsStrict(options, "{ timeoutMs: 5000 }", OPTION_NAMES);
       return acquire(PermitQueue.of(checkStore(store), StructureKind.lock, name), ONE, options, Lock);
     } catch (error) {
       return Promise.reject(error);

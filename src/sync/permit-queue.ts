@@ -1,6 +1,7 @@
 import { coalesced, now } from "../base/clock.ts";
 import { FreedError, TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
+import { isThisProcess, pidLabel } from "../base/process-id.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -200,8 +201,9 @@ export class PermitQueue {
   }
 
   #timeoutError(): TimedOutError {
-    const { pid } = this.#claims;
-    const owner = pid === 0 ? "" : `: process ${pid} ${pid === process.pid ? "(this one) " : ""}holds it`;
+    const { ahead } = this.#claims;
+    const owner =
+      ahead.pid === 0 ? "" : `: process ${pidLabel(ahead)} ${isThisProcess(ahead) ? "(this one) " : ""}holds it`;
     const advice = "Use a longer timeoutMs. `plasmid holders` shows who holds it, and since when.";
     return new TimedOutError(`${this.title} was not free in time${owner}`, { store: this.store.name }, advice);
   }

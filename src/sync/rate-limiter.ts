@@ -2,6 +2,7 @@ import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { Code } from "../native/code.ts";
 import { Limited } from "../native/layout.ts";
 import { checkStore } from "../store/check-store.ts";
@@ -22,11 +23,9 @@ const CLOCK_LEAD_AT = 4;
 /** Longer keys are hashed, because the core accepts at most 512 bytes. */
 const MAX_UNHASHED_KEY_LENGTH = 170;
 
-/**
- * The settings of a RateLimiter.
- *
- * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
- */
+type Action = "take" | "peek" | "reset";
+
+/** The settings of a RateLimiter. */
 export interface RateLimiterOptions {
   /** Maximum uses of each key in any window, from 1 to 1,000,000,000. No default. */
   limit: number;
@@ -36,13 +35,11 @@ export interface RateLimiterOptions {
   keys?: number;
 }
 
-/**
- * The result of `limiter.take`.
- *
- * @example `const { ok, retryAfterMs }: RateLimit = limiter.take(user);`
- */
+const OPTION_NAMES = new OptionNames<RateLimiterOptions>("RateLimiter", { limit: 1, window: 1, keys: 1 });
+
+/** The result of `limiter.take` and `limiter.peek`. */
 export interface RateLimit {
-  /** True if the use was allowed and counted. A use that would exceed the limit is not counted. */
+  /** True if the use is within the limit. `take` counts only such a use, and `peek` counts none. */
   ok: boolean;
   /** The number of uses that the key has left right now. */
   remaining: number;
@@ -74,7 +71,7 @@ export class RateLimiter {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
-    checkOptionsStrict(options, '{ limit: 100, window: "1m" }');
+    checkOptionsStrict(options, '{ limit: 100, window: "1m" }', OPTION_NAMES);
     this.limit = checkCount(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
     this.#groups = groupsOf(options.keys ?? 8192);
@@ -91,32 +88,57 @@ export class RateLimiter {
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses = 1): RateLimit {
+    return this.#resultOf(this.#call("take", key, uses));
+  }
+
+  /**
+   * Returns whether `take` would allow the uses now, and how many the key has left. Counts nothing.
+   *
+   * @param uses The number of uses to ask about. Default: 1.
+   * @throws InvalidArgumentError as for `take`.
+   * @example `const { ok, remaining } = limiter.peek(user);`
+   */
+  peek(key: string, uses = 1): RateLimit {
+    return this.#resultOf(this.#call("peek", key, uses));
+  }
+
+  /**
+   * Forgets the key's uses, for all processes.
+   *
+   * @throws InvalidArgumentError if the key is not a string.
+   * @example `limiter.reset(user); // after a successful login, for example`
+   */
+  reset(key: string): void {
+    this.#call("reset", key, 1);
+  }
+
+  #resultOf(code: number): RateLimit {
+    const { counts } = this.#store.internals.structures.segment;
+    return { ok: code === 1, remaining: counts[Limited.remaining / 4]!, retryAfterMs: counts[Limited.retryMs / 4]! };
+  }
+
+  #call(action: Action, key: string, uses: number): number {
     if (typeof key !== "string") this.#throwInvalid(`the key is ${showValue(key)}`, "pass a string");
     if (uses !== 1 && checkCount(uses, "uses") > this.limit)
       this.#throwInvalid(`uses is ${uses}`, `the limit is ${this.limit}`);
-    const { segment } = this.#store.internals.structures;
-    let code = this.#take(key, uses);
+    let code = this.#callCore(action, key, uses);
     if (code === Code.FREED) {
       this.#open();
-      code = this.#take(key, uses);
+      code = this.#callCore(action, key, uses);
     }
-    const ok = segment.check(code) === 1;
-    return {
-      ok,
-      remaining: segment.counts[Limited.remaining / 4]!,
-      retryAfterMs: segment.counts[Limited.retryMs / 4]!,
-    };
+    return this.#store.internals.structures.segment.check(code);
   }
 
-  #take(key: string, uses: number): number {
+  #callCore(action: Action, key: string, uses: number): number {
     const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
     const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : Bun.SHA256.hash(key, "hex"));
     const { token } = this.#structure;
-    const fakeTime = this.#clock.fakeTime();
-    return fakeTime === undefined
-      ? core.plasmid_limit(at, token, bytes, uses, this.limit, this.windowMs)
-      : core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, fakeTime);
+    // 0 selects the real clock.
+    const time = this.#clock.fakeTime() ?? 0;
+    if (action === "take") return core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, time);
+    if (action === "peek") return core.plasmid_limit_peek(at, token, bytes, uses, this.limit, this.windowMs, time);
+    return core.plasmid_limit_reset(at, token, bytes, this.windowMs, time);
   }
 
   // Opens the limiter's table. Each combination of window and size has its own table, so an application can change

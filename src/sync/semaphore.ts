@@ -1,19 +1,16 @@
 import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
-import { checkAcquireOptions, checkCount } from "./arguments.ts";
+import { checkCount } from "./arguments.ts";
 import { acquire, Permit } from "./permit.ts";
 import { PermitQueue } from "./permit-queue.ts";
 
-/**
- * The settings of a Semaphore.
- *
- * @example `const options: SemaphoreOptions = { permits: 2 };`
- */
+/** The settings of a Semaphore. */
 export interface SemaphoreOptions {
   /**
    * The number of permits, from 1 to 1,000,000,000. No default. Each process enforces its own value, so all should pass
@@ -21,6 +18,13 @@ export interface SemaphoreOptions {
    */
   permits: number;
 }
+
+const OPTION_NAMES = new OptionNames<SemaphoreOptions>("Semaphore", { permits: 1 });
+const TRY_OPTION_NAMES = OPTION_NAMES.extend("tryAcquire", {});
+const ACQUIRE_OPTION_NAMES = OPTION_NAMES.extend<SemaphoreOptions & WaitOptions>("acquire", {
+  timeoutMs: 1,
+  signal: 1,
+});
 
 /**
  * A counting semaphore shared by all processes of the store. `permits: 2` allows two holders at once.
@@ -40,7 +44,7 @@ export class Semaphore {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions) {
-    checkOptionsStrict(options, "{ permits: 2 }");
+    checkOptionsStrict(options, "{ permits: 2 }", OPTION_NAMES);
     this.permits = checkCount(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;
@@ -57,7 +61,7 @@ export class Semaphore {
    */
   acquire(options?: WaitOptions & { permits?: number }): Promise<Permit> {
     try {
-      checkAcquireOptions(options);
+      checkOptionsStrict(options, "{ timeoutMs: 5000 }", ACQUIRE_OPTION_NAMES);
       return acquire(this.#queue(), this.#request(options?.permits), options, Permit);
     } catch (error) {
       return Promise.reject(error);
@@ -72,7 +76,7 @@ export class Semaphore {
    * @example `using permit = gpu.tryAcquire(); // undefined if all are in use`
    */
   tryAcquire(options?: { permits?: number }): Permit | undefined {
-    checkAcquireOptions(options);
+    checkOptionsStrict(options, "{ permits: 2 }", TRY_OPTION_NAMES);
     const request = this.#request(options?.permits);
     const queue = this.#queue();
     const claim = queue.tryTake(request);

@@ -1,0 +1,93 @@
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { cpSync, readdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../scripts/command.ts";
+import { TestFolder } from "../server/serve.ts";
+import { pack } from "../support/package.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
+
+const folder = temporaryFolder("nitro");
+const project = join(folder.path, "project");
+
+const CONFIG = `export default {
+  compatibilityDate: "2025-01-01",
+  storage: { cache: { driver: "plasmid-store/unstorage", name: "nitro", capacity: "4MiB" } },
+};`;
+
+/** Besides the driver, the routes use parts of the package that it loads on demand: collections, and the parser. */
+const ROUTES = {
+  cached: "export default defineCachedEventHandler(() => crypto.randomUUID(), { maxAge: 3600 });",
+  keys: 'export default defineEventHandler(() => useStorage("cache").getKeys());',
+  store: `import { Store } from "plasmid-store";
+    import { decode, encode } from "plasmid-store/codec";
+    import { SharedMap } from "plasmid-store/collections";
+    export default defineEventHandler(() => {
+      const store = Store.open("main", { capacity: "4MiB" });
+      const double = decode(encode(x => 2 * x, { code: true }), { code: true });
+      return [double(store.peek(store.put(SharedMap.from([["half", 21]]))).get("half"))];
+    });`,
+};
+
+async function succeed(command: string[], env: Record<string, string> = {}): Promise<void> {
+  expect(await run(command, { cwd: project, env })).toMatchObject({ code: 0 });
+}
+
+beforeAll(async () => {
+  const tarball = await pack(folder.path);
+  // The lockfile there pins Nitro and all its dependencies.
+  cpSync(join(import.meta.dir, "nitro"), project, { recursive: true });
+  await succeed([process.execPath, "add", "--ignore-scripts", "--cache-dir", join(folder.path, "cache"), tarball]);
+  await Bun.write(join(project, "nitro.config.ts"), CONFIG);
+  for (const [name, text] of Object.entries(ROUTES)) await Bun.write(join(project, "routes", `${name}.js`), text);
+}, 240_000);
+
+afterAll(() => folder[Symbol.dispose](), 120_000);
+
+/** Starts a built server on a free port. */
+async function serve(output: string, directory: string) {
+  const child = Bun.spawn([process.execPath, "--no-install", join(output, "server", "index.mjs")], {
+    env: { ...process.env, PLASMID_LIBRARY: undefined, PLASMID_DIRECTORY: directory, HOST: "127.0.0.1", PORT: "0" },
+    stderr: "pipe",
+  });
+  const { value } = await child.stdout.getReader().read();
+  const port = /:(\d+)/.exec(new TextDecoder().decode(value))?.[1];
+  if (port === undefined) throw new Error(await child.stderr.text());
+  return {
+    get: async (path: string) => (await fetch(`http://127.0.0.1:${port}/${path}`)).text(),
+    async stop() {
+      child.kill("SIGKILL");
+      return await child.stderr.text();
+    },
+    async [Symbol.asyncDispose]() {
+      child.kill("SIGKILL");
+      await child.exited;
+    },
+  };
+}
+
+test.each([
+  ["bun", "Node.js", "node"],
+  ["bun", "Bun", process.execPath],
+  ["node-server", "Node.js", "node"],
+])(
+  "servers that Nitro builds for %s on %s share their cache",
+  async (preset, name, runtime) => {
+    using stores = new TestFolder();
+    await succeed([runtime, "node_modules/.bin/nitro", "build", "--preset", preset], {
+      PLASMID_DIRECTORY: stores.path,
+    });
+    expect(readdirSync(stores.path)).toEqual([]);
+    // Outside the project, the output has only the files that Nitro traced.
+    const output = join(folder.path, `${preset} on ${name}`);
+    renameSync(join(project, ".output"), output);
+    await using first = await serve(output, stores.path);
+    await using second = await serve(output, stores.path);
+    const value = await first.get("cached");
+    expect(value).toHaveLength(36);
+    await until(async () => (await second.get("keys")).includes("cached"));
+    expect([await second.get("cached"), await second.get("store")]).toEqual([value, "[42]"]);
+    expect([await first.stop(), await second.stop()]).toEqual(["", ""]);
+  },
+  240_000,
+);
