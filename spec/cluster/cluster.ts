@@ -2,6 +2,7 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/base/timeouts.ts";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
+import { DIRECTORY_RETRY_MS } from "../../src/cluster/timeouts.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
@@ -26,18 +27,19 @@ export const PATIENT: Timeouts = {
   nodeLifeMs: 60_000,
   renewalMs: 250,
   fetchSilenceMs: 30_000,
+  maxFetchSilenceMs: 30_000,
   taskOrderMs: 10_000,
 };
 
-/**
- * For specs that wait for the death of a node: it is gone after 2.5 s instead of 5 s. Renewals are more frequent, so a
- * living server on a busy machine can still be late by almost as much as with the defaults.
- */
+/** For specs that wait for the death of a node: it is gone after 3 s. A pause of 2 s does not count as one. */
 export const FAST_DEATH: Timeouts = { ...DEFAULT_TIMEOUTS, nodeLifeMs: 2000, renewalMs: 200, nodeGoneMs: 300 };
+
+/** The defaults, as with `--node-timeout 3`. */
+export const SHORT_TIMEOUT: Timeouts = { ...DEFAULT_TIMEOUTS, nodeLifeMs: 3000 };
 
 /** The longest time from the death of a node until the other nodes drop its references. */
 export function deathMs({ nodeLifeMs, renewalMs, nodeGoneMs }: Timeouts): number {
-  return nodeLifeMs + renewalMs + nodeGoneMs;
+  return nodeLifeMs + 4 * renewalMs + 2 * DIRECTORY_RETRY_MS + nodeGoneMs;
 }
 
 /** The options of a node whose store is cheap to fill. */
@@ -114,6 +116,12 @@ export class TestNode implements AsyncDisposable {
   /** Kills the server. The store stays. */
   async kill(): Promise<void> {
     this.server.child.kill("SIGKILL");
+    await this.server.child.exited;
+  }
+
+  /** Stops the server with SIGTERM. The store stays. */
+  async stop(): Promise<void> {
+    this.server.child.kill("SIGTERM");
     await this.server.child.exited;
   }
 
@@ -199,6 +207,12 @@ export class TestCluster implements AsyncDisposable {
 /** The tasks, workers and actors of a node. */
 export async function reportOf(node: TestNode): Promise<HostReport> {
   return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
+}
+
+/** Reads one of a node's `plasmid_cluster_` metrics. */
+export async function metricOf({ server }: TestNode, name: string): Promise<number> {
+  const text = await (await server.fetch("/metrics")).text();
+  return Number(new RegExp(`^plasmid_cluster_${name} (.+)$`, "m").exec(text)![1]);
 }
 
 /** The process of a node's first worker. */

@@ -18,6 +18,8 @@ import {
 } from "./cluster.ts";
 
 const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
+/** How long a store repeats the error of a failed fetch before it asks again. */
+const FAILURE_MS = 250;
 
 describe.skipIf(withoutDirectory)("a node that was partitioned until it was declared dead", () => {
   let cluster: TestCluster;
@@ -41,7 +43,8 @@ describe.skipIf(withoutDirectory)("a node that was partitioned until it was decl
     const { error } = await failureOf(a.store.get(a.store.parse(text)));
     expect(error).toBeInstanceOf(ObjectLostError);
     expect((error as Error).message).toContain(`no other node has a copy (object ${text} in store`);
-    await until(() => !isPinnedForOthers());
+    const failedAt = performance.now();
+    await until(() => !isPinnedForOthers() && performance.now() > failedAt + FAILURE_MS);
     b.server.child.kill("SIGCONT");
 
     await until(async () => (await a.connection.nodes()).length === 3);

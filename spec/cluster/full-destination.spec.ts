@@ -5,7 +5,7 @@ import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
-import { BUSY_MS, failureOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
+import { BUSY_MS, failureOf, metricOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
 const MIB = 1 << 20;
 
@@ -76,3 +76,22 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     expect(await b.store.get(early[0]!)).toHaveLength(3 * MIB);
   }, 60_000);
 });
+
+test.skipIf(withoutDirectory)(
+  "a slow reader gets all objects, although each one displaces the others",
+  async () => {
+    await using cluster = await TestCluster.start(1, ["--capacity", "4MiB"]);
+    const [reader, home] = [cluster.nodes[0]!, await cluster.add(["--capacity", "96MiB"])];
+    await cluster.untilComplete();
+    const texts = Array.from({ length: 20 }, () => String(home.store.put(new Uint8Array(3.5 * MIB), { pin: true })));
+    let pending = texts.length;
+    const waits = Promise.all(texts.map(text => reader.store.wait([reader.store.parse(text)]).then(() => pending--)));
+    await until(() => {
+      Bun.sleepSync(100);
+      return pending === 0;
+    });
+    await waits;
+    expect(await metricOf(reader, "fetched_objects_total")).toBeLessThan(5 * texts.length);
+  },
+  60_000,
+);

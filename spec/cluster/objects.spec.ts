@@ -15,7 +15,7 @@ import { output } from "../cli/plasmid.ts";
 import { TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
-import { evictUnreferenced, TestCluster, type TestNode } from "./cluster.ts";
+import { evictUnreferenced, metricOf, TestCluster, type TestNode } from "./cluster.ts";
 
 function signalAfter(ms: number, reason: unknown): AbortSignal {
   const controller = new AbortController();
@@ -108,8 +108,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
 
   test("a node that has fetched a large object sends it to other nodes", async () => {
     const [home, early, late] = cluster.nodes.map(({ store }) => store);
-    const sent = async () =>
-      Number(/cluster_sent_bytes_total (\d+)/.exec(await (await b.server.fetch("/metrics")).text())![1]);
+    const sent = () => metricOf(b, "sent_bytes_total");
     const before = await sent();
     await until(async () => {
       const value = new Uint8Array(5 << 20).fill(7);

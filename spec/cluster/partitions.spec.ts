@@ -15,7 +15,10 @@ import {
   type TestNode,
 } from "./cluster.ts";
 
-const timeouts = scaled({ ...PATIENT, fetchAnswerMs: 1000, fetchSilenceMs: 2000 }, DEFAULT_TIMEOUTS);
+const timeouts = scaled(
+  { ...PATIENT, fetchAnswerMs: 1000, maxFetchSilenceMs: 2000 },
+  { ...DEFAULT_TIMEOUTS, maxFetchSilenceMs: 5000 },
+);
 
 describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
   let cluster: TestCluster;
@@ -44,7 +47,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
       const text = String(second);
       const { error, ms } = await failureOf(b.store.get(b.store.parse(text)));
       expect(error).toBeInstanceOf(NodeUnavailableError);
-      expect(ms).toBeLessThan(timeouts.fetchSilenceMs + BUSY_MS);
+      expect(ms).toBeLessThan(timeouts.maxFetchSilenceMs + BUSY_MS);
       // The other direction still works, and so does each store.
       expect(await a.store.get(back)).toBe("back");
       expect(await b.store.get(b.store.put(1))).toBe(1);

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { FreedError } from "../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
+import { KEY_SPARE_MS } from "../../src/cluster/timeouts.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
@@ -128,10 +129,10 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     evictUnreferenced(a);
     expect(await c.store.get(there)).toBe("direct");
     expect(await c.store.get(box.list[0]!)).toBe("inside");
-    expect(performance.now() - start).toBeLessThan(10_000);
+    expect(performance.now() - start).toBeLessThan(Math.max(10_000, deathMs(timeouts) + BUSY_MS));
   }, 60_000);
 
-  test("an object that only a killed node needed is freed within 5 s", async () => {
+  test("an object that only a killed node needed is freed soon after its node timeout", async () => {
     const text = a.store.put(new Uint8Array(1000)).export(BRIEF_EXPORT);
     const there = c.store.parse(text);
     await untilOnlyOthersPin(a, text);
@@ -139,11 +140,11 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     expect(lives(a, text)).toBe(true);
     // On a busy machine a renewal can be late, which would shorten the time until the entry expires.
     const { nodeLifeMs, renewalMs, nodeGoneMs } = timeouts;
-    const key = `plasmid:main:node:${(await c.connection.nodes())[0]!.id}`;
+    const key = `plasmid:main:lease:${(await c.connection.nodes())[0]!.id}`;
     let start = 0;
     await until(async () => {
       start = performance.now();
-      return ((await cluster.directory.command("PTTL", key)) as number) >= nodeLifeMs - renewalMs;
+      return ((await cluster.directory.command("PTTL", key)) as number) >= KEY_SPARE_MS + nodeLifeMs - renewalMs;
     });
     await c.kill();
     await untilEvicted(a, text);

@@ -50,6 +50,8 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
     await ask("GET", "/v1/cluster/names?name=..");
     await ask("DELETE", "/v1/cluster/names?name=..");
 
+    for (const method of ["POST", "GET", "DELETE"]) await ask(method, "/v1/cluster/drain");
+
     const { address } = (await node.connection.nodes())[0]!;
     const link = new LinkClient(address, { node: "00000000000000aa", secret: SECRET });
     const words = Uint32Array.of(ref.slot, ref.a, ref.b, ref.c, ref.d);
@@ -60,6 +62,18 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["ready", { refs: NONE }],
       ["presence", { refs: words }],
       ["collect", null],
+      ["find", { refs: words }],
+      ["free-moved", { refs: NONE }],
+      ["survey", []],
+      ["adopt", { refs: NONE, pinMs: [] }],
+      ["adopt-names", []],
+      ["moved", NONE],
+      ["locked", null],
+      ["recover", []],
+      ["referenced", []],
+      ["tasks/batch", { from: "a.1", to: undefined, sequence: 0, messages: [] }],
+      ["tasks/bundle", { module: "/none.ts", version: "" }],
+      ["tasks/probe", false],
       ["tasks/idle", null],
       ["tasks/bytes", [String(ref)]],
       ["tasks/run", { epoch: "a", parts: [] }],
@@ -83,6 +97,10 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
     expect(payload.status).toBe(200);
     expect((await payload.bytes()).length).toBeGreaterThan(8);
     asked.add(operationOf("GET", `/v1/cluster/objects/${idText(ref)}`)!.operationId);
+    // This node's copy has format 1, so it cannot continue a download in format 2.
+    const later = await link.open("GET", path.replace("?", "/2?"), AbortSignal.timeout(5000));
+    expect(later.status).toBe(404);
+    asked.add(operationOf("GET", `/v1/cluster/objects/${idText(ref)}/2`)!.operationId);
     for (const from of [5, 2 ** 20]) {
       const refused = await link.open("GET", path.replace("from=0", `from=${from}`), AbortSignal.timeout(5000));
       expect({ from, status: refused.status }).toEqual({ from, status: 400 });

@@ -2,12 +2,20 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NodeUnavailableError, ObjectLostError } from "../../src/base/errors.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
-import { BRIEF_EXPORT, BUSY_MS, failureOf, TestCluster, type TestNode, untilOnlyOthersPin } from "./cluster.ts";
+import {
+  BRIEF_EXPORT,
+  BUSY_MS,
+  deathMs,
+  failureOf,
+  SHORT_TIMEOUT,
+  TestCluster,
+  type TestNode,
+  untilOnlyOthersPin,
+} from "./cluster.ts";
 
-// These tests check the default timeouts: a server must be able to restart within them, and more frequent renewals
+// These tests use the default intervals: a server must be able to restart within its timeout, and more frequent renewals
 // would hide a stale list of nodes.
 let cluster: TestCluster;
 let a: TestNode;
@@ -17,7 +25,7 @@ let c: TestNode;
 let startedAt: number;
 beforeAll(async () => {
   if (withoutDirectory) return;
-  cluster = await TestCluster.start(3, undefined, { isSeparated: true, timeouts: DEFAULT_TIMEOUTS });
+  cluster = await TestCluster.start(3, undefined, { isSeparated: true, timeouts: SHORT_TIMEOUT });
   [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
   startedAt = performance.now();
 }, 60_000);
@@ -57,7 +65,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(await b.store.get(there)).toEqual(new Uint8Array(8));
   }, 60_000);
 
-  test("makes its objects unavailable to other nodes within 5 s, unless a node has a copy", async () => {
+  test("makes its objects unavailable to other nodes after its node timeout, unless a node has a copy", async () => {
     const copied = a.store.put(new Uint8Array(2_000_000).fill(7), { pin: true });
     const alone = a.store.put("alone", { pin: true });
     await b.store.get(b.store.parse(String(copied)));
@@ -71,7 +79,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
     const { error, ms } = await lost;
     expect(error).toBeInstanceOf(ObjectLostError);
-    expect(ms).toBeLessThan(5000 + BUSY_MS);
+    expect(ms).toBeLessThan(deathMs(SHORT_TIMEOUT) + BUSY_MS);
     // A ref inside another value fails for the same reason, and still names the node, which may return.
     const [inside] = await c.store.get(box);
     await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node is gone/);
@@ -98,7 +106,7 @@ test.skipIf(withoutDirectory)(
   "an object of a node that has just joined can be fetched",
   async () => {
     // The directory must have answered for long enough that a missing node counts as gone. Usually it has by now.
-    const { nodeLifeMs, nodeGoneMs } = DEFAULT_TIMEOUTS;
+    const { nodeLifeMs, nodeGoneMs } = SHORT_TIMEOUT;
     await until(() => performance.now() - startedAt > nodeLifeMs + nodeGoneMs + 200);
     const fresh = await cluster.add([]);
     const ref = fresh.store.put("new");
@@ -113,7 +121,7 @@ test.skipIf(withoutDirectory)(
     const tokens = join(c.folder.path, "other-tokens");
     writeFileSync(tokens, "write another-secret-of-this-test\n", { mode: 0o600 });
     const stranger = await cluster.add(["--capacity", "64MiB", "--token-file", tokens], {
-      timeouts: { fetchSilenceMs: 1000 },
+      timeouts: { maxFetchSilenceMs: 1000 },
     });
     const text = String(c.store.put("private", { pin: true }));
     const { error } = await failureOf(stranger.store.get(stranger.store.parse(text)));

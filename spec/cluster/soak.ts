@@ -106,7 +106,9 @@ export class Soak implements AsyncDisposable {
   }
 
   static async start(seed: number): Promise<Soak> {
-    const cluster = await TestCluster.start(NODES, ["--capacity", "128MiB"], { timeouts: DEFAULT_TIMEOUTS });
+    // With a grace period, a stopped server would leave its entries for the next one.
+    const options = ["--capacity", "128MiB", "--restart-grace", "0"];
+    const cluster = await TestCluster.start(NODES, options, { timeouts: DEFAULT_TIMEOUTS });
     return new Soak(cluster, await Promise.all(cluster.nodes.map(node => Program.start(node))), seed);
   }
 

@@ -1,12 +1,12 @@
 /** Tasks on three nodes, of which a server, a link or the directory fails. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
-import { ASK_LOAD, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
+import { TaskPath } from "../../src/cluster/tasks/task-messages.ts";
 import { ObjectLostError } from "../../src/index.ts";
 import { type ConnectedPool, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
@@ -70,10 +70,10 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const values = tasks.numbers.with({ near }).submit(10_000)[Symbol.asyncIterator]();
     await values.next();
     const once = tasks.stubborn.with({ near }).submit();
+    await until(async () => (await reportOf(third)).running === 2);
     // Only the second node has the resource, too.
     const special = tasks.patiently.with({ near, resources: { gpu: 1 } }).submit(999);
     const again = tasks.patiently.with({ near }).submit(1000);
-    await until(async () => (await reportOf(third)).running >= 1);
     await third.kill();
     await expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
     expect(await pool.store.get([again, special])).toEqual([1000, 999]);
@@ -98,12 +98,12 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const needy = tasks.pidOf.with({ resources: { gpu: 1 } }).submit();
     expect(await pool.get(tasks.pidOf.with({ near }).submit())).toBe(await workerOf(first));
     expect(pool.store.contains(needy)).toBe(false);
-    // A node that still has the directory would get these answers.
-    expect(await link.request("POST", TaskPath.IDLE, ASK_LOAD)).toEqual({ workers: 0, free: 0, idle: 0 });
+    // With these answers, a node of an earlier release keeps its tasks.
+    expect(await link.request("POST", TaskPath.IDLE, "load")).toEqual({ workers: 0, free: 0, idle: 0 });
     const names = { module: tasks.pidOf.module, version: "", task: "pidOf", args: "", results: [""], needs: [] };
     const flags = { code: false, each: false, stream: false, options: { idempotent: false, retries: 0 } };
     const parts = [{ number: 1, ...names, ...flags }];
-    expect(await link.request("POST", TaskPath.RUN, { epoch: "a", parts })).toEqual(["absent"]);
+    expect(await link.request("POST", TaskPath.RUN, { epoch: "a", parts })).toEqual(["lacking"]);
     await cluster.directory.start();
     expect(await pool.get(needy)).toBe(await workerOf(second));
   }, 60_000);
@@ -163,8 +163,8 @@ test.skipIf(withoutDirectory)(
     const { address } = (await second.connection.nodes())[0]!;
     using folder = temporaryFolder("stopping");
     const gate = join(folder.path, "gate");
-    const last = tasks.gated.with({ near }).submit(gate, "finished");
-    await until(async () => (await reportOf(second)).running === 1);
+    const last = tasks.gatedOnceStarted.with({ near }).submit(gate, "finished");
+    await until(() => existsSync(`${gate}.started`));
     second.server.child.kill("SIGTERM");
     await second.server.logged(" stopping ");
     const link = new LinkClient(address, { node: "00000000000000aa", secret: SECRET });

@@ -1,185 +1,430 @@
-/** Rare orders of messages about tasks. The test plays the other node and the host, so nothing depends on timing. */
+/** Rare orders of messages about tasks. The test plays Redis, the network and the hosts, so nothing depends on timing. */
 
 import { expect, test } from "bun:test";
-import { NodeUnavailableError } from "../../src/base/errors.ts";
-import { Offers } from "../../src/cluster/tasks/offers.ts";
-import { RemoteDispatcher } from "../../src/cluster/tasks/remote-dispatcher.ts";
-import { RemoteExecutor } from "../../src/cluster/tasks/remote-executor.ts";
-import { Sequencer } from "../../src/cluster/tasks/sequencer.ts";
-import { type CallsOf, type SentCall, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
-import type { Job } from "../../src/tasks/core/job.ts";
+import { ActorService } from "../../src/cluster/tasks/actor-service.ts";
+import type { Batch, Effect, Event, Guest, Member, Offer } from "../../src/cluster/tasks/core/events.ts";
+import { Lines } from "../../src/cluster/tasks/core/lines.ts";
+import { handle } from "../../src/cluster/tasks/core/machine.ts";
+import { sessionIdFor } from "../../src/cluster/tasks/core/sessions.ts";
+import { State } from "../../src/cluster/tasks/core/state.ts";
+import { validate } from "../../src/cluster/tasks/core/validate.ts";
+import { OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../src/cluster/timeouts.ts";
+import type { Cause, Event as SchedulerEvent } from "../../src/tasks/core/events.ts";
+import { Job } from "../../src/tasks/core/job.ts";
+import { handle as schedule } from "../../src/tasks/core/machine.ts";
+import { State as Scheduler } from "../../src/tasks/core/state.ts";
+import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import { until } from "../support/until.ts";
 
-const OTHER = "other";
-const RESULT = `plasmid:${"1".repeat(32)}@1`;
-const ignore = () => undefined;
+const LIMITS = { orderMs: 1000, silentMs: 5000, lostMs: 30_000, settleMs: 3000 };
+const GPU = { resources: { gpu: 1 } };
 
-const jobOf = (number: number) =>
-  ({ number, state: "away", call: { module: "module.ts", task: "task", results: [], options: {} } }) as unknown as Job;
+/** A queue and its scheduler. Workers are ready at once, and their tasks run until the test finishes them. */
+class Node {
+  readonly scheduler: Scheduler;
+  readonly state: State;
+  /** The guests in the order of their start. */
+  readonly started: Guest[] = [];
+  readonly causes = new Map<Job, Cause | undefined>();
+  readonly seen: string[] = [];
+  prepare = (guest: Guest) => this.emit({ type: "prepared", guest });
+  #lastNumber = 0;
 
-/** A node whose messages `answer` gets, and its tasks on other nodes. */
-function sender(answer: (path: string, message: CallsOf<never>) => unknown, host = {}) {
-  const ask = async (_: string, path: string, message: CallsOf<never>) => answer(path, message);
-  const node = {
-    number: "own",
-    peerIds: [OTHER],
-    isDirectoryAvailable: true,
-    explainLosses: ignore,
-    request: ask,
-  } as never;
-  const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
-  return {
-    node,
-    away: new RemoteDispatcher(
-      node,
-      { putAsync: async () => ({}) } as never,
-      { hasEnded: () => false, ...host } as never,
-      texts,
-      ignore,
-      ignore,
-    ),
-  };
+  constructor(
+    readonly net: Net,
+    readonly id: string,
+    slots: number,
+    resources: Record<string, number>,
+  ) {
+    const limits = { idleMs: 1e9, maxTasksPerWorker: 1e9, maxMemory: 1e9, importMs: 1e9 };
+    this.scheduler = new Scheduler({
+      slots,
+      minWorkers: slots,
+      resources,
+      isInline: false,
+      random: () => 0,
+      ...limits,
+    });
+    this.state = new State({ node: id, epoch: id, ...LIMITS }, this.scheduler);
+    this.schedule({ type: "dispatch" });
+  }
+
+  get member(): Member {
+    const { slots: workers, resources } = this.scheduler.config;
+    return { id: this.id, name: this.id, epoch: this.id, isActive: true, workers, resources };
+  }
+
+  /** Submits a job to the queue if it has a `node`, and otherwise to the scheduler. */
+  submit(node: string | undefined, options: Partial<JobOptions> = {}, module = "module.ts", sizes?: number[]): Job {
+    const call = { module, task: "task", options: { idempotent: false, retries: 0, ...options }, sizes, needs: sizes };
+    const job = new Job(++this.#lastNumber, call as never, 7);
+    this.schedule({ type: "submit", job, isAway: node !== undefined });
+    if (node !== undefined) this.emit({ type: "submit", job, node });
+    return job;
+  }
+
+  finish(guest: Guest, hasFailed = false): void {
+    const worker = this.scheduler.workers.get(guest.job!.worker)!;
+    this.schedule({ type: "finished", worker, job: guest.job!, outcome: "done" });
+    this.emit({ type: "finished", guest, hasFailed, results: [] });
+  }
+
+  schedule(event: SchedulerEvent): void {
+    for (const effect of schedule(this.scheduler, event, this.net.now)) {
+      if (effect.type === "spawn") this.schedule({ type: "ready", worker: effect.worker });
+      if (effect.type === "withdraw") this.emit({ type: "cancel", job: effect.job });
+      if (effect.type === "settle") this.causes.set(effect.job, effect.cause);
+    }
+  }
+
+  emit(event: Event): void {
+    for (const effect of handle(this.state, event, this.net.now)) this.#perform(effect);
+  }
+
+  #perform(effect: Effect): void {
+    const { streams, requests } = this.net;
+    this.seen.push(effect.type === "schedule" ? effect.event.type : effect.type);
+    if (effect.type === "schedule") this.schedule(effect.event);
+    if (effect.type === "post") streams.set(effect.offer, effect.stream);
+    if (effect.type === "retract") streams.delete(effect.offer);
+    if (effect.type === "send") requests.push({ from: this, to: effect.node, batch: effect.batch });
+    if (effect.type === "list") this.emit({ ...effect, type: "listed" });
+    if (effect.type === "prepare") this.prepare(effect.guest);
+    if (effect.type === "lose") this.schedule({ ...effect, type: "lost", isSpent: false });
+    if (effect.type !== "start") return;
+    const job = new Job(++this.#lastNumber, { ...effect.guest.grant.call, isGuest: true } as never, 1);
+    this.started.push(effect.guest);
+    this.schedule({ type: "submit", job, isAway: false });
+    this.emit({ type: "scheduled", guest: effect.guest, job });
+  }
 }
 
+class Net {
+  now = 0;
+  isValidated = true;
+  readonly streams = new Map<Offer, string>();
+  readonly requests: { from: Node; to: string; batch: Batch }[] = [];
+  readonly home = new Node(this, "home", 1, {});
+  readonly other: Node;
+  /** Whether the request, or only its reply, gets lost. */
+  loses: (batch: Batch) => "request" | "reply" | undefined = () => undefined;
+
+  constructor(slots = 2) {
+    this.other = new Node(this, "other", slots, { gpu: slots });
+    this.home.emit({ type: "member", member: this.other.member });
+    this.other.emit({ type: "member", member: this.home.member });
+  }
+
+  /** Loses the first batch with a message of this type. */
+  loseOnce(type: string, what: "request" | "reply"): void {
+    this.loses = ({ messages }) => {
+      if (!messages.some(message => message.type === type)) return undefined;
+      this.loses = () => undefined;
+      return what;
+    };
+  }
+
+  run(ms = 150, stepMs = 5): void {
+    for (const end = this.now + ms; this.now < end; this.now += stepMs) {
+      for (const node of [this.home, this.other]) this.#step(node);
+      for (const { from, to, batch } of this.requests.splice(0)) {
+        const [receiver, loss] = [to === "home" ? this.home : this.other, this.loses(batch)];
+        if (loss !== "request") receiver.emit({ type: "received", node: from.id, batch });
+        from.emit({ type: "sent", node: to, batch, reply: loss ? undefined : sessionIdFor(receiver.state, from.id) });
+      }
+    }
+  }
+
+  #step(node: Node): void {
+    for (const [offer, stream] of this.streams)
+      if (node.state.reading.has(stream) && this.streams.delete(offer))
+        node.emit({ type: "offers", stream, offers: [offer] });
+    if (node.state.tickAt <= this.now) node.emit({ type: "tick" });
+    node.schedule({ type: "dispatch" });
+    node.emit({ type: "dispatch" });
+    if (this.isValidated) validate(node.state);
+  }
+}
+
+const numbersOf = ({ started }: Node) => started.map(({ grant }) => grant.number);
+const countOf = ({ seen }: Node, type: string) => seen.filter(other => other === type).length;
+
+test("a task that can run at home right away posts no offer", () => {
+  const net = new Net();
+  const job = net.home.submit("home");
+  net.run();
+  expect([job.state, countOf(net.home, "post")]).toEqual(["assigned", 0]);
+});
+
+test("a node pulls only what it has slots for, highest priority first, and a long queue has one offer", () => {
+  const net = new Net();
+  for (let i = 0; i < 1000; i++) net.home.submit("home", { ...GPU, priority: i === 500 ? 1 : 0 });
+  net.run();
+  expect(numbersOf(net.other)).toEqual([501, 1]);
+  // The first claim only tests the connection, and the second offer stays with the node.
+  expect(countOf(net.home, "post")).toBe(2);
+  net.other.finish(net.other.started[0]!);
+  net.run();
+  expect(numbersOf(net.other)).toEqual([501, 1, 2]);
+  expect(countOf(net.home, "post")).toBe(2);
+});
+
+test("a job moves away from its arguments only after waiting as long as they would take to follow it", () => {
+  const net = new Net();
+  net.home.submit(undefined);
+  const [large, small] = [100e6, 1000].map(bytes => {
+    const job = net.home.submit(undefined, {}, "module.ts", [bytes / 2, bytes / 2]);
+    net.home.schedule({ type: "resolved", job, inputs: [], byteLimit: Infinity });
+    return job;
+  });
+  net.run(900);
+  expect([large!.node, small!.node]).toEqual([undefined, "other"]);
+  net.run(200);
+  expect(large!.node).toBe("other");
+});
+
+test("jobs that wait for space move to an idle node, and their own node takes no others meanwhile", () => {
+  const net = new Net(1);
+  const jobs = ["a", "b"].map(key => {
+    const job = net.home.submit(undefined, {}, "module.ts", [60]);
+    net.home.schedule({ type: "resolved", job, inputs: [{ key, bytes: 60, isRemote: true }], byteLimit: 100 });
+    return job;
+  });
+  net.run();
+  jobs.push(net.home.submit("other"));
+  net.run();
+  expect(jobs.map(({ state, node }) => node ?? state)).toEqual(["fetching", "other", "away"]);
+});
+
+test("50,000 queued tasks cost no more work per task than 500, and stay with their owner", () => {
+  const costOf = (count: number) => {
+    const net = new Net();
+    let reads = 0;
+    for (let i = 0; i < count; i++) {
+      const job = net.home.submit("home", GPU);
+      const { call } = job;
+      const get = () => {
+        reads++;
+        return call;
+      };
+      Object.defineProperty(job, "call", { get });
+    }
+    net.isValidated = false;
+    net.run();
+    for (let i = 0; i < 100; i++) {
+      net.other.finish(net.other.started[i]!);
+      net.run(30);
+    }
+    return { reads, effects: net.home.seen.length, pulled: net.other.started.length };
+  };
+  const cost = costOf(50_000);
+  expect(cost).toEqual(costOf(500));
+  expect(cost.pulled).toBe(102);
+});
+
+test("a task whose arguments a node cannot fetch runs at home without using a retry, or fails after three attempts", () => {
+  const net = new Net();
+  const attempts: number[] = [];
+  net.other.prepare = guest => {
+    attempts.push(guest.grant.number);
+    net.other.emit({ type: "rejected", guest, reason: "lost", detail: "no route" });
+  };
+  net.home.submit(undefined);
+  const [plain, needy] = [net.home.submit("other"), net.home.submit("other", GPU)];
+  net.run(500);
+  expect([plain.state, attempts.sort()]).toEqual(["ready", [2, 3, 3, 3]]);
+  expect(net.home.causes.get(needy)).toMatchObject({ kind: "node", message: expect.stringContaining("no route") });
+});
+
+test("an offer that Redis has lost is posted again", () => {
+  const net = new Net();
+  net.home.submit("home", GPU);
+  net.home.emit({ type: "dispatch" });
+  net.streams.clear();
+  net.run(2 * OFFER_TTL_MS);
+  expect([numbersOf(net.other), net.streams.size]).toEqual([[1], 0]);
+});
+
+test("a refused task is returned even while the bundle of another task gets no response", () => {
+  const net = new Net();
+  const [refused, bundled] = [net.home.submit("other"), net.home.submit("other", {}, "bundled.ts")];
+  net.other.prepare = guest =>
+    guest.grant.number === 1 && net.other.emit({ type: "rejected", guest, reason: "refused", detail: "no" });
+  net.run();
+  expect([refused.state, bundled.node]).toEqual(["assigned", "other"]);
+});
+
+test("tasks keep their order while they wait for several bundle messages", () => {
+  const net = new Net(4);
+  const waiting: Guest[] = [];
+  net.other.prepare = guest => void waiting.push(guest);
+  for (let i = 0; i < 4; i++) {
+    net.home.submit("other");
+    net.run();
+  }
+  for (const i of [1, 3, 0, 2]) net.other.emit({ type: "prepared", guest: waiting[i]! });
+  expect(numbersOf(net.other)).toEqual([1, 2, 3, 4]);
+});
+
+test("tasks that another node refuses return to their original queue positions", () => {
+  const net = new Net();
+  const refused: number[] = [];
+  net.other.prepare = guest => {
+    refused.push(guest.grant.number);
+    net.other.emit({ type: "rejected", guest, reason: "refused", detail: "no" });
+  };
+  for (let i = 0; i < 4; i++) net.home.submit(undefined);
+  net.run();
+  expect(refused).toEqual([2, 3]);
+  expect([...net.home.scheduler.ready.jobs()].map(({ number }) => number)).toEqual([2, 3, 4]);
+});
+
+test("a task declined by a node that has lost the directory waits until that node is back", () => {
+  const net = new Net();
+  net.other.emit({ type: "health", isUp: false, problem: undefined });
+  const job = net.home.submit("other", GPU);
+  net.run(60_000, 100);
+  expect([job.state, job.node]).toEqual(["away", undefined]);
+  net.other.emit({ type: "health", isUp: true, problem: undefined });
+  net.run(2 * OFFER_TTL_MS);
+  expect(job.node).toBe("other");
+});
+
+test("a task waits for the only node that can run it while that restarts, but not beyond its timeout or the limit", () => {
+  const net = new Net();
+  net.home.emit({ type: "member", member: { ...net.other.member, isActive: false } });
+  const [timed, first] = [net.home.submit("home", { ...GPU, timeoutMs: 1000 }), net.home.submit("home", GPU)];
+  net.run(2000);
+  expect([net.home.causes.get(timed), first.state]).toMatchObject([{ kind: "cancelled" }, "away"]);
+  const second = net.home.submit("home", GPU);
+  net.run(PARKED_TASK_TIMEOUT_MS - 1000, 250);
+  expect(net.home.causes.get(first)).toMatchObject({ message: expect.stringContaining("for node other to come back") });
+  net.home.emit({ type: "member", member: net.other.member });
+  net.run();
+  expect(second.node).toBe("other");
+});
+
+test("tasks for a listed node that cannot reach this one run at home, or fail with the reason", () => {
+  const net = new Net();
+  net.loses = ({ from }) => (from.startsWith("other") ? "request" : undefined);
+  const [near, needy] = [net.home.submit("other"), net.home.submit("other", GPU)];
+  net.run(2 * LIMITS.silentMs, 50);
+  expect([near.state, needy.state]).toEqual(["assigned", "away"]);
+  net.run(LIMITS.lostMs, 50);
+  expect(net.home.causes.get(needy)).toMatchObject({ message: expect.stringContaining("cannot reach each other") });
+  net.loses = () => undefined;
+  net.run(3000);
+  const later = net.home.submit("other", GPU);
+  net.run();
+  expect(later.node).toBe("other");
+});
+
+test("a node that can claim but cannot be reached is granted nothing", () => {
+  const net = new Net();
+  net.loses = ({ from }) => (from.startsWith("home") ? "request" : undefined);
+  const job = net.home.submit("other");
+  net.run(2 * LIMITS.silentMs, 50);
+  expect(job.state).toBe("assigned");
+});
+
+test("a task counts as failed even if its completion message is lost", () => {
+  const net = new Net();
+  const job = net.home.submit("other");
+  net.run();
+  net.loseOnce("done", "request");
+  net.other.finish(net.other.started[0]!, true);
+  net.run();
+  expect(job.state).toBe("failed");
+});
+
+test("a grant whose reply is lost starts its task once", () => {
+  const net = new Net();
+  for (let i = 0; i < 2; i++) {
+    net.loseOnce("grant", "reply");
+    net.home.submit("other");
+    net.run();
+  }
+  expect(numbersOf(net.other)).toEqual([1, 2]);
+});
+
+test("items of a line are released in order, unless one is a second late", () => {
+  const lines = new Lines<string, number>();
+  for (const item of [1, 2, 3]) lines.add("a", item, 1000);
+  expect([lines.complete("a", 3, 0), lines.complete("a", 2, 0), lines.expire(999)]).toEqual([[], [], []]);
+  expect([lines.expire(1000), lines.complete("a", 1, 1001)]).toEqual([[2, 3], [1]]);
+});
+
+test("a client's exit is reported after its calls have finished, and resent if it is lost", () => {
+  const net = new Net();
+  net.home.submit("other");
+  net.run();
+  net.loseOnce("disconnect", "request");
+  net.home.emit({ type: "disconnect", client: 7 });
+  net.run();
+  expect(countOf(net.other, "disconnect")).toBe(0);
+  net.other.finish(net.other.started[0]!);
+  net.run();
+  expect(countOf(net.other, "disconnect")).toBe(1);
+});
+
+test("a lost cancellation is resent", () => {
+  const net = new Net();
+  const job = net.home.submit("other");
+  net.run();
+  net.loseOnce("cancel", "request");
+  net.home.schedule({ type: "cancel", job, isEnforced: false });
+  net.run();
+  expect(countOf(net.other, "cancel")).toBe(1);
+});
+
+test("a duplicate cancellation counts once", () => {
+  const net = new Net();
+  const job = net.home.submit("other");
+  net.run();
+  for (const count of [1, 2]) {
+    net.loseOnce("cancel", "reply");
+    net.home.schedule({ type: "cancel", job, isEnforced: false });
+    net.run();
+    expect(countOf(net.other, "cancel")).toBe(count);
+  }
+});
+
 /** A node that has a call of an actor from a node that is not in its list. */
-async function receiver() {
+async function actorService() {
   const seen: string[] = [];
   const host = { callActor: () => seen.push("call"), cancel: () => seen.push("cancel") };
   const store = {
-    internals: { refs: { promise: () => "result" }, originOf: () => ({ node: "own" }) },
+    internals: {
+      refs: { promise: () => "result" },
+      originOf: () => ({ node: "own" }),
+      node: { number: "own" },
+      lock: { run: (work: () => void) => work(), retry: async (work: () => unknown) => work() },
+    },
     parse: () => "args",
-    wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
+    wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(() => undefined)),
   };
-  const node = { number: "own", peerIds: [] };
-  const guests = new RemoteExecutor(node as never, store as never, host as never, {} as never, {} as never, ignore);
-  guests.callActors(OTHER, { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result: RESULT }] });
+  const node = { nodeTimeoutMs: 60_000, state: "gone", stateOf: () => node.state };
+  const service = new ActorService(node as never, store as never, host as never, {} as never, () => undefined);
+  const result = `plasmid:${"1".repeat(32)}@1`;
+  service.call("other", { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result }] });
   await until(() => seen.pop() === "call");
-  return { guests, seen };
+  return { service, seen, node };
 }
 
-test("a refused task is returned even while the bundle of another task gets no response", async () => {
-  const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
-    if (parts.some(({ bundleRef }) => bundleRef !== undefined)) throw new Error("the link is cut");
-    return ["lacking", "unknown"];
-  });
-  const jobs = [jobOf(1), jobOf(2)];
-  expect(await away.send(OTHER, jobs)).toEqual([jobs[0]!]);
-});
-
-test("tasks keep their order while they wait for several bundle messages", async () => {
-  const answers: ((replies: string[]) => void)[] = [];
-  const sent: number[] = [];
-  const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
-    sent.push(parts[0]!.number);
-    return new Promise(resolve => answers.push(resolve));
-  });
-  const answer = (i: number, reply: string) => Bun.sleep(0).then(() => answers[i]!([reply]));
-  const send = (number: number) => Bun.sleep(0).then(() => void away.send(OTHER, [jobOf(number)]));
-  await Promise.all([send(1), send(2)]);
-  await answer(0, "unknown");
-  await send(3);
-  await answer(1, "unknown");
-  await send(4);
-  await answer(2, "taken");
-  await answer(3, "taken");
-  await until(() => sent.length === 6);
-  expect(sent).toEqual([1, 2, 1, 2, 3, 4]);
-});
-
-test("tasks that another node refuses return to their original queue positions", async () => {
-  const { node, away } = sender(path =>
-    path === TaskPath.IDLE ? { workers: 2, free: 2, idle: 2 } : ["refused", "refused"],
-  );
-  const queue = [1, 2, 3].map(jobOf);
-  let kept = 0;
-  const scheduler = {
-    waitingCount: 3,
-    workers: new Set(),
-    idleFor: () => 0,
-    takeForRemote: (count: number) => (kept > 0 ? [] : queue.splice(0, count)),
-    runLocally: (job: Job, { isFirst = false } = {}) => queue[isFirst ? "unshift" : "push"](job) && kept++,
-  };
-  const offers = new Offers(node, scheduler as never, away, { arriving: 0 } as never);
-  offers.onWaiting();
-  await until(() => kept === 2).finally(() => offers.stop());
-  expect(queue.map(({ number }) => number)).toEqual([1, 2, 3]);
-});
-
-test("a task declined by a node that has lost the directory waits until that node is back", async () => {
-  const { away } = sender(path => (path === TaskPath.RUN ? ["absent"] : { workers: 1, free: 1, idle: 1 }));
-  const job = jobOf(1);
-  expect(await away.send(OTHER, [job])).toEqual([job]);
-  expect([away.absent.has(OTHER), away.isPossible(OTHER, job)]).toEqual([true, true]);
-  away.absent.postpone(job);
-  expect(await new Promise<Job>(resolve => away.absent.update(new Set([OTHER]), resolve))).toBe(job);
-  expect(away.absent.has(OTHER)).toBe(false);
-});
-
-test("a task counts as failed even if its completion message is lost", async () => {
-  const ends: boolean[] = [];
-  const scheduler = { finishRemote: (_: Job, hasFailed: boolean) => ends.push(hasFailed) };
-  const end = { number: 1, slots: [], hasFailed: true };
-  const { away } = sender(path => [path === TaskPath.RUN ? "taken" : end], { scheduler });
-  await away.send(OTHER, [jobOf(1)]);
-  await away.update(new Set([OTHER]));
-  expect(ends).toEqual([true]);
-});
-
-test("sequencer steps run in join order, unless one is a second late", async () => {
-  const taken: number[] = [];
-  const line = new Sequencer();
-  const [late, second, third] = [line.join(), line.join(), line.join()];
-  third(() => taken.push(3));
-  second(() => taken.push(2));
-  expect(taken).toEqual([]);
-  await until(() => taken.length === 2);
-  late(() => taken.push(1));
-  expect(taken).toEqual([2, 3, 1]);
-});
-
-test("a client's exit is reported after its calls have finished, and resent if it is lost", async () => {
-  const ends: unknown[] = [];
-  let state: unknown = "running";
-  const host = { hasEnded: () => true, scheduler: { finishRemote: ignore } };
-  const { away } = sender((path, { parts }) => {
-    if (path === TaskPath.ENDED && ends.push(parts) === 1) throw new NodeUnavailableError("the link is cut");
-    return [path === TaskPath.RUN ? "taken" : state];
-  }, host);
-  await away.send(OTHER, [{ ...jobOf(1), owner: 7 }]);
-  await away.update(new Set([OTHER]));
-  expect(ends).toEqual([]);
-  state = { number: 1, slots: [] };
-  for (let i = 0; i < 4; i++) await away.update(new Set([OTHER])).then(() => Bun.sleep(0));
-  expect(ends).toEqual([[7], [7]]);
-});
-
-test("a lost cancellation is resent", async () => {
-  const cancels: unknown[] = [];
-  const { away } = sender((path, { parts }) => {
-    if (path === TaskPath.CANCEL && cancels.push(parts) === 1) throw new Error("the link is cut");
-    return [path === TaskPath.RUN ? "taken" : "running"];
-  });
-  const job = jobOf(1);
-  await away.send(OTHER, [job]);
-  job.cancelRemote!();
-  for (let i = 0; i < 3; i++) await away.update(new Set([OTHER]));
-  expect(cancels).toEqual([[1], [1]]);
-});
-
-test("a duplicate cancellation counts once", async () => {
-  const { guests, seen } = await receiver();
-  for (const parts of [[1], [1]]) guests.cancel(OTHER, { epoch: "a", parts });
+test("a duplicate cancellation of an actor call counts once", async () => {
+  const { service, seen } = await actorService();
+  for (const parts of [[1], [1]]) service.cancel("other", { epoch: "a", parts });
   expect(seen).toEqual(["cancel"]);
-  guests.cancel(OTHER, { epoch: "a", parts: [1, 1] });
+  service.cancel("other", { epoch: "a", parts: [1, 1] });
   expect(seen).toEqual(["cancel", "cancel"]);
 });
 
 test("calls from a newly joined node keep running before this node has discovered it", async () => {
-  const { guests } = await receiver();
-  const state = () => guests.states(OTHER, { epoch: "a", parts: [1] });
-  guests.removeOthers(new Set());
-  expect(state()).toEqual(["running"]);
-  guests.removeOthers(new Set([OTHER]));
-  guests.removeOthers(new Set());
-  expect(state()).toEqual(["unknown"]);
+  const { service, node } = await actorService();
+  const stateAfter = (state: string) => {
+    node.state = state;
+    service.update();
+    return service.states("other", { epoch: "a", parts: [1] })[0];
+  };
+  expect(["gone", "active", "gone"].map(stateAfter)).toEqual(["running", "running", "unknown"]);
 });

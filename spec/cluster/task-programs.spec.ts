@@ -129,7 +129,8 @@ describe.skipIf(withoutDirectory)("a client of a cluster", () => {
     const on = { pool, resources: { other: 1 } };
     const [result, queued] = ["running", "queued"].map(value => tasks.gatedAgain.with(on).submit(gate, value));
     const last = tasks.patiently.with(on).submit(1);
-    await until(async () => (await reportOf(other)).tasks.length === 3);
+    // The other node pulls only the task that it has room for.
+    await until(async () => (await reportOf(other)).running === 1);
     home.server.child.kill("SIGSTOP");
     try {
       await until(async () => (await other.connection.nodes()).length === 1);

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { checkObjectAnswers, checkRefsMessage } from "../../src/cluster/objects/messages.ts";
 import { ClusterProtocolError } from "../../src/cluster/objects/protocol-error.ts";
-import { checkLoad, checkRequest, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
+import { checkBatchReply, checkRequest, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
 import { dispatcher } from "../../src/rpc/dispatch.ts";
 import { readJsonLines } from "../../src/rpc/json-lines.ts";
 import { isClientRequest } from "../../src/tasks/protocol/messages.ts";
@@ -50,15 +50,18 @@ test("invalid messages from another node are protocol errors", () => {
   const sealed = { state: "sealed", inband: 2, buffers: [1], references: new Uint32Array(7) };
   const reply = (object: unknown) => ({ small: Int32Array.of(-1), payload: new Uint8Array(0), objects: [object] });
   expect(checkObjectAnswers(reply({ ...sealed, payload: new Uint8Array(3) }), 1).objects).toHaveLength(1);
-  expect(checkLoad(3)).toEqual({ workers: 3, free: 3, idle: 3 });
+  const batch = (message: unknown) => checkRequest(TaskPath.BATCH, { from: "a", sequence: 1, messages: [message] });
+  expect(batch({ type: "cancel", number: 3 }).messages).toHaveLength(1);
   for (const check of [
     () => checkObjectAnswers(reply(sealed), 2),
     () => checkObjectAnswers(reply({ ...sealed, payload: new Uint8Array(2) }), 1),
     () => checkObjectAnswers(reply({ state: "other" }), 1),
     () => checkRefsMessage({ refs: new Uint32Array(4) }),
-    () => checkRequest(TaskPath.RUN, { epoch: "a", parts: [null] }),
+    () => batch({ type: "grant", grants: [null] }),
+    () => batch({ type: "toString" }),
+    () => batch(null),
     () => checkRequest(TaskPath.GATE, undefined),
-    () => checkLoad({ workers: 1 }),
+    () => checkBatchReply({ session: "a" }),
   ])
     expect(check).toThrow(ClusterProtocolError);
 });

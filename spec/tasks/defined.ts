@@ -234,6 +234,11 @@ export const gated = task(import.meta, "gated", async (file: string, value: stri
   while (!existsSync(file)) await Bun.sleep(10);
   return value;
 });
+/** Like `gated`, but first creates the file `FILE.started`. */
+export const gatedOnceStarted = task(import.meta, "gatedOnceStarted", (file: string, value: string) => {
+  appendFileSync(`${file}.started`, "");
+  return gated.run(file, value);
+});
 export const gatedAgain = task(import.meta, "gatedAgain", (file: string, value: string) => gated.run(file, value), {
   idempotent: true,
 });

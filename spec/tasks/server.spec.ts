@@ -160,7 +160,6 @@ test("options that would have no effect, or close the connection, are refused", 
 
 test("a misspelt option causes a warning", () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  // Only some of the later calls are checked.
   for (let i = 0; i < 64; i++) tasks.add.with({ timeout: 5 } as never);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeoutMs"?')]);
 });

@@ -15,8 +15,9 @@ import { MAX_EXTRA_WORKERS } from "../../src/tasks/core/scale.ts";
 import { validate } from "../../src/tasks/core/validate.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import type { Plant } from "./simulator/pool.ts";
 import type { Program, Scenario, Step } from "./simulator/scenario.ts";
-import { type Plant, World } from "./simulator/world.ts";
+import { World } from "./simulator/world.ts";
 
 const SCHEDULES = scaled(2500, 100_000);
 

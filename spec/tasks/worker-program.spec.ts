@@ -3,10 +3,10 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { join } from "node:path";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { findWorkerProgram } from "../../src/tasks/process/child.ts";
-import { TestFolder } from "../server/serve.ts";
+import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { AppFolder } from "./app-folder.ts";
+import { AppFolder, report } from "./app-folder.ts";
 import { BUNDLED_APP, bundledOutput } from "./bundled-app.ts";
 
 cleanUpAfterEach();
@@ -43,6 +43,27 @@ test("the package works in a directory with any name", async () => {
   const env = { ...process.env, PLASMID_DIRECTORY: directory };
   const child = Bun.spawn([process.execPath, join(app, "sum.ts")], { env, stdio: ["ignore", "pipe", "inherit"] });
   expect(await child.stdout.text()).toBe("3\n");
+}, 60_000);
+
+test("tasks and actors of a release with its own copy of the package fail with an error that names both", async () => {
+  using app = new AppFolder({
+    "next/main.ts": `import { actor, Pool, task } from "plasmid-store/tasks";
+      const one = task(import.meta, "one", () => 1);
+      const Empty = actor(import.meta, "Empty", class { ping() {} });
+      if (import.meta.main) {
+        await using pool = await Pool.connect("main");
+        const messages = [await pool.run(one).catch(String), await Empty.create().catch(String)];
+        ${report("messages")}
+      }`,
+  });
+  const copy = join(app.path, "next", "node_modules", "plasmid-store");
+  for (const name of ["src", "package.json"]) cpSync(join(root, name), join(copy, name), { recursive: true });
+  for (const name of ["build", "csrc", "node_modules"]) symlinkSync(join(root, name), join(copy, name));
+  const args = ["--capacity", "16MiB", "--workers", "1", "--modules", app.path];
+  await using _server = await ServeProcess.start(app.stores.path, args);
+  const { result } = await app.run(["next/main.ts"]);
+  const explained = expect.stringContaining(`in ${copy}, but this process runs the one in ${root}. Install one copy`);
+  expect(result).toEqual([explained, explained]);
 }, 60_000);
 
 test("a bundle that contains the package runs its tasks and actors without it", async () => {

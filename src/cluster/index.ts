@@ -1,47 +1,28 @@
 /** Cluster client: read objects stored on other machines as if they were local. */
 
-import { showValue } from "../base/arguments.ts";
-import { now } from "../base/clock.ts";
-import {
-  FreedError,
-  InvalidArgumentError,
-  NodeUnavailableError,
-  ObjectLostError,
-  StoreClosedError,
-  TimedOutError,
-} from "../base/errors.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
+import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
-import { isRefText, type ObjectRef } from "../object/ref.ts";
-import { checkObjectName } from "../store/name.ts";
-import type { OpenOptions } from "../store/options.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import { ClusterNames } from "../store/cluster/cluster-names.ts";
+import { LocalServer, type NodeInfo } from "../store/cluster/local-server.ts";
+import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
-import { countAsWait } from "../store/wait/thread-waits.ts";
-import { signalOf, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
-import { LocalServer, type NodeInfo } from "./local-server.ts";
-import { NAME_WAIT_ROUND_MS } from "./timeouts.ts";
+import type { GetOptions } from "../store/wait/wait-options.ts";
 
-export type { NodeInfo } from "./local-server.ts";
+export type { NodeInfo } from "../store/cluster/local-server.ts";
 
-/**
- * Options for `connect`: those of `Store.open`, plus the server's socket.
- *
- * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
- */
+/** Options for `connect`: those of `Store.open`, plus the server's socket. */
 export interface ConnectOptions extends OpenOptions {
   /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
 }
 
-/**
- * Options for `NodeConnection.get`.
- *
- * @example `const options: ClusterGetOptions = { anywhere: true, timeoutMs: 5000 };`
- */
-export interface ClusterGetOptions extends WaitOptions {
-  /** Looks the name up across the cluster instead of in the local store. Default: false. */
-  anywhere?: boolean;
-}
+const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("connect", { socket: 1 });
+
+/** Options for `NodeConnection.get`. */
+export interface ClusterGetOptions extends GetOptions {}
 
 /**
  * A connection to the cluster node on this machine.
@@ -57,16 +38,12 @@ export class NodeConnection implements Disposable {
   /** The local store, mapped into this process. It accepts refs from any node. */
   readonly store: Store;
   readonly #server: LocalServer;
-  readonly #closing = new AbortController();
 
   /** @internal Use `connect`. */
   constructor(store: Store, server: LocalServer) {
     this.store = store;
     this.#server = server;
-    store.internals.publisher = async (name, ref, replace) => {
-      const body = { ref: ref.toString(), replace };
-      await server.request("PUT", pathOf(name), { body });
-    };
+    store.internals.clusterNames = new ClusterNames(store, server);
   }
 
   /**
@@ -78,22 +55,8 @@ export class NodeConnection implements Disposable {
    */
   get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
   get<T = unknown>(targets: readonly Target<T>[], options?: ClusterGetOptions): Promise<T[]>;
-  async get<T>(target: Target<T> | readonly Target<T>[], options: ClusterGetOptions = {}): Promise<unknown> {
-    const { anywhere = false, ...waiting } = options;
-    if (anywhere && Array.isArray(target)) return await Promise.all(target.map(one => this.get(one, options)));
-    if (typeof target !== "string" || !anywhere || isRefText(target)) return await this.store.get(target, waiting);
-    const deadline = now() + timeoutOf(waiting);
-    const signal = signalOf(waiting, this.store.name);
-    for (let last: ObjectRef | undefined; ; ) {
-      const ref = await countAsWait(this.#find<T>(target, deadline, signal));
-      try {
-        return await this.store.get(ref, { ...waiting, timeoutMs: timeUntil(deadline) });
-      } catch (error) {
-        // Retry: the name may have been rebound since the lookup.
-        if (!(error instanceof FreedError || error instanceof ObjectLostError) || last?.equals(ref)) throw error;
-        last = ref;
-      }
-    }
+  get<T>(target: Target<T> | readonly Target<T>[], options?: ClusterGetOptions): Promise<unknown> {
+    return this.store.get(target, options);
   }
 
   /**
@@ -151,46 +114,12 @@ export class NodeConnection implements Disposable {
    * @example `node.close();`
    */
   close(): void {
-    this.#closing.abort();
     this.store.close();
   }
 
   [Symbol.dispose](): void {
     this.close();
   }
-
-  // Waits for a name to be published and returns its ref. `deadline` is on the clock of `now()`.
-  async #find<T>(name: string, deadline: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
-    const closing = this.#closing.signal;
-    const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
-    for (;;) {
-      const waitMs = Math.min(Math.ceil(timeUntil(deadline)), NAME_WAIT_ROUND_MS);
-      const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
-      try {
-        const { ref } = await this.#server.request<{ ref: string }>("GET", path, { waitMs, signal });
-        return this.store.parse<T>(ref);
-      } catch (error) {
-        if (closing.aborted)
-          throw new StoreClosedError("the store was closed while this was awaited", { store: this.store.name });
-        if (!(error instanceof TimedOutError) || waitMs < NAME_WAIT_ROUND_MS) throw error;
-      }
-    }
-  }
-}
-
-function timeUntil(deadline: number): number {
-  return Math.max(0, deadline - now());
-}
-
-/**
- * Returns the URL path for a published name. `.` and `..` go in the query, because `fetch` strips them from paths.
- * @throws BadNameError
- */
-function pathOf(name: string, query: Record<string, string> = {}): string {
-  const isDots = [".", ".."].includes(checkObjectName(name));
-  const parameters = new URLSearchParams(isDots ? { name, ...query } : query);
-  const search = parameters.size === 0 ? "" : `?${parameters}`;
-  return `/v1/cluster/names${isDots ? "" : `/${encodeURIComponent(name)}`}${search}`;
 }
 
 /**
@@ -205,7 +134,9 @@ function pathOf(name: string, query: Record<string, string> = {}): string {
  */
 export async function connect(store: string, options: ConnectOptions = {}): Promise<NodeConnection> {
   checkShared("a node of a cluster");
-  const { socket, ...opening } = options;
+  checkOptions(options, "{ socket: path }", CONNECT_OPTION_NAMES);
+  const { socket } = options;
+  const opening = STORE_OPTION_NAMES.pick(options);
   const server = new LocalServer(store, { ...(socket !== undefined && { socket }), ...opening });
   const { store: served } = await server.request<{ store: string }>("GET", "/v1/cluster");
   if (served !== store) throw new NodeUnavailableError(`the local node serves the store "${served}"`, { store });

@@ -1,53 +1,40 @@
 import { randomBytes } from "node:crypto";
-import type { ServerResponse } from "node:http";
-import { now, startInterval, startTimeout, type Timeout } from "../base/clock.ts";
+import { now, sleep, startInterval, type Timeout } from "../base/clock.ts";
+import { StoreDestroyedError } from "../base/errors.ts";
 import { timeouts } from "../base/timeouts.ts";
 import { WaitGroup } from "../base/wait-group.ts";
 import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
 import { decodeMessage } from "../rpc/encoding.ts";
 import { openMessages, type Store } from "../store/store.ts";
-import { Directory } from "./directory/directory.ts";
-import type { ClusterNode } from "./directory/node.ts";
+import { type CloseOptions, Directory } from "./directory/directory.ts";
+import type { MembershipEvent } from "./directory/members.ts";
+import { MembershipLog } from "./directory/membership-log.ts";
+import type { ClusterNode, NodeState } from "./directory/node.ts";
+import type { NodeParts } from "./drain/parts.ts";
 import { LinkServer, type SignedRequest } from "./link/link-server.ts";
 import { PROTOCOL_VERSION } from "./link/protocol.ts";
 import { Copies } from "./objects/copies.ts";
+import { Departures } from "./objects/departures.ts";
 import { ExportedObjects } from "./objects/exported-objects.ts";
 import type { ErrorLog } from "./objects/fetcher.ts";
 import { Fetcher, type FetcherStats } from "./objects/fetcher.ts";
 import { FreedNotices } from "./objects/freed-notices.ts";
 import { HeldReferences } from "./objects/held-references.ts";
-import { askPresence, type Presence, presenceOf } from "./objects/locations.ts";
-import {
-  checkObjectsRequest,
-  checkReferencesRequest,
-  checkRefsMessage,
-  type PackedAnswers,
-  REF_WORDS,
-  refsOf,
-} from "./objects/messages.ts";
+import { askPresence } from "./objects/locations.ts";
+import { LockedNodes } from "./objects/locked-nodes.ts";
+import { MovedObjects } from "./objects/moved-objects.ts";
 import { ObjectReader } from "./objects/object-reader.ts";
-import { PayloadSender } from "./objects/payload-sender.ts";
+import { ObjectService } from "./objects/object-service.ts";
+import { Orphans } from "./objects/orphans.ts";
 import { Peers } from "./objects/peers.ts";
 import { PublishedNames } from "./objects/published-names.ts";
 import { ReadyNotices } from "./objects/ready-notices.ts";
+import { wordsOfRef } from "./objects/ref-key.ts";
+import { ReferenceUpdates } from "./objects/reference-updates.ts";
+import { SavedNames } from "./objects/saved-names.ts";
 import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
-import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
-
-/** A server's cluster configuration. */
-export interface ClusterSettings {
-  /** The address of the directory: `redis://user:password@host:port/database`. */
-  readonly directory: string;
-  /** The cluster's name. Several clusters may share a directory. */
-  readonly cluster: string;
-  /** This node's display name. */
-  readonly name: string;
-  /** The URL at which peers reach this node. */
-  readonly address: string;
-  /** Shared by all nodes of the cluster. */
-  readonly secret: string;
-  /** Additional trusted certificates in PEM, for peers with self-signed ones. */
-  readonly authority?: string;
-}
+import type { ClusterSettings } from "./settings.ts";
+import { COLLECTION_REQUEST_INTERVAL_MS, MIN_RENEWAL_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
 
 /** A node as shown in status output. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
@@ -63,16 +50,22 @@ export class NodeService {
   readonly #peers: Peers;
   readonly #exported: ExportedObjects;
   readonly #held: HeldReferences;
+  readonly #moved: MovedObjects;
+  readonly #orphans: Orphans;
   readonly #notices: FreedNotices;
   readonly #ready: ReadyNotices;
   readonly #copies: Copies;
   readonly #published: PublishedNames;
+  readonly #savedNames: SavedNames;
+  readonly #updates: ReferenceUpdates;
   readonly #fetcher: Fetcher;
   readonly #reader: ObjectReader;
-  readonly #sender: PayloadSender;
+  readonly #departures: Departures;
   readonly #traffic = new Traffic();
   /** This node's id, as used in refs. */
   readonly number: string;
+  readonly locked: LockedNodes;
+  readonly objects: ObjectService;
   /** Authenticates requests from peers. */
   readonly link: LinkServer;
   /** Called when another node has claimed one of this node's actor names. */
@@ -81,25 +74,29 @@ export class NodeService {
   #directory!: Directory;
   #timer: Timeout | undefined;
   readonly #updating = new WaitGroup();
-  #isStopped = false;
   /** When this node last received or sent a garbage collection request. */
   #collectedAt = Number.NEGATIVE_INFINITY;
   /** Display names by id of all nodes seen so far. */
   readonly #names = new Map<string, string>();
-  /** When the last message from each node arrived. */
-  readonly #lastMessageAt = new Map<string, number>();
+  readonly #membershipListeners = new Set<(event: MembershipEvent) => void>();
 
-  private constructor(store: Store, settings: ClusterSettings, log: ErrorLog) {
+  private constructor(store: Store, savedNames: SavedNames, settings: ClusterSettings, log: ErrorLog) {
     const access = store.internals.node;
     access.join();
+    // The server logs a stuck lock.
+    access.lock.enable({ failed: error => log("postponed work failed", error) });
     this.number = access.number!;
     this.#store = store;
+    this.#savedNames = savedNames;
     this.#settings = settings;
     this.#log = log;
     const { secret, authority } = settings;
     this.#peers = new Peers(access, { node: this.number, secret, authority });
+    this.locked = new LockedNodes(this.#peers);
     this.#exported = new ExportedObjects(access);
     this.#held = new HeldReferences(access, this.#peers);
+    this.#moved = new MovedObjects(store, this.#peers, this.#held);
+    this.#orphans = new Orphans(access, this.#peers, this.#moved);
     this.#notices = new FreedNotices(this.#peers);
     this.#ready = new ReadyNotices(store, this.#peers);
     this.#copies = new Copies(access, {
@@ -110,10 +107,38 @@ export class NodeService {
       unpublish: name => this.unpublish(name),
       hasCopy: async id => (await this.#directory.holders(id)).length > 0,
     });
+    const followers = {
+      held: this.#held,
+      exported: this.#exported,
+      notices: this.#notices,
+      copies: this.#copies,
+      moved: this.#moved,
+      orphans: this.#orphans,
+      published: this.#published,
+    };
+    this.#updates = new ReferenceUpdates(access, followers, (settings.restartGraceMs ?? 0) + timeouts.peerPinMs);
     const capacity = () => store.stats().capacity;
-    this.#fetcher = new Fetcher(access, this.#peers, this.#held, this.#copies, this.#traffic, capacity, log);
-    this.#reader = new ObjectReader(store, this.#exported);
-    this.#sender = new PayloadSender(access, this.#reader, this.#traffic);
+    this.#fetcher = new Fetcher(
+      access,
+      this.#peers,
+      this.#held,
+      this.#moved,
+      this.#copies,
+      this.#traffic,
+      capacity,
+      log,
+    );
+    this.#reader = new ObjectReader(store, this.#exported, settings.convertInThread);
+    this.objects = new ObjectService({
+      store,
+      exported: this.#exported,
+      copies: this.#copies,
+      ready: this.#ready,
+      reader: this.#reader,
+      fetcher: this.#fetcher,
+      traffic: this.#traffic,
+    });
+    this.#departures = new Departures(this.#peers, node => this.#forget(node));
     this.link = new LinkServer({ node: this.number, secret });
   }
 
@@ -130,7 +155,7 @@ export class NodeService {
   ): Promise<NodeService> {
     const store = openMessages(name, { directory, mustExist: true });
     try {
-      const service = new NodeService(store, settings, log);
+      const service = new NodeService(store, new SavedNames(name, directory, settings.cluster, log), settings, log);
       await service.#start();
       return service;
     } catch (error) {
@@ -139,13 +164,43 @@ export class NodeService {
     }
   }
 
+  /** The store, in a mode that reads values without decoding them. */
+  get messages(): Store {
+    return this.#store;
+  }
+
   get isDirectoryAvailable(): boolean {
     return this.#directory.isAvailable;
+  }
+
+  /** Resolves once the list of nodes has been refreshed at or after `time`, or the directory is unavailable. */
+  async listSince(time: number): Promise<void> {
+    while (this.isDirectoryAvailable && !this.#directory.isListedSince(time)) await sleep(MIN_RENEWAL_INTERVAL_MS);
   }
 
   /** The directory's registry of actor names. */
   get actorNames(): Pick<Directory, "claimActor" | "releaseActor" | "nodeOfActor"> {
     return this.#directory;
+  }
+
+  /** Direct access to the directory's server, for the task queue. */
+  get redis(): Pick<Directory, "openConnection" | "prefix"> {
+    return this.#directory;
+  }
+
+  get secret(): string {
+    return this.#settings.secret;
+  }
+
+  get parts(): NodeParts {
+    return {
+      node: this,
+      store: this.#store,
+      peers: this.#peers,
+      moved: this.#moved,
+      reader: this.#reader,
+      published: this.#published,
+    };
   }
 
   get fetches(): FetcherStats {
@@ -163,7 +218,33 @@ export class NodeService {
 
   /** Ids of the other live nodes. */
   get peerIds(): string[] {
-    return this.#directory.nodes().flatMap(({ id }) => (id === this.number ? [] : [id]));
+    return this.#peers.ids();
+  }
+
+  /** How long this node may be silent before the others count it as dead, in milliseconds. */
+  get nodeTimeoutMs(): number {
+    return this.#directory.timeoutMs;
+  }
+
+  /** The directory's record of a live node, which may be this one. */
+  recordOf(node: string): ClusterNode | undefined {
+    return this.#directory.node(node);
+  }
+
+  /** A node's state. "gone" also covers a node that has joined too recently to be listed here. */
+  stateOf(node: string): NodeState | "gone" {
+    return this.recordOf(node)?.state ?? "gone";
+  }
+
+  /** Publishes a change of this node's record at once. */
+  announce(changes: Partial<Pick<ClusterNode, "state" | "tasks">>): void {
+    this.#directory.update(changes);
+  }
+
+  /** Calls `listener` when another node joins, changes or leaves. Returns a function that removes the listener. */
+  onMembership(listener: (event: MembershipEvent) => void): () => void {
+    this.#membershipListeners.add(listener);
+    return () => void this.#membershipListeners.delete(listener);
   }
 
   /** Whether any peer needs this local object. */
@@ -174,6 +255,18 @@ export class NodeService {
   /** The peers that need this local object. */
   neededBy(ref: ObjectRef): string[] {
     return this.#exported.neededBy(ref);
+  }
+
+  /** Tells the nodes of remote objects at once that this node needs them. Never rejects: a later update makes up. */
+  reportNeeded(refs: readonly ObjectRef[]): Promise<void> {
+    return this.#held.during(this.#store.internals.node.remoteWords(refs), async () => undefined);
+  }
+
+  /** Pins local objects until the next server of this store has learned which of them the peers need. */
+  pinForNextServer(refs: readonly ObjectRef[]): void {
+    this.#store.internals.lock.run(() => {
+      for (const ref of refs) this.#store.internals.node.track(wordsOfRef(ref), true);
+    });
   }
 
   /** Asks local processes to run a GC, since their unreachable refs may pin objects on a peer whose store is full. */
@@ -187,9 +280,14 @@ export class NodeService {
     return this.#names.get(node) ?? node;
   }
 
-  /** Sets a hook for objects that were lost. It may store a more specific error for readers, and then returns true. */
+  /** Sets a hook for objects that were lost. If it returns true, it will recover the object or fail its readers. */
   explainLosses(explain: (words: ArrayLike<number>) => boolean): void {
     this.#fetcher.explainLoss = explain;
+  }
+
+  /** Lets fetches wait for space for as long as `check` returns true. */
+  expectSpaceWhile(check: () => boolean): void {
+    this.#fetcher.expectsSpace = check;
   }
 
   /** Sends a message to a peer and returns the reply. @throws (rejects) NodeUnavailableError, LinkError */
@@ -215,7 +313,8 @@ export class NodeService {
     const copies = await this.#directory.holders(text.slice(8, 40));
     const ask = async (other: string) => {
       const refs = Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d);
-      const presence = other === this.number ? this.presence({ refs }) : await askPresence(this.#peers, other, refs);
+      const presence =
+        other === this.number ? this.objects.presence({ refs }) : await askPresence(this.#peers, other, refs);
       return [other, presence] as const;
     };
     const presences = new Map(await Promise.all([this.number, ...this.peerIds].map(ask)));
@@ -226,17 +325,12 @@ export class NodeService {
     return [...new Set([...home, ...here, ...listed, ...unlisted])];
   }
 
-  /** Reports an object's state on this node. */
-  presence(body: unknown): Presence {
-    return presenceOf(this.#store.internals.node, this.#copies, body);
-  }
-
   /** Publishes a cluster-wide name. @throws NameTakenError, DirectoryUnavailableError */
   async publish(name: string, text: string, replace: boolean): Promise<void> {
-    const ref = ObjectRef.parse(text);
+    ObjectRef.parse(text);
     await this.#published.beforePublish(name);
     await this.#directory.publish(name, text, { replace });
-    if (parsedOriginOf(ref)?.node === this.number) this.#published.add(name, ref);
+    this.#published.add(name, text);
   }
 
   /** Removes a published name. Returns false if this node has not published it. */
@@ -245,11 +339,11 @@ export class NodeService {
     return await this.#directory.unpublish(name);
   }
 
-  /** Returns the ref published under `name`, or undefined. Given a signal, waits for the name until aborted. */
-  async lookUp(name: string, signal?: AbortSignal): Promise<string | undefined> {
+  /** Returns the ref published under `name`, or undefined. Given a signal, waits while the answer is `known`. */
+  async lookUp(name: string, signal?: AbortSignal, known?: string): Promise<string | undefined> {
     if (signal === undefined) return await this.#directory.lookUp(name);
     try {
-      return await this.#directory.waitFor(name, signal);
+      return await this.#directory.waitFor(name, signal, known);
     } catch (error) {
       if (signal.aborted) return undefined;
       throw error;
@@ -265,72 +359,30 @@ export class NodeService {
 
   /** Records that a message from `peer` has arrived. */
   recordMessage(peer: string): void {
-    this.#lastMessageAt.set(peer, now());
+    this.#departures.recordMessage(peer);
   }
 
-  /** Describes objects to a peer and records its references to them. */
-  async describe(peer: string, body: unknown): Promise<PackedAnswers> {
-    const { refs, at } = checkObjectsRequest(body);
-    // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
-    const own = this.#ownRefs(refs);
-    this.#exported.add(peer, at, own);
-    const answers = await this.#reader.describe(refs);
-    this.#traffic.addSent(peer, answers.payload.length);
-    const early: Uint32Array[] = [];
-    let i = -1;
-    for (const object of answers.objects) {
-      i = answers.small.indexOf(-1, i + 1);
-      if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
-      if (object.state !== "sealed") continue;
-      this.#exported.add(peer, at, refsOf(this.number, object.references));
-      this.#traffic.addSent(peer, object.payload?.length ?? 0);
-    }
-    if (early.length > 0) this.#ready.add(peer, early);
-    return answers;
-  }
-
-  /** Retries the fetches of objects that a peer reports as now available. */
-  fetchReady(body: unknown): void {
-    this.#fetcher.retry(checkRefsMessage(body).refs);
-  }
-
-  /** Records which objects a peer needs. */
-  updateReferences(peer: string, body: unknown): void {
-    this.#exported.apply(peer, checkReferencesRequest(body));
-  }
-
-  /** Frees local copies of objects that were freed on their home node. */
-  free(peer: string, body: unknown): void {
-    const { refs } = checkRefsMessage(body);
-    const access = this.#store.internals.node;
-    for (let at = 0; at < refs.length; at += REF_WORDS) {
-      const words = refs.slice(at, at + REF_WORDS);
-      words[0] = 0;
-      if (this.#store.internals.originOf(access.refOf(words))?.node === peer) access.free(words);
-    }
-  }
-
-  /** Sends an object's payload to another node. */
-  send(peer: string, response: ServerResponse, id: string, slot: number, from: number): Promise<void> {
-    return this.#sender.send(peer, response, ObjectRef.parse(`plasmid:${id}@${slot}`), from);
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
+  /** Leaves the cluster. With a grace period, all nodes and local programs wait that long for the next server. */
+  async stop({ restartGraceMs = 0 }: CloseOptions = {}): Promise<void> {
+    this.#departures.stop();
     this.#timer?.cancel();
     this.#ready.stop();
     await this.#fetcher.stop();
     await this.#updating.wait();
     this.#peers.close();
-    await this.#directory.close().catch(() => undefined);
-    this.#store.internals.node.leave();
+    this.#updates.renewPins();
+    const access = this.#store.internals.node;
+    const isRestarting = restartGraceMs > 0 && access.leaveForRestart(restartGraceMs);
+    if (isRestarting) this.#savedNames.save(this.#directory.publishedNames, restartGraceMs);
+    await this.#directory.close(isRestarting ? { restartGraceMs } : {}).catch(() => undefined);
+    if (!isRestarting) access.lock.run(() => this.#store.closed || access.leave());
     this.#store.close();
   }
 
   async #start(): Promise<void> {
-    const { address, cluster, directory: url, name, authority } = this.#settings;
+    const { address, cluster, directory: url, name, authority, certificate } = this.#settings;
     const { capacity, used } = this.#store.stats();
-    const node = {
+    const node: ClusterNode = {
       id: this.number,
       epoch: randomBytes(12).toString("hex"),
       name,
@@ -338,19 +390,26 @@ export class NodeService {
       version: PROTOCOL_VERSION,
       capacity,
       used,
+      state: "active",
+      tasks: this.#settings.tasks,
+      place: this.#settings.place,
     };
+    await this.#updates.start();
+    const membershipLog = new MembershipLog(this.#settings.logEvent);
     this.#directory = await Directory.connect({
       url,
       cluster,
       node,
-      ...(authority !== undefined && url.startsWith("rediss:") && { tls: { ca: authority } }),
-      onJoined: other => {
-        this.#names.set(other.id, other.name);
-        this.#peers.joined(other);
-        this.#held.reset(other.id);
+      tls: { ca: authority, client: certificate },
+      timeoutMs: this.#settings.nodeTimeoutMs,
+      names: this.#savedNames.read(),
+      onMembership: event => {
+        membershipLog.membership(event);
+        this.#membershipChanged(event);
       },
-      onLeft: other => this.#left(other),
-      onReturned: () => {
+      onContact: event => {
+        membershipLog.contact(event);
+        if (event.type !== "returned") return;
         for (const { id } of this.#directory?.nodes() ?? []) if (id !== this.number) this.#held.reset(id);
       },
       onActorLost: name => this.onActorLost(name),
@@ -360,6 +419,8 @@ export class NodeService {
       },
     });
     this.#peers.use(this.#directory);
+    this.#savedNames.delete();
+    for (const [name, text] of this.#directory.adoptedNames) this.#published.add(name, text);
     for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
     this.#store.internals.node.onSpaceNeeded(() => this.#askForCollections());
     this.#fetcher.run().catch(error => this.#log("fetcher stopped", error));
@@ -374,56 +435,54 @@ export class NodeService {
       this.#peers.send(node, "/v1/cluster/collect", null).catch(() => undefined);
   }
 
+  #membershipChanged(event: MembershipEvent): void {
+    if (event.type === "joined") this.#joined(event.node);
+    if (event.type === "left") this.#left(event.node);
+    this.#fetcher.retryAll();
+    for (const listener of this.#membershipListeners) listener(event);
+  }
+
+  #joined(node: ClusterNode): void {
+    this.#names.set(node.id, node.name);
+    this.#peers.joined(node);
+    this.#held.reset(node.id);
+  }
+
   #left(node: ClusterNode): void {
     this.#peers.left(node);
-    this.#forgetLater(node.id, now());
-  }
-
-  #forgetLater(node: string, since: number): void {
-    const forget = () => {
-      if (this.#isStopped || this.#peers.isAlive(node)) return;
-      // A node that still sends messages has only lost its directory connection, and is likely to return.
-      if ((this.#lastMessageAt.get(node) ?? 0) > since) return this.#forgetLater(node, now());
-      this.#forget(node);
-    };
-    startTimeout(forget, timeouts.nodeGoneMs);
-  }
-
-  // Drops the state of silent nodes that the directory does not list. A node cut off from the directory can request
-  // objects after it was reported as having left, and no second report would clean up after it.
-  #forgetUnlisted(): void {
-    for (const [node, messageAt] of this.#lastMessageAt)
-      if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.isGone(node, messageAt)) this.#forget(node);
+    this.#orphans.nodeLeft(node.id);
+    this.#departures.left(node.id);
   }
 
   #forget(node: string): void {
-    this.#lastMessageAt.delete(node);
     this.#exported.forget(node);
     this.#held.forget(node);
     this.#notices.forget(node);
+    this.#moved.forget(node);
   }
 
   async #update(): Promise<void> {
     if (this.#updating.count > 0) return;
+    const { lock } = this.#store.internals;
     this.#updating.add();
     try {
-      const { used, freedTotal, evictedTotal } = this.#store.stats();
-      this.#directory.update({ used });
-      this.#forgetUnlisted();
-      for (const [node, refs] of this.#exported.update(freedTotal)) this.#notices.add(node, refs);
-      this.#notices.send();
-      this.#copies.update();
-      this.#published.update(freedTotal + evictedTotal);
-      await this.#held.update();
+      this.#updates.renewPins();
+      this.#departures.update();
+      if (lock.error !== undefined) return this.locked.announce(this.peerIds);
+      this.#directory.update({ used: this.#store.stats().used });
+      await this.#updates.run(() => (this.isDirectoryAvailable ? this.peerIds : undefined));
     } catch (error) {
-      this.#log("updating remote references failed", error);
+      if (error instanceof StoreDestroyedError) await this.#leaveWithoutStore();
+      else if (!lock.catches(error)) this.#log("updating remote references failed", error);
     } finally {
       this.#updating.done();
     }
   }
 
-  #ownRefs(refs: Uint32Array): Uint32Array {
-    const isOwn = (_: number, at: number) => refs[at - (at % REF_WORDS)] !== 0;
-    return refs.every(isOwn) ? refs : refs.filter(isOwn);
+  // The others then recompute this node's results and take back their tasks, instead of waiting for it.
+  async #leaveWithoutStore(): Promise<void> {
+    this.#timer?.cancel();
+    this.#settings.logEvent("left the cluster", { reason: "its store was destroyed" });
+    await this.#directory.close();
   }
 }

@@ -1,4 +1,4 @@
-import { decode, Encoder, encode } from "../codec/index.ts";
+import { decode, Encoder } from "../codec/index.ts";
 
 /** Maximum size of a message between nodes. */
 export const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -8,12 +8,14 @@ const LIMITS = { maxDepth: 32, maxElements: 4_000_000, code: false } as const;
 
 const EMPTY = new Uint8Array(0);
 
+/** Every release can read format 1. */
+const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY, format: 1 });
+
 /** Encodes a message for another node. @throws EncodeError; RangeError if the message is too large */
 export function encodeMessage(message: unknown): Uint8Array {
-  return message === undefined ? EMPTY : checkSize(encode(message));
+  return message === undefined ? EMPTY : checkSize(encoder.encode(message));
 }
 
-const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
 const scratch = new Uint8Array(4096);
 
 /** Like `encodeMessage`, but faster because it reuses a buffer. The bytes are valid only until the next call. */

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { OptionNames } from "../base/option-names.ts";
+import { parseSize, type Size } from "../base/size.ts";
 import { isTerminal, STDERR } from "../base/write-all.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
-import type { OpenOptions } from "../store/options.ts";
+import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { ActorOptions, ActorPool, FoundActor } from "./client/actor.ts";
 import type { ActorId } from "./client/actor-proxy.ts";
@@ -27,11 +27,7 @@ import type { TaskCall } from "./protocol/task-call.ts";
 import { type TraceEvent, traceOf } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
 
-/**
- * Options of `Pool.open`: those of `Store.open`, plus the worker settings.
- *
- * @example `const options: PoolOptions = { workers: 8, capacity: "4GiB" };`
- */
+/** Options of `Pool.open`: those of `Store.open`, plus the worker settings. */
 export interface PoolOptions extends OpenOptions {
   /**
    * The number of worker processes, or a range within which it follows the load. With 0, tasks run one at a time in this
@@ -45,20 +41,30 @@ export interface PoolOptions extends OpenOptions {
   resources?: Readonly<Record<string, number>>;
   /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker between tasks once it uses more than this many bytes of private memory. Default: never. */
-  maxMemory?: number;
+  /**
+   * Replaces a worker between tasks once it uses more private memory than this, in bytes or as a string like
+   * `"512MiB"`. Default: never.
+   */
+  maxMemory?: Size;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
 }
 
-/** The option names that `Pool.open` adds. `Store.open` validates all others. */
-const OPEN_OPTION_NAMES = new OptionNames<Omit<PoolOptions, keyof OpenOptions>>("Pool.open", {
+const OPEN_OPTION_NAMES = STORE_OPTION_NAMES.extend<PoolOptions>("Pool.open", {
   workers: 1,
   queue: 1,
   resources: 1,
   maxTasksPerWorker: 1,
   maxMemory: 1,
   progress: 1,
+});
+
+const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.connect", {
+  socket: 1,
+  queue: 1,
+  progress: 1,
+  logs: 1,
+  reconnectTimeoutMs: 1,
 });
 
 /** The client number of the process that opened the pool. */
@@ -69,9 +75,9 @@ const SELF = 0;
  *
  * @example
  * ```ts
- * await using two = await Pool.open("more", { workers: 2, lifetime: "last-close", capacity: "16MiB" });
+ * await using pool = await Pool.open("images", { workers: 2 });
  * const ref = double.submit(21); // a ref to a future result
- * console.log(await two.get(ref)); // 42
+ * console.log(await pool.get(ref)); // 42
  * ```
  */
 export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
@@ -87,7 +93,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   private constructor(store: Store, range: ReturnType<typeof workerRangeOf>, directory: string, options: PoolOptions) {
     super();
     const { min: minWorkers, max: workers, ...idle } = range;
-    const { queue = 100_000, resources = {}, maxTasksPerWorker, maxMemory, code = false } = options;
+    const { queue = 100_000, resources = {}, maxTasksPerWorker, code = false } = options;
+    const maxMemory = maxMemoryOf(options);
     this.#limit = queue;
     this.store = store;
     this.workers = workers;
@@ -127,14 +134,16 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * Opens or creates the named store and starts the workers.
    *
    * @throws InvalidArgumentError for invalid options or when called in a worker; the errors of `Store.open`.
-   * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
+   * @example `await using pool = await Pool.open("images", { workers: 1, capacity: "64MiB" });`
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
     checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
-    const { workers, queue, resources, maxTasksPerWorker, maxMemory, progress, ...storeOptions } = options;
+    const { workers, queue, resources, maxTasksPerWorker } = options;
+    const storeOptions = STORE_OPTION_NAMES.pick(options);
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     const requested = workerRangeOf(workers, name);
+    const maxMemory = maxMemoryOf(options);
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
     if (resources !== undefined) checkResources(resources);
     for (const [resource, amount] of Object.entries(resources ?? {}))
@@ -156,14 +165,15 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
    * @example
    * ```ts
-   * await Pool.connect("nobody-serves-this"); // throws a NodeUnavailableError
+   * await using pool = await Pool.connect("features");
+   * console.log(await pool.run(double, 21)); // 42
    * ```
    */
   static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkShared("Pool.connect");
-    checkOptionsStrict(options, "{ queue: 1000 }");
+    checkOptionsStrict(options, "{ queue: 1000 }", CONNECT_OPTION_NAMES);
     checkLimits(name, { queue: options.queue });
     return await ConnectedPool.open(name, options);
   }
@@ -199,7 +209,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /**
    * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
-   * @example `await Bun.write("/tmp/trace.json", JSON.stringify(pool.trace()));`
+   * @example `await Bun.write("trace.json", JSON.stringify(pool.trace()));`
    */
   trace(): TraceEvent[] {
     return traceOf(this.#host.history);
@@ -237,8 +247,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    *
    * @example
    * ```ts
-   * const short = await Pool.open("more", { workers: 1, capacity: "16MiB", lifetime: "last-close" });
-   * await short.close();
+   * const pool = await Pool.open("images", { workers: 1 });
+   * await pool.close();
    * ```
    */
   async close(): Promise<void> {
@@ -288,6 +298,10 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   protected override checkOpen(): void {
     if (this.#isClosed) throw new InvalidArgumentError("the pool is closed", { store: this.store.name });
   }
+}
+
+function maxMemoryOf({ maxMemory }: PoolOptions): number | undefined {
+  return typeof maxMemory === "string" ? parseSize(maxMemory, "maxMemory") : maxMemory;
 }
 
 function checkLimits(store: string, limits: Readonly<Record<string, number | undefined>>): void {

@@ -82,8 +82,6 @@ async function live(server: DirectoryServer, proxy: FaultProxy): Promise<void> {
   // Without this, the first reply to each script would be NOSCRIPT.
   for (const { text } of Object.values(scripts)) await server.command("SCRIPT", "LOAD", text);
   await using other = await patiently(() => join(server.url));
-  // The test need not wait for other nodes of a new directory.
-  await server.command("DEL", "plasmid:tests:settling");
   await patiently(() => other.publish("other", "of the other"));
   const sees = (name: string, ref: string | undefined, holders: number) =>
     until(() =>

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
-import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
 import { writeNode } from "../../../src/cluster/directory/node.ts";
+import { KEY_SPARE_MS, LEGACY_NODE_LIFE_MS } from "../../../src/cluster/timeouts.ts";
 import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
 import { until } from "../../support/until.ts";
-import { join, someNode } from "./join.ts";
+import { join, RENEWAL_MS, someNode, TIMEOUT_MS } from "./join.ts";
 
 /** All calls that need the directory. */
 const calls: Record<string, (directory: Directory) => Promise<unknown>> = {
@@ -44,7 +44,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       expect(a.isAvailable).toBe(false);
       b.addCopies(["2"]);
       expect(await b.unpublish("nothing")).toBe(false);
-      await Bun.sleep(LIFE_MS + RENEWAL_MS); // All entries expire.
+      await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS); // All leases run out.
       expect(a.nodes()).toHaveLength(2);
       await end(server);
       expect(await until(() => a.isAvailable && b.isAvailable)).toBeLessThan(1000);
@@ -53,7 +53,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       expect(await a.lookUp("new")).toBeUndefined();
       expect(await a.holders("1")).toHaveLength(1);
       expect(await a.holders("2")).toHaveLength(1);
-      await Bun.sleep(LIFE_MS + RENEWAL_MS);
+      await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS);
       expect(a.nodes()).toHaveLength(2);
       expect(left).toEqual([]);
     });
@@ -64,8 +64,9 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     await using early = await join(server.url);
     await early.publish("name", "ref");
     // The entry of the second node lives half a renewal longer.
-    const lifeOf = async () => (await server.command("PTTL", "plasmid:tests:nodes")) as number;
-    await until(async () => (await lifeOf()) < LIFE_MS - 500);
+    const lease = `plasmid:tests:lease:${early.nodes()[0]!.id}`;
+    const lifeOf = async () => ((await server.command("PTTL", lease)) as number) - KEY_SPARE_MS;
+    await until(async () => (await lifeOf()) < TIMEOUT_MS - 500);
     const leftMs = await lifeOf();
     await using late = await join(server.url);
     server.freeze();
@@ -178,13 +179,14 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       await using a = await join(server.url, { onLeft: node => left.push(node.id) });
       await using b = await join(server.url);
       await b.publish("name", "ref");
-      // This is what a node leaves when it dies just before the change, in a directory that was empty a moment ago.
+      // This is what a legacy node leaves when it dies just before the change, in a directory that was empty a moment ago.
       const dead = someNode();
       const key = `plasmid:tests:node:${dead.id}`;
       await server.command("HSET", key, "record", writeNode(dead), "name:taken", "1 of the dead");
       await server.command("SADD", "plasmid:tests:nodes", dead.id);
+      await server.command("PEXPIRE", "plasmid:tests:nodes", String(LEGACY_NODE_LIFE_MS));
       await until(() => a.nodes().length === 3);
-      await server.command("PEXPIRE", key, String(LIFE_MS));
+      await server.command("PEXPIRE", key, String(LEGACY_NODE_LIFE_MS));
       await server.command("SET", "plasmid:tests:settling", "1", "PX", "1000");
 
       clock.shift(hours);

@@ -1,6 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { Directory, type DirectoryOptions } from "../../../src/cluster/directory/directory.ts";
 import type { ClusterNode } from "../../../src/cluster/directory/node.ts";
+import { renewalIntervalMs } from "../../../src/cluster/timeouts.ts";
+
+/** The node timeout of these specs. */
+export const TIMEOUT_MS = 2000;
+
+export const RENEWAL_MS = renewalIntervalMs(TIMEOUT_MS);
 
 /** A node that is not like any other. */
 export function someNode(changes: Partial<ClusterNode> = {}): ClusterNode {
@@ -12,11 +18,55 @@ export function someNode(changes: Partial<ClusterNode> = {}): ClusterNode {
     version: 1,
     capacity: 1 << 30,
     used: 0,
+    state: "active",
     ...changes,
   };
 }
 
-/** Joins a cluster as another node. */
-export function join(url: string, options: Partial<DirectoryOptions> = {}): Promise<Directory> {
-  return Directory.connect({ url, cluster: "tests", node: someNode(), ...options });
+interface JoinOptions extends Partial<DirectoryOptions> {
+  readonly onReturned?: () => void;
+  readonly onJoined?: (node: ClusterNode) => void;
+  readonly onLeft?: (node: ClusterNode) => void;
 }
+
+/** Joins a cluster as another node. */
+export function join(url: string, { onJoined, onLeft, onReturned, ...options }: JoinOptions = {}): Promise<Directory> {
+  return Directory.connect({
+    url,
+    cluster: "tests",
+    node: someNode(),
+    timeoutMs: TIMEOUT_MS,
+    onContact: ({ type }) => type === "returned" && onReturned?.(),
+    onMembership: ({ type, node }) => {
+      if (type === "joined") onJoined?.(node);
+      if (type === "left") onLeft?.(node);
+    },
+    ...options,
+  });
+}
+
+/** Joins from a separate process, which a test can pause or kill. The process then runs `code`. */
+export async function joinFromProcess({ url }: { readonly url: string }, code = "", timeoutMs = TIMEOUT_MS) {
+  const node = someNode();
+  const program = `
+    import { Directory } from ${JSON.stringify(require.resolve("../../../src/cluster/directory/directory.ts"))};
+    const directory = await Directory.connect(${JSON.stringify({ url, cluster: "tests", node, timeoutMs })});
+    ${code}
+    console.log("joined");`;
+  const child = Bun.spawn([process.execPath, "-e", program], { stdio: ["ignore", "pipe", "inherit"] });
+  for await (const _ of child.stdout) break;
+  return { node, child, [Symbol.dispose]: () => child.kill("SIGKILL") };
+}
+
+/** Joins, and records the membership events as "joined NAME", "changed NAME", or the reason for leaving and the name. */
+export async function joinAndWatch(url: string, options: JoinOptions = {}) {
+  const events: string[] = [];
+  const directory = await join(url, {
+    ...options,
+    onMembership: event => events.push(`${event.type === "left" ? event.reason : event.type} ${event.node.name}`),
+  });
+  return Object.assign(directory, { events });
+}
+
+/** A node timeout that no test reaches. */
+export const PATIENT_MS = 60_000;

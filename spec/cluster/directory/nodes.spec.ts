@@ -1,24 +1,11 @@
 import { describe, expect, test } from "bun:test";
 import { InvalidArgumentError, NodeUnavailableError } from "../../../src/base/errors.ts";
 import { Directory } from "../../../src/cluster/directory/directory.ts";
-import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
+import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { join, someNode } from "./join.ts";
+import { join, joinFromProcess, someNode } from "./join.ts";
 
 describe.skipIf(withoutDirectory).concurrent("nodes", () => {
-  /** Joins from a separate process, which a test can kill. */
-  const joinFromProcess = async (server: DirectoryServer, code: string) => {
-    const node = someNode();
-    const program = `
-      import { Directory } from ${JSON.stringify(require.resolve("../../../src/cluster/directory/directory.ts"))};
-      const directory = await Directory.connect(${JSON.stringify({ url: server.url, cluster: "tests", node })});
-      ${code}
-      console.log("joined");`;
-    const child = Bun.spawn([process.execPath, "-e", program], { stdio: ["ignore", "pipe", "inherit"] });
-    for await (const _ of child.stdout) break;
-    return { node, child };
-  };
-
   test("nodes see each other join, change and leave", async () => {
     await using server = await startDirectory();
     const events: string[] = [];
@@ -90,7 +77,7 @@ describe.skipIf(withoutDirectory).concurrent("nodes", () => {
     await first.publish("name", "old");
     await until(() => events.length === 1);
     await using second = await join(server.url, { cluster, node: { ...node, epoch: "second-start" } });
-    expect(await second.lookUp("name")).toBeUndefined();
+    expect(await second.lookUp("name")).toBe("old");
     await until(() => events.length === 3);
     expect(events).toEqual(["+first-start", "-first-start", "+second-start"]);
     expect(a.nodes().map(({ epoch }) => epoch)).toContain("second-start");

@@ -4,7 +4,7 @@ import { type DirectoryServer, startDirectory, withoutDirectory } from "../../su
 import { scaled } from "../../support/long.ts";
 import { SEED } from "../../support/random.ts";
 import { until } from "../../support/until.ts";
-import { join, someNode } from "./join.ts";
+import { join, PATIENT_MS, someNode } from "./join.ts";
 
 const RUN_MS = scaled(6000, 20_000);
 const NAMES = Array.from({ length: 12 }, (_, i) => `name ${i}`);
@@ -32,14 +32,30 @@ class ModelNode {
   constructor(readonly id: string) {}
 
   async join(url: string): Promise<void> {
-    this.names.clear();
-    this.copies.clear();
     const { names, id } = this;
     this.directory = await join(url, {
       node: someNode({ id }),
+      timeoutMs: PATIENT_MS,
+      names: this.directory?.publishedNames,
       onNameLost: name => names.delete(name),
-      onLeft: node => this.left.push(node.id),
+      onMembership: event => event.type === "left" && event.reason !== "restarted" && this.left.push(event.node.id),
     });
+  }
+
+  /** Replaces the node's server. The new one has the same names, except those that others have replaced meanwhile. */
+  async restart(url: string): Promise<void> {
+    await this.directory.close({ restartGraceMs: PATIENT_MS });
+    await until(() =>
+      this.join(url).then(
+        () => true,
+        () => false,
+      ),
+    );
+    const adopted = this.directory.adoptedNames;
+    for (const name of this.names.keys()) if (!adopted.has(name)) this.names.delete(name);
+    // An unpublish that the previous server could not write any more is lost.
+    for (const [name, ref] of adopted) this.names.set(name, ref);
+    this.directory.addCopies(this.copies);
   }
 
   async step(choose: (limit: number) => number): Promise<void> {
@@ -64,6 +80,17 @@ class ModelNode {
 
 const disturbances: ((server: DirectoryServer, ms: number) => Promise<unknown>)[] = [
   server => server.command("FLUSHALL"),
+  // Redis evicts keys one by one.
+  async (server, ms) => {
+    const keys = (await server.command("KEYS", "*")) as string[];
+    for (const [i, key] of keys.sort().entries()) if ((ms >> (i % 11)) & 1) await server.command("DEL", key);
+  },
+  async (server, ms) => {
+    await server.command("CONFIG", "SET", "maxmemory", "1");
+    await server.command("CLIENT", "KILL", "TYPE", "normal");
+    await Bun.sleep(ms / 4);
+    await server.command("CONFIG", "SET", "maxmemory", "0");
+  },
   server => server.command("CLIENT", "KILL", "TYPE", "normal"),
   async (server, ms) => {
     await server.kill();
@@ -94,6 +121,7 @@ test.skipIf(withoutDirectory)(
     const work = nodes.map(async node => {
       while (performance.now() < end) {
         await node.step(choose).catch(error => expect(error.code).toMatch(/NAME_TAKEN|DIRECTORY_UNAVAILABLE/));
+        if (choose(150) === 0) await node.restart(server.url);
         await Bun.sleep(choose(20));
       }
     });
@@ -110,6 +138,7 @@ test.skipIf(withoutDirectory)(
     );
     // Lost names and changes of copies arrive with the next renewal.
     for (const used of [1, 2]) await untilRenewed(nodes, used);
+    expect(nodes[0]!.directory.nodes().map(({ state }) => state)).toEqual(nodes.map(() => "active"));
     for (const { directory, left } of nodes) {
       expect(left).toEqual([]);
       const refs = (await found(directory)).map(ref => (ref === undefined ? [] : [ref]));

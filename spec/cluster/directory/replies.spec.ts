@@ -1,10 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
-import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { join } from "./join.ts";
+import { join, RENEWAL_MS, TIMEOUT_MS } from "./join.ts";
 
 /** Calls until a call fails, and returns the error message. The first call may outlast a short failure. */
 async function refusal(call: () => Promise<unknown>): Promise<string> {
@@ -67,7 +66,7 @@ describe.skipIf(withoutDirectory).concurrent("error replies of the directory ser
     await server.command("CONFIG", "SET", "maxmemory", "1");
     expect(await refusal(() => a.publish("new", "ref"))).toContain("has reached its maxmemory (OOM)");
     a.update({ used: 1 });
-    await Bun.sleep(LIFE_MS + RENEWAL_MS);
+    await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS);
     expect(a.isAvailable).toBe(true);
     expect(await a.lookUp("name")).toBe("ref");
     await server.command("CONFIG", "SET", "maxmemory", "0");

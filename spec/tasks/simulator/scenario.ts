@@ -142,7 +142,7 @@ export function combine(value: number, other: number): number {
 }
 
 /** The result of a task in a sequential run without failures. */
-export function expectedOf(scenario: Scenario, { id, needs, steps }: Program): number {
+export function expectedOf(scenario: Pick<Scenario, "calls">, { id, needs, steps }: Program): number {
   const topLevel = (index: number) => scenario.calls[index]!.program;
   const read = steps.flatMap(step => (step.type === "children" ? step.programs : []));
   return [...needs.map(topLevel), ...read].map(other => expectedOf(scenario, other)).reduce(combine, id);

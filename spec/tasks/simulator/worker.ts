@@ -3,8 +3,8 @@
 import type { Event, Inspection, Outcome } from "../../../src/tasks/core/events.ts";
 import type { Job } from "../../../src/tasks/core/job.ts";
 import type { Worker } from "../../../src/tasks/core/worker.ts";
+import type { Call, Future, Pool } from "./pool.ts";
 import { combine, expectedOf } from "./scenario.ts";
-import type { Call, World } from "./world.ts";
 
 /** A job in a worker. `stage` is in memory that the host shares. */
 export interface Attempt {
@@ -21,7 +21,7 @@ export interface Attempt {
 type Body<T> = Generator<(resume: () => void) => void, T>;
 
 export class SimulatedWorker {
-  readonly #world: World;
+  readonly #pool: Pool;
   readonly #worker: Worker;
   readonly #sent = new Map<Job, Attempt>();
   readonly #queue: Attempt[] = [];
@@ -40,10 +40,10 @@ export class SimulatedWorker {
   hasCrashed = false;
   isHeldForever = false;
 
-  constructor(world: World, worker: Worker, failsToStart: boolean) {
-    this.#world = world;
+  constructor(pool: Pool, worker: Worker, failsToStart: boolean) {
+    this.#pool = pool;
     this.#worker = worker;
-    world.after(5 + world.random(20), () => (failsToStart ? this.exit() : this.#send({ type: "ready", worker })));
+    pool.after(5 + pool.random(20), () => (failsToStart ? this.exit() : this.#send({ type: "ready", worker })));
   }
 
   // The host's side.
@@ -51,7 +51,7 @@ export class SimulatedWorker {
   run(jobs: readonly Job[]): void {
     const attempts = jobs.map(job => {
       const [isAlone, mayRetry] = [job.isIsolated && job.cpus > 0, job.retries < job.call.options.retries];
-      const attempt: Attempt = { call: this.#world.callOf(job), isAlone, mayRetry, stage: "queued", isAborted: false };
+      const attempt: Attempt = { call: this.#pool.callOf(job), isAlone, mayRetry, stage: "queued", isAborted: false };
       this.#sent.set(job, attempt);
       return attempt;
     });
@@ -95,10 +95,16 @@ export class SimulatedWorker {
     this.isAlive = false;
     this.running.clear();
     // Messages that are under way may be lost.
-    this.#world.after(this.#world.random(2), () => {
+    this.#pool.after(this.#pool.random(2), () => {
       const worker = this.#worker;
-      this.#world.emit({ type: "exited", worker, spent: [], ...this.inspect([...worker.jobs.values()]) });
+      this.#pool.emit({ type: "exited", worker, spent: [], ...this.inspect([...worker.jobs.values()]) });
     });
+  }
+
+  crash(): void {
+    this.hasCrashed = true;
+    for (const { call } of this.running) call.crashes++;
+    this.exit();
   }
 
   /** A task that has finished leaves a rejection behind. */
@@ -108,20 +114,20 @@ export class SimulatedWorker {
 
   /** Blocks the thread for `ms`, unless it is blocked already. */
   pause(ms: number): void {
-    if (this.#deferred === undefined) this.#hold(release => this.#world.after(ms, release));
+    if (this.#deferred === undefined) this.#hold(release => this.#pool.after(ms, release));
   }
 
   // The worker's side.
 
   #receive(work: () => void): void {
-    this.#inboxAt = Math.max(this.#inboxAt, this.#world.now + this.#world.latency());
-    this.#world.at(this.#inboxAt, () => this.#do(work));
+    this.#inboxAt = Math.max(this.#inboxAt, this.#pool.now + this.#pool.latency());
+    this.#pool.at(this.#inboxAt, () => this.#do(work));
   }
 
   #send(message: Event | (() => void)): void {
     if (!this.isAlive) return;
-    this.#outboxAt = Math.max(this.#outboxAt, this.#world.now + this.#world.latency());
-    this.#world.at(this.#outboxAt, typeof message === "function" ? message : () => this.#world.emit(message));
+    this.#outboxAt = Math.max(this.#outboxAt, this.#pool.now + this.#pool.latency());
+    this.#pool.at(this.#outboxAt, typeof message === "function" ? message : () => this.#pool.emit(message));
   }
 
   #do(work: () => void): void {
@@ -130,7 +136,7 @@ export class SimulatedWorker {
   }
 
   #after(ms: number, work: () => void): void {
-    this.#world.after(ms, () => this.#do(work));
+    this.#pool.after(ms, () => this.#do(work));
   }
 
   // Blocks the thread until `arrange` calls back. `resume` then runs before anything else.
@@ -148,7 +154,7 @@ export class SimulatedWorker {
   }
 
   #next(): void {
-    const light = this.#queue.findIndex(({ call }) => call.job.cpus === 0 || this.#world.scenario.config.isInline);
+    const light = this.#queue.findIndex(({ call }) => call.job.cpus === 0 || this.#pool.scenario.config.isInline);
     const isAlone = this.running.values().some(({ isAlone }) => isAlone);
     const mustWait = this.#queue[0]?.isAlone && this.#queue[0].stage === "queued" && this.running.size > 0;
     const isFree = !isAlone && this.#heavy <= this.#blocked && !mustWait;
@@ -161,10 +167,10 @@ export class SimulatedWorker {
   #start(attempt: Attempt): void {
     attempt.stage = "taken";
     this.running.add(attempt);
-    const [body, start] = [this.#body(attempt), this.#world.now];
+    const [body, start] = [this.#body(attempt), this.#pool.now];
     const resume = () => {
       const step = body.next();
-      if (step.done) this.#finish(attempt, step.value, this.#world.now - start);
+      if (step.done) this.#finish(attempt, step.value, this.#pool.now - start);
       else step.value(resume);
     };
     resume();
@@ -188,24 +194,24 @@ export class SimulatedWorker {
     this.#send(() => {
       for (const { job, attempt, outcome } of finished)
         if (this.#sent.get(job) === attempt && this.#sent.delete(job))
-          this.#world.emit({ type: "finished", worker, job, outcome });
-      this.#world.emit({ type: "reported", worker, count: finished.length, ms, rss: 0 });
+          this.#pool.emit({ type: "finished", worker, job, outcome });
+      this.#pool.emit({ type: "reported", worker, count: finished.length, ms, rss: 0 });
     });
   }
 
   countBlocked(): void {
     // Inline, tasks count as blocked only if all of them are.
     const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
-    const canGoOn = this.#world.scenario.config.isInline && this.#waits < unfinished.length;
+    const canGoOn = this.#pool.scenario.config.isInline && this.#waits < unfinished.length;
     const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits);
     if (count === this.#blocked) return;
     this.#blocked = count;
-    this.#world.hasBlocked = true;
+    this.#pool.hasBlocked = true;
     this.#flush();
     this.#send({ type: "blocked", worker: this.#worker, count });
   }
 
-  *#wait(calls: readonly Call[], isVisible = true, abortable?: Attempt): Body<void> {
+  *#wait(calls: readonly Future[], isVisible = true, abortable?: Attempt): Body<void> {
     if (calls.every(({ result }) => result !== undefined)) return;
     const count = (change: number) => {
       this.#waits += isVisible ? change : 0;
@@ -224,56 +230,56 @@ export class SimulatedWorker {
         resume();
       };
       if (abortable !== undefined) abortable.wake = wake;
-      this.#world.whenStored(calls, () => this.#do(wake));
+      this.#pool.whenStored(calls, () => this.#do(wake));
     };
   }
 
-  *#waitSync(calls: readonly Call[]): Body<void> {
+  *#waitSync(calls: readonly Future[]): Body<void> {
     const report = (isBlocked: boolean) => this.#send({ type: "threadBlocked", worker: this.#worker, isBlocked });
-    this.#world.hasBlocked = true;
+    this.#pool.hasBlocked = true;
     this.#flush();
     report(true);
-    yield resume => this.#hold(release => this.#world.whenStored(calls, release), resume);
+    yield resume => this.#hold(release => this.#pool.whenStored(calls, release), resume);
     report(false);
   }
 
   *#body(attempt: Attempt): Body<Outcome> {
-    const world = this.#world;
+    const pool = this.#pool;
     const { call } = attempt;
     const { module, steps, id, throws } = call.program;
     if (!this.#modules.has(module)) {
       this.#importing.push(module);
-      yield resume => this.#after(world.scenario.importMs[module]!, resume);
+      yield resume => this.#after(pool.scenario.importMs[module]!, resume);
       this.#importing.splice(this.#importing.indexOf(module), 1);
       this.#modules.add(module);
     }
     if (!attempt.isAborted) yield* this.#wait(call.needs, true, attempt);
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
-    if (call.needs.some(({ result }) => result === "failure")) return world.store(call, "failure");
+    if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.stage = "started";
-    world.onStart(call, this.#worker);
+    pool.onStart(call, this.#worker);
     let value = call.needs.map(({ result }) => result as number).reduce(combine, id);
     for (const step of steps) {
       if (step.type === "cache") {
-        yield* this.#wait([world.topLevel[step.maker]!], !world.plant.hidesCacheWaits);
+        yield* this.#wait([pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits);
       } else if (step.type === "children") {
-        const children = step.programs.map(program => world.createCall(program));
-        this.#send(() => world.submit(children, 0, call.job));
+        const children = step.programs.map(program => pool.createCall(program));
+        this.#send(() => pool.submit(children, 0, call.job));
         yield* step.isSync ? this.#waitSync(children) : this.#wait(children);
         for (const { result, program } of children) {
-          if (result === "failure" && !step.catches) return world.store(call, "failure");
-          value = combine(value, result === "failure" ? expectedOf(world.scenario, program) : result!);
+          if (result === "failure" && !step.catches) return pool.store(call, "failure");
+          value = combine(value, result === "failure" ? expectedOf(pool.scenario, program) : result!);
         }
       } else if (step.type === "compute") {
         this.isHeldForever = step.ms === Infinity;
-        yield resume => this.#hold(release => world.after(step.ms, release), resume);
+        yield resume => this.#hold(release => pool.after(step.ms, release), resume);
       } else {
         yield resume => this.#after(step.ms, resume);
       }
     }
-    if (call.thrown >= throws) return world.store(call, value);
+    if (call.thrown >= throws) return pool.store(call, value);
     call.thrown++;
     if (attempt.isAborted) return "cancelled";
-    return attempt.mayRetry ? "retry" : world.store(call, "failure");
+    return attempt.mayRetry ? "retry" : pool.store(call, "failure");
   }
 }

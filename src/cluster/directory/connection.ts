@@ -1,24 +1,20 @@
 import { RedisClient } from "bun";
 import { now } from "../../base/clock.ts";
-import { DirectoryUnavailableError, InvalidArgumentError } from "../../base/errors.ts";
-import { hidePassword } from "../../base/hide-password.ts";
+import { DirectoryUnavailableError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { DIRECTORY_REPLY_GRACE_MS, DIRECTORY_REPLY_TIMEOUT_MS } from "../timeouts.ts";
-import { directoryError, replyCode } from "./failure.ts";
+import { ConnectionError, replyError, replyText, socketFault } from "./failure.ts";
+import { type Endpoint, formatEndpoint, type Server } from "./url.ts";
 
-export interface DirectoryAddress {
-  /** `redis://user:password@host:port/database`, `rediss://` for TLS, or `redis+unix:///path`. */
-  readonly url: string;
-  /** TLS options. Default: the system's root certificates. */
-  readonly tls?: Bun.TLSOptions | undefined;
-}
-
-/** The address without credentials or query string, safe to show in messages. */
-function displayAddress(url: string): string {
-  if (!URL.canParse(url)) throw new TypeError("not a URL");
-  const hidden = hidePassword(url);
-  const { host, pathname } = URL.parse(hidden) ?? { host: hidden };
-  return host || pathname!;
+/** A server at one of its addresses. */
+export interface Target {
+  readonly server: Server;
+  /** Has an IP address instead of the server's host name. */
+  readonly endpoint: Endpoint;
+  /** Certificates in PEM, and the name that the server's must have. Set if the connection is encrypted. */
+  readonly tls?: { ca?: string; cert?: string; key?: string; serverName?: string } | undefined;
+  /** The prefix of the cluster's keys, for messages about ACL rules. */
+  readonly prefix: string;
 }
 
 /**
@@ -27,52 +23,63 @@ function displayAddress(url: string): string {
  */
 export class Connection {
   readonly #client: RedisClient;
-  readonly #displayAddress: string;
+  readonly #server: Server;
+  readonly #prefix: string;
+  readonly #ended = Promise.withResolvers<void>();
+  #isClosed = false;
   /** Resolves when the connection has closed. */
-  readonly ended: Promise<void>;
+  readonly ended = this.#ended.promise;
+  /** Called when the server turns out to have become a replica. */
+  onDemoted: () => void = () => {};
 
-  private constructor({ url, tls }: DirectoryAddress, idleTimeout: number) {
-    try {
-      this.#displayAddress = displayAddress(url);
-      this.#client = new RedisClient(url, {
-        connectionTimeout: DIRECTORY_REPLY_TIMEOUT_MS,
-        autoReconnect: false,
-        maxRetries: 0,
-        idleTimeout,
-        ...(tls !== undefined && { tls }),
-      });
-    } catch {
-      // Drop the original error: it may contain the URL, including the password.
-      throw new InvalidArgumentError(
-        "the URL of the directory is not valid",
-        {},
-        "Write redis://user:password@host:port.",
-      );
-    }
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.ended = promise;
-    this.#client.onclose = () => resolve();
+  /** If `idleMs` is set, the connection closes after that long without data from the server. */
+  constructor({ server, endpoint, tls, prefix }: Target, idleMs = 0) {
+    this.#server = server;
+    this.#prefix = prefix;
+    const url =
+      endpoint.port === undefined
+        ? `redis+unix://${server.credentials}localhost${endpoint.host}`
+        : `${server.isEncrypted ? "rediss" : "redis"}://${server.credentials}${formatEndpoint(endpoint)}`;
+    this.#client = new RedisClient(url, {
+      connectionTimeout: 0,
+      autoReconnect: false,
+      maxRetries: 0,
+      idleTimeout: idleMs,
+      // Bun refuses an empty object.
+      ...(tls !== undefined && Object.keys(tls).length > 0 && { tls }),
+    });
+    this.#client.onclose = () => this.#ended.resolve();
   }
 
-  /**
-   * Connects. If `idleMs` is set, the connection closes after that long without data from the server.
-   *
-   * @throws DirectoryUnavailableError; InvalidArgumentError if the URL is not valid
-   */
-  static async open(address: DirectoryAddress, idleMs = 0): Promise<Connection> {
-    const connection = new Connection(address, idleMs);
+  /** Connects, logs in, checks the server's role and selects the database. @throws DirectoryUnavailableError */
+  async connect(): Promise<void> {
+    const server = this.#server;
     try {
-      // Connect by sending PING: Bun reports the reason for an authentication failure only to a queued command.
-      await connection.#withTimeout(connection.#client.send("PING", []), DIRECTORY_REPLY_TIMEOUT_MS);
+      // Bun reports why a login failed only to a queued command. Unlike ROLE, HELLO needs no ACL right.
+      const hello = await this.#withTimeout(this.#client.send("HELLO", ["3"]), DIRECTORY_REPLY_TIMEOUT_MS);
+      const { mode, role } = Object(hello) as { mode?: string; role?: string };
+      if ((mode === "sentinel") !== (server.role === "sentinel"))
+        throw new ConnectionError(server, mode === "sentinel" ? "sentinel" : "notSentinel");
+      if (role === "replica") throw replyError(server, "READONLY");
+      if (server.database === 0) return;
+      // A cluster fails only at the first key that it cannot serve, but Valkey's would blame the database first.
+      if (mode === "cluster") throw new ConnectionError(server, "cluster");
+      await this.command(["SELECT", String(server.database)]);
     } catch (error) {
-      connection.close();
-      throw directoryError(error, connection.#displayAddress);
+      this.#client.close();
+      this.#ended.resolve();
+      const text = replyText(error);
+      throw text === undefined ? this.#connectionError(error) : replyError(server, text);
     }
-    return connection;
   }
 
   get isOpen(): boolean {
-    return this.#client.connected;
+    return !this.#isClosed && this.#client.connected;
+  }
+
+  /** Whether `close` was called. */
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /**
@@ -80,50 +87,78 @@ export class Connection {
    *
    * @throws DirectoryUnavailableError
    */
-  async run(
+  run(
     script: Script,
     keys: readonly string[],
     args: readonly string[],
     timeoutMs = DIRECTORY_REPLY_TIMEOUT_MS,
   ): Promise<unknown> {
-    // Fail here if the connection is closed: sending a command would make Bun's client reconnect.
-    if (!this.isOpen)
-      throw new DirectoryUnavailableError(`the connection to the directory at ${this.#displayAddress} has ended`);
     const rest = [String(keys.length), ...keys, ...args];
     const send = async () => {
       try {
         return await this.#client.send("EVALSHA", [script.digest, ...rest]);
       } catch (error) {
-        if (replyCode(error) !== "NOSCRIPT") throw error;
+        if (!replyText(error)?.startsWith("NOSCRIPT") || !this.isOpen) throw error;
         return await this.#client.send("EVAL", [script.text, ...rest]);
       }
     };
-    try {
-      return await this.#withTimeout(send(), timeoutMs);
-    } catch (error) {
-      // The server has become a replica. Close, so that the next connection can reach the new primary.
-      if (replyCode(error) === "READONLY") this.close();
-      throw directoryError(error, this.#displayAddress);
-    }
+    return this.#request(send, timeoutMs, script.text);
+  }
+
+  /**
+   * Runs a command, whose name is the first of `args`. Concurrent commands are pipelined in call order. Replies are
+   * those of RESP3, with maps as objects. For a blocking command, `timeoutMs` must include the time that it may block.
+   * A timeout leaves the connection open, and the command may still take effect.
+   *
+   * @throws DirectoryUnavailableError, which is a `ReplyError` if the server refused the command
+   */
+  command(args: readonly string[], timeoutMs = DIRECTORY_REPLY_TIMEOUT_MS): Promise<unknown> {
+    return this.#request(() => this.#client.send(args[0]!, args.slice(1)), timeoutMs);
   }
 
   /** Subscribes to a channel. The connection cannot run commands afterwards. @throws DirectoryUnavailableError */
   async subscribe(channel: string, listener: (message: string) => void): Promise<void> {
-    try {
-      await this.#withTimeout(this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
-    } catch (error) {
-      throw directoryError(error, this.#displayAddress);
-    }
+    await this.#request(() => this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#client.close();
+    this.#ended.resolve();
+  }
+
+  async #request(send: () => Promise<unknown>, timeoutMs: number, script?: string): Promise<unknown> {
+    // Fail here if the connection is closed: sending a command would make Bun's client reconnect.
+    if (!this.isOpen) throw this.#endedError();
+    try {
+      return await this.#withTimeout(send(), timeoutMs);
+    } catch (error) {
+      const text = replyText(error);
+      if (text === undefined) throw this.#connectionError(error);
+      const failure = replyError(this.#server, text, { prefix: this.#prefix, script });
+      // The server has become a replica. Close, so that the next connection can reach the new primary.
+      if (failure.reply === "READONLY" || failure.reply === "MASTERDOWN") {
+        this.close();
+        this.onDemoted();
+      }
+      throw failure;
+    }
+  }
+
+  /** Converts an error that is no reply. The result has no `cause`, which might contain the URL with its password. */
+  #connectionError(error: unknown): DirectoryUnavailableError {
+    if (error instanceof DirectoryUnavailableError) return error;
+    return this.#isClosed ? this.#endedError() : new ConnectionError(this.#server, socketFault(error) ?? "closed");
+  }
+
+  #endedError(): DirectoryUnavailableError {
+    return new DirectoryUnavailableError(`the connection to ${this.#server.label} has ended`);
   }
 
   /** Awaits a reply from the directory. @throws DirectoryUnavailableError after `timeoutMs` */
   async #withTimeout<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
     const fail = () => {
-      throw new DirectoryUnavailableError(`the directory at ${this.#displayAddress} does not reply`);
+      throw new ConnectionError(this.#server, "silent");
     };
     const due = now() + timeoutMs;
     // A late timer means this process was busy and may not have read the reply yet, so allow some extra time.

@@ -1,25 +1,48 @@
-import { sleep } from "../../base/clock.ts";
-import { AbortedError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
+import { now, sleep } from "../../base/clock.ts";
+import { AbortedError, DirectoryUnavailableError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { checkObjectName } from "../../store/name.ts";
-import { NAME_POLL_MS, SETTLING_RETRY_MS } from "../timeouts.ts";
-import type { DirectoryAddress } from "./connection.ts";
-import { actorField, Entries, objectField, readField } from "./entries.ts";
-import { LIFE_MS, type MemberEvents, Members } from "./members.ts";
+import { NAME_POLL_MS, SETTLING_RETRY_MS, SETTLING_TIMEOUT_MS } from "../timeouts.ts";
+import type { Connection } from "./connection.ts";
+import { Connector, type DirectoryAddress } from "./connector.ts";
+import { actorField, Entries, objectField, type PublishedName, readField } from "./entries.ts";
+import { Members, type MembershipEvent } from "./members.ts";
 import { type ClusterNode, checkNode, readNode } from "./node.ts";
 import { Publications } from "./publications.ts";
-import { Registration } from "./registration.ts";
+import { type ContactEvent, Registration } from "./registration.ts";
 import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
 
-export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
+export interface DirectoryOptions extends DirectoryAddress {
   /** Cluster name. All keys have the prefix `plasmid:NAME:`. */
   readonly cluster: string;
   /** This node's own record, as it is published in the directory. */
   readonly node: ClusterNode;
+  /** The longest pause of this node that does not count as its death, in milliseconds. */
+  readonly timeoutMs?: number | undefined;
+  /** The `publishedNames` of the node's previous server, for the case that the directory has lost them. */
+  readonly names?: readonly PublishedName[] | undefined;
+  readonly onMembership?: ((event: MembershipEvent) => void) | undefined;
+  readonly onContact?: ((event: ContactEvent) => void) | undefined;
   /** Called when another node takes a name from this node, by using `replace` or while this node was unreachable. */
   readonly onNameLost?: ((name: string) => void) | undefined;
   /** Called when another node has claimed one of this node's actor names while this node was unreachable. */
   readonly onActorLost?: ((name: string) => void) | undefined;
+}
+
+export interface CloseOptions {
+  /** Keeps the node listed as "restarting", with its published names, for this many milliseconds. Default 0. */
+  readonly restartGraceMs?: number | undefined;
+}
+
+class SettlingError extends DirectoryUnavailableError {
+  constructor() {
+    super(
+      "the directory has lost its data, and a node that may hold the name has not written its names again",
+      {},
+      "Try again when that node is back or counts as dead.",
+    );
+  }
 }
 
 /**
@@ -27,12 +50,15 @@ export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
  * can rebuild everything in it.
  */
 export class Directory {
+  /** The prefix of all keys and channels of this cluster. */
+  readonly prefix: string;
+  readonly #connector: Connector;
   readonly #members: Members;
   readonly #entries: Entries;
   readonly #registration: Registration;
   readonly #publications: Publications;
 
-  private constructor({ url, tls, cluster, node, onNameLost, onActorLost, ...events }: DirectoryOptions) {
+  private constructor({ url, tls, resolve, cluster, node, onNameLost, onActorLost, ...options }: DirectoryOptions) {
     if (!/^[\w.-]{1,64}$/.test(cluster)) {
       throw new InvalidArgumentError(
         `the name of the cluster, ${JSON.stringify(cluster)}, is not valid`,
@@ -41,24 +67,50 @@ export class Directory {
       );
     }
     const prefix = `plasmid:${cluster}:`;
-    this.#members = new Members(events);
-    this.#entries = new Entries(field => {
+    this.prefix = prefix;
+    this.#connector = new Connector({ url, tls, resolve }, prefix);
+    // Listeners run in a microtask, so that an error in one does not fail the renewal.
+    this.#members = new Members(node.id, event => queueMicrotask(() => options.onMembership?.(event)));
+    this.#entries = new Entries(options.names ?? [], field => {
       const { name, isActor } = readField(field);
       (isActor ? onActorLost : onNameLost)?.(name);
     });
-    this.#registration = new Registration({ url, tls }, prefix, checkNode(node), this.#members, this.#entries);
-    this.#publications = new Publications({ url, tls }, `${prefix}published`);
+    this.#registration = new Registration(this.#connector, {
+      prefix,
+      node: checkNode(node),
+      timeoutMs: Math.ceil(options.timeoutMs ?? timeouts.nodeLifeMs),
+      members: this.#members,
+      entries: this.#entries,
+      onContact: event => queueMicrotask(() => options.onContact?.(event)),
+    });
+    this.#publications = new Publications(this.#connector, `${prefix}published`);
   }
 
   /**
    * Joins the cluster.
    *
-   * @throws (rejects) DirectoryUnavailableError after 2 s at most; InvalidArgumentError.
+   * @throws (rejects) DirectoryUnavailableError with the cause, after 2 s if the server is silent; InvalidArgumentError.
    */
   static async connect(options: DirectoryOptions): Promise<Directory> {
     const directory = new Directory(options);
     await directory.#registration.start();
+    // A restarting node whose successor has a new store will never return, so nobody should wait for it.
+    const { address, place } = options.node;
+    for (const other of directory.nodes()) {
+      const isSamePlace = other.address === address || (place !== undefined && other.place === place);
+      if (other.state === "restarting" && isSamePlace) await directory.#registration.dismiss(other);
+    }
     return directory;
+  }
+
+  /**
+   * Opens another connection to the current primary, which the caller must close. It ends on a failure or a failover;
+   * the caller then opens a new one.
+   *
+   * @throws (rejects) DirectoryUnavailableError
+   */
+  openConnection(): Promise<Connection> {
+    return this.#connector.open();
   }
 
   /** Whether the directory is reachable and this node is registered in it. */
@@ -68,7 +120,22 @@ export class Directory {
 
   /** Monotonic time since which the directory has been continuously reachable. */
   get steadySince(): number {
-    return this.#members.steadySince;
+    return this.#registration.steadySince;
+  }
+
+  /** Monotonic time at which the directory became reachable, or else of its last reply. */
+  get contactChangedAt(): number {
+    return this.#registration.contactChangedAt;
+  }
+
+  /** The longest pause of this node that does not count as its death, in milliseconds. */
+  get timeoutMs(): number {
+    return this.#registration.timeoutMs;
+  }
+
+  /** The node timeout of a node, or that of this node if the directory does not list it. */
+  timeoutOf(id: string): number {
+    return this.#members.timeoutOf(id) ?? this.timeoutMs;
   }
 
   /** The live nodes, this one first. No node is considered dead while the directory is unreachable. */
@@ -81,9 +148,24 @@ export class Directory {
     return this.#registration.isListedSince(time);
   }
 
-  /** Updates this node's record. The change is published within a second. */
-  update(changes: Partial<Pick<ClusterNode, "name" | "address" | "capacity" | "used">>): void {
-    this.#registration.node = checkNode({ ...this.#registration.node, ...changes });
+  /** The record of a live node, which may be this one. */
+  node(id: string): ClusterNode | undefined {
+    return id === this.#registration.node.id ? this.#registration.node : this.#members.get(id);
+  }
+
+  /** Right after `connect`: the names, with their refs, taken over from the previous server of this node's store. */
+  get adoptedNames(): ReadonlyMap<string, string> {
+    return new Map(this.publishedNames.map(({ name, ref }) => [name, ref]));
+  }
+
+  /** The names of objects that this node holds. */
+  get publishedNames(): PublishedName[] {
+    return this.#entries.objectNames;
+  }
+
+  /** Updates this node's record. A change of `state` or `tasks` is published at once, others with a later renewal. */
+  update(changes: Partial<Omit<ClusterNode, "id" | "epoch" | "version">>): void {
+    this.#registration.update(checkNode({ ...this.#registration.node, ...changes }));
   }
 
   /**
@@ -123,9 +205,7 @@ export class Directory {
 
   async #claim(field: string, name: string, value: string, replace: boolean): Promise<void> {
     await this.#entries.publish(field, value, async () => {
-      const reply = await this.#settled(() =>
-        this.#registration.run(PUBLISH, [field, value, String(LIFE_MS), replace ? "1" : "0"]),
-      );
+      const reply = await this.#settled(() => this.#registration.run(PUBLISH, [field, value, replace ? "1" : "0"]));
       if (typeof reply === "number") return reply;
       const [holder] = reply as [string, string];
       throw new NameTakenError(`node ${holder} has published the name`, { object: JSON.stringify(name) });
@@ -150,18 +230,21 @@ export class Directory {
   }
 
   /**
-   * Waits until a name is published and returns its ref string. Survives a brief directory outage.
+   * Waits until a name is published and returns its ref string. Survives a brief directory outage. Given the `known` ref
+   * string, waits until the name has another one, or has none.
    *
    * @throws (rejects) AbortedError; DirectoryUnavailableError.
    */
-  async waitFor(name: string, signal?: AbortSignal): Promise<string> {
+  async waitFor(name: string, signal?: AbortSignal, known?: string): Promise<string | undefined> {
     for (;;) {
       if (signal?.aborted) throw new AbortedError("the wait was aborted by its signal", { cause: signal.reason });
       const { promise, resolve } = Promise.withResolvers<void>();
       const forget = this.#publications.watch(objectField(name), () => resolve());
       try {
-        const ref = await this.lookUp(name);
-        if (ref !== undefined) return ref;
+        const ref = await this.lookUp(name).catch(error =>
+          error instanceof SettlingError ? known : Promise.reject(error),
+        );
+        if (ref !== known) return ref;
         await race(promise, { timeoutMs: NAME_POLL_MS, signal, onAbort: () => {} });
       } finally {
         forget();
@@ -186,10 +269,10 @@ export class Directory {
     return records.map(readNode).filter(node => node !== undefined);
   }
 
-  /** Leaves the cluster, removing all of this node's names and copies from the directory. */
-  async close(): Promise<void> {
+  /** Leaves the cluster, removing all of this node's names and copies from the directory, unless it is restarting. */
+  async close({ restartGraceMs = 0 }: CloseOptions = {}): Promise<void> {
     this.#publications.close();
-    await this.#registration.close();
+    await this.#registration.close(restartGraceMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -198,9 +281,10 @@ export class Directory {
 
   /** Runs `call`, and retries it while nodes are still rewriting data that the directory has lost. */
   async #settled(call: () => Promise<unknown>): Promise<unknown> {
-    for (;;) {
+    for (const end = now() + SETTLING_TIMEOUT_MS; ; ) {
       const reply = await call();
       if (reply !== "SETTLING") return reply;
+      if (now() > end) throw new SettlingError();
       await sleep(SETTLING_RETRY_MS);
     }
   }

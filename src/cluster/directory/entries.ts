@@ -1,6 +1,5 @@
 import { nextTurn } from "../../base/clock.ts";
 import type { Script } from "./connection.ts";
-import { LIFE_MS } from "./members.ts";
 import { ADD, REMOVE, RESTORE } from "./scripts.ts";
 
 /** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
@@ -13,6 +12,14 @@ interface Published {
   readonly ref: string;
   readonly version: number;
 }
+
+/** The name of an object, as a server passes it on to the next server of its store. */
+export interface PublishedName extends Published {
+  readonly name: string;
+}
+
+/** A name or copy that the directory has kept for this node. Only a name has a version and a ref. */
+export type AdoptedField = readonly [field: string, version: number, ref: string];
 
 /** Prefixes of name fields in a node's hash. They differ so that an object and an actor can share a name. */
 const OBJECT = "name:";
@@ -42,10 +49,33 @@ export class Entries {
   readonly #busy = new Map<string, number>();
   /** Fields whose state in the directory may differ from the local state. */
   readonly #dirty = new Set<string>();
+  /** Copies that the previous server had listed, and that this one has not confirmed yet. */
+  readonly #adoptedCopies = new Set<string>();
   readonly #onLost: (name: string) => void;
 
-  constructor(onLost: (name: string) => void) {
+  constructor(names: readonly PublishedName[], onLost: (name: string) => void) {
+    for (const { name, ref, version } of names) this.#names.set(objectField(name), { ref, version });
     this.#onLost = onLost;
+  }
+
+  get objectNames(): PublishedName[] {
+    const objects = this.#names.entries().filter(([field]) => field.startsWith(OBJECT));
+    return Array.from(objects, ([field, published]) => ({ name: readField(field).name, ...published }));
+  }
+
+  /** Takes over the entries of the previous server. They are more recent than the names given to the constructor. */
+  adopt(fields: readonly AdoptedField[]): void {
+    this.#names.clear();
+    for (const [field, version, ref] of fields) {
+      if (field.startsWith(COPY)) this.#adoptedCopies.add(field);
+      else this.#names.set(field, { ref, version });
+    }
+  }
+
+  /** Marks for removal the adopted copies that this server has not added itself. */
+  releaseAdoptedCopies(): void {
+    for (const field of this.#adoptedCopies) if (!this.#copies.has(field.slice(COPY.length))) this.#dirty.add(field);
+    this.#adoptedCopies.clear();
   }
 
   /** Publishes a name by running `work`. If `work` fails after it wrote to Redis, `settle` undoes that write. */
@@ -135,9 +165,9 @@ export class Entries {
     }
     const work: Promise<unknown>[] = [];
     if (added.length > 0) work.push(send(ADD, added));
-    if (removed.length > 0) work.push(send(REMOVE, [String(LIFE_MS), ...removed]));
+    if (removed.length > 0) work.push(send(REMOVE, removed));
     if (names.length > 0) {
-      const restored = send(RESTORE, [String(LIFE_MS), ...names]);
+      const restored = send(RESTORE, names);
       work.push(restored.then(refused => this.lose(refused as string[])));
     }
     await Promise.all(work);

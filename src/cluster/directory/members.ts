@@ -1,72 +1,87 @@
-import { timeouts } from "../../base/timeouts.ts";
-import { DIRECTORY_OUTAGE_MS } from "../timeouts.ts";
 import type { ClusterNode } from "./node.ts";
+import type { MemberEntry, Report } from "./report.ts";
 
-export const { nodeLifeMs: LIFE_MS, renewalMs: RENEWAL_MS } = timeouts;
+/**
+ * A change of another node. "changed": its `state` or `tasks`. A node whose server has restarted keeps its id: it leaves
+ * with the reason "restarted", and joins at once with a new `epoch`.
+ */
+export type MembershipEvent =
+  | { readonly type: "joined"; readonly node: ClusterNode }
+  | { readonly type: "changed"; readonly node: ClusterNode; readonly previous: ClusterNode }
+  | { readonly type: "left"; readonly node: ClusterNode; readonly reason: "left" | "died" | "restarted" };
 
-/** Membership callbacks. */
-export interface MemberEvents {
-  onJoined?: ((node: ClusterNode) => void) | undefined;
-  onLeft?: ((node: ClusterNode) => void) | undefined;
-  /** This node has re-registered. Other nodes may have considered it dead in the meantime. */
-  onReturned?: (() => void) | undefined;
-}
-
-/** Tracks the other nodes. After a directory outage, a missing node gets `LIFE_MS` to register again. */
+/** Tracks the other nodes. Only the directory declares a node gone: losing its data does not. */
 export class Members {
-  readonly #nodes = new Map<string, ClusterNode>();
-  readonly #events: MemberEvents;
-  #repliedAt = Number.NEGATIVE_INFINITY;
-  #steadySince = 0;
+  readonly #self: string;
+  readonly #listener: (event: MembershipEvent) => void;
+  readonly #known = new Map<string, MemberEntry & { readonly node: ClusterNode }>();
+  /** Known nodes that the directory has lost with its data, and has not been told to wait for. */
+  readonly #lost = new Set<string>();
 
-  constructor(events: MemberEvents) {
-    this.#events = events;
+  constructor(self: string, listener: (event: MembershipEvent) => void) {
+    this.#self = self;
+    this.#listener = listener;
   }
 
-  /** Monotonic time since which the directory has been continuously reachable. */
-  get steadySince(): number {
-    return this.#steadySince;
+  get size(): number {
+    return this.#known.size;
   }
 
-  get all(): IterableIterator<ClusterNode> {
-    return this.#nodes.values();
+  get all(): Iterable<ClusterNode> {
+    return this.#known.values().map(({ node }) => node);
   }
 
-  /** Call after the directory lost data or was unreachable, to give other nodes time to re-register. */
-  interrupted(): void {
-    this.#repliedAt = Number.NEGATIVE_INFINITY;
+  get(id: string): ClusterNode | undefined {
+    return this.#known.get(id)?.node;
   }
 
-  /** Call when this node has re-registered. */
-  returned(): void {
-    const { onReturned } = this.#events;
-    if (onReturned !== undefined) queueMicrotask(onReturned);
+  timeoutOf(id: string): number | undefined {
+    return this.#known.get(id)?.timeoutMs;
   }
 
-  /** Applies the node list from a reply received at `now` (monotonic milliseconds). */
-  update(listed: readonly ClusterNode[], now: number): void {
-    if (now - this.#repliedAt > DIRECTORY_OUTAGE_MS) this.#steadySince = now;
-    this.#repliedAt = now;
-    const missing = new Map(this.#nodes);
-    const joined: ClusterNode[] = [];
-    for (const node of listed) {
-      const known = this.#nodes.get(node.id);
-      this.#nodes.set(node.id, node);
-      // A restarted server has a new epoch, and is reported as leaving and then joining.
-      if (known?.epoch === node.epoch) missing.delete(node.id);
-      else joined.push(node);
+  /** The entries of the nodes that the directory has lost. It gives each its timeout to register again. */
+  get lostEntries(): string[] {
+    return Array.from(this.#lost, id => this.#known.get(id)!.text);
+  }
+
+  /** Call when the directory has received `lostEntries`. */
+  clearLost(): void {
+    this.#lost.clear();
+  }
+
+  /** `hasLostData`: the report is the first since the directory lost its data. */
+  apply({ changes, members }: Report, hasLostData: boolean): void {
+    for (const entry of changes) this.#set(entry);
+    if (members === undefined) return;
+    for (const entry of members) this.#set(entry);
+    const listed = new Set(members.map(({ id }) => id));
+    for (const id of this.#known.keys()) {
+      if (listed.has(id)) continue;
+      if (hasLostData) this.#lost.add(id);
+      else if (!this.#lost.has(id)) this.#remove(id, "died");
     }
-    for (const node of missing.values()) {
-      const isReplaced = this.#nodes.get(node.id) !== node;
-      if (!isReplaced && now - this.#steadySince < LIFE_MS) continue;
-      if (!isReplaced) this.#nodes.delete(node.id);
-      this.#notify(this.#events.onLeft, node);
-    }
-    for (const node of joined) this.#notify(this.#events.onJoined, node);
   }
 
-  /** Runs the listener in a microtask, so that an error in it does not fail the renewal. */
-  #notify(listener: ((node: ClusterNode) => void) | undefined, node: ClusterNode): void {
-    if (listener !== undefined) queueMicrotask(() => listener(node));
+  #set(entry: MemberEntry): void {
+    const { id, node, gone, isPlaceholder } = entry;
+    this.#lost.delete(id);
+    if (id === this.#self || isPlaceholder) return;
+    if (node === undefined) {
+      this.#remove(id, gone ?? "left");
+      return;
+    }
+    if (this.get(id)?.epoch !== node.epoch) this.#remove(id, "restarted");
+    const previous = this.get(id);
+    this.#known.set(id, { ...entry, node });
+    if (previous === undefined) this.#listener({ type: "joined", node });
+    else if (previous.state !== node.state || !Bun.deepEquals(previous.tasks, node.tasks))
+      this.#listener({ type: "changed", node, previous });
+  }
+
+  #remove(id: string, reason: "left" | "died" | "restarted"): void {
+    const node = this.get(id);
+    if (node === undefined) return;
+    this.#known.delete(id);
+    this.#listener({ type: "left", node, reason });
   }
 }

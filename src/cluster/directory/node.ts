@@ -1,6 +1,11 @@
 import { isCount } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 
+const NODE_STATES = ["active", "draining", "restarting"] as const;
+
+/** "draining": the node is being retired. "restarting": its server has stopped, and a new one is expected. */
+export type NodeState = (typeof NODE_STATES)[number];
+
 /** A node's record in the cluster directory. */
 export interface ClusterNode {
   /** 16 hex digits, fixed for the lifetime of the node's store. */
@@ -17,11 +22,17 @@ export interface ClusterNode {
   readonly capacity: number;
   /** Bytes used by objects. */
   readonly used: number;
+  /** Whether the node is in service. Nodes of earlier releases are always "active". */
+  readonly state: NodeState;
+  /** A digest of where the server runs. A node with another id in the same place has replaced this one. @internal */
+  readonly place?: unknown;
+  /** What the task queue announces about the node, as a JSON value. The directory does not check it. @internal */
+  readonly tasks?: unknown;
 }
 
 /** Returns the name of the first invalid field, if any. */
 function invalidField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof ClusterNode | undefined {
-  const { id, epoch, name, address, version, capacity, used } = node;
+  const { id, epoch, name, address, version, capacity, used, state } = node;
   if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id)) return "id";
   if (typeof epoch !== "string" || !/^[\w-]{8,64}$/.test(epoch)) return "epoch";
   if (typeof name !== "string" || name.length > 255) return "name";
@@ -29,6 +40,7 @@ function invalidField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof 
   if (!isCount(version)) return "version";
   if (!isCount(capacity)) return "capacity";
   if (!isCount(used)) return "used";
+  if (!NODE_STATES.includes(state as NodeState)) return "state";
   return undefined;
 }
 
@@ -46,19 +58,44 @@ export function checkNode(node: ClusterNode): ClusterNode {
   throw new InvalidArgumentError(`the node's ${invalid} is not valid: ${JSON.stringify(node[invalid])}`);
 }
 
-export function writeNode({ id, epoch, name, address, version, capacity, used }: ClusterNode): string {
-  return JSON.stringify({ id, epoch, name, address, version, capacity, used });
+/** Copies the known fields of a record. */
+function fieldsOf({
+  id,
+  epoch,
+  name,
+  address,
+  version,
+  capacity,
+  used,
+  state,
+  place,
+  tasks,
+}: ClusterNode): ClusterNode {
+  return {
+    id,
+    epoch,
+    name,
+    address,
+    version,
+    capacity,
+    used,
+    state,
+    ...(place !== undefined && { place }),
+    ...(tasks !== undefined && { tasks }),
+  };
+}
+
+export function writeNode(node: ClusterNode): string {
+  return JSON.stringify(fieldsOf(node));
 }
 
 /** Parses another node's record. Returns undefined if it is invalid, as one from a later version may be. */
 export function readNode(text: unknown): ClusterNode | undefined {
-  let node: ClusterNode | null;
+  let node: ClusterNode;
   try {
-    node = JSON.parse(text as string);
+    node = { state: "active", ...JSON.parse(text as string) };
   } catch {
     return undefined;
   }
-  if (typeof node !== "object" || node === null || invalidField(node) !== undefined) return undefined;
-  const { id, epoch, name, address, version, capacity, used } = node;
-  return { id, epoch, name, address, version, capacity, used };
+  return invalidField(node) === undefined ? fieldsOf(node) : undefined;
 }

@@ -1,16 +1,17 @@
 import { SUBSCRIPTION_IDLE_TIMEOUT_MS } from "../timeouts.ts";
-import { Connection, type DirectoryAddress } from "./connection.ts";
+import type { Connection } from "./connection.ts";
+import type { Connector } from "./connector.ts";
 
 /** Notifies waiters when a name is published. Connects on first use, and may miss notifications. */
 export class Publications {
-  readonly #address: DirectoryAddress;
+  readonly #connector: Connector;
   readonly #channel: string;
   readonly #waiting = new Map<string, Set<() => void>>();
   #connection: Promise<Connection | undefined> | undefined;
   #isClosed = false;
 
-  constructor(address: DirectoryAddress, channel: string) {
-    this.#address = address;
+  constructor(connector: Connector, channel: string) {
+    this.#connector = connector;
     this.#channel = channel;
   }
 
@@ -41,7 +42,7 @@ export class Publications {
       this.#connection = undefined;
     };
     try {
-      connection = await Connection.open(this.#address, SUBSCRIPTION_IDLE_TIMEOUT_MS);
+      connection = await this.#connector.open(SUBSCRIPTION_IDLE_TIMEOUT_MS);
       await connection.subscribe(this.#channel, name => {
         for (const wake of this.#waiting.get(name) ?? []) wake();
       });

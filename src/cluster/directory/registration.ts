@@ -2,26 +2,69 @@ import { now, sleep } from "../../base/clock.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import {
+  DIRECTORY_OUTAGE_MS,
   DIRECTORY_REPLY_TIMEOUT_MS,
   DIRECTORY_RETRY_MS,
-  DIRECTORY_SETTLE_MS,
+  KEY_SPARE_MS,
   LEAVE_TIMEOUT_MS,
   MIN_RENEWAL_INTERVAL_MS,
+  renewalIntervalMs,
 } from "../timeouts.ts";
-import { Connection, type DirectoryAddress, type Script } from "./connection.ts";
-import type { Entries } from "./entries.ts";
-import { LIFE_MS, type Members, RENEWAL_MS } from "./members.ts";
-import { type ClusterNode, readNode, writeNode } from "./node.ts";
+import type { Connection, Script } from "./connection.ts";
+import type { Connector } from "./connector.ts";
+import type { AdoptedField, Entries } from "./entries.ts";
+import type { Members } from "./members.ts";
+import { type ClusterNode, writeNode } from "./node.ts";
+import { type Head, type Report, readReport } from "./report.ts";
 import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
+
+/** Every node reads every changed record, so the whole cluster publishes about this many routine changes per renewal. */
+const ROUTINE_CHANGES = 10;
+
+/** How many times in a row a node registers, only to find its entry gone, before it reports a failure. */
+const MAX_REGISTRATIONS = 3;
+
+/** A change in this node's contact with the directory. */
+export type ContactEvent =
+  | { readonly type: "unreachable"; readonly cause: Error }
+  | { readonly type: "reachable" }
+  /** The other nodes have counted this one as dead. */
+  | { readonly type: "expelled" }
+  /** This node has registered again and rewritten its entries. */
+  | { readonly type: "returned" };
+
+export interface RegistrationOptions {
+  readonly prefix: string;
+  readonly node: ClusterNode;
+  readonly timeoutMs: number;
+  readonly members: Members;
+  readonly entries: Entries;
+  readonly onContact: (event: ContactEvent) => void;
+}
+
+function evictionError(): DirectoryUnavailableError {
+  return new DirectoryUnavailableError(
+    "the directory loses this cluster's keys as soon as they are written",
+    {},
+    "If it is full, raise its maxmemory or set its maxmemory-policy to noeviction.",
+  );
+}
 
 /** Maintains this node's directory entry: connects, registers, renews, and rewrites it after data loss. */
 export class Registration {
-  readonly #address: DirectoryAddress;
+  readonly #connector: Connector;
   readonly #prefix: string;
   readonly #members: Members;
   readonly #entries: Entries;
-  /** This node's record. A change is published with the next renewal. */
-  node: ClusterNode;
+  readonly #onContact: (event: ContactEvent) => void;
+  readonly #renewalMs: number;
+  /** How long this node may be silent. */
+  readonly timeoutMs: number;
+  #node: ClusterNode;
+  /** The record as the directory has it, and when it was sent. */
+  #published = { record: "", at: 0 };
+  /** Whether the record has a change that must not wait. */
+  #isUrgent = false;
   #connection: Connection | undefined;
   /** Incremented on each registration, so that delayed commands from an earlier one have no effect. */
   #session = 0;
@@ -29,27 +72,48 @@ export class Registration {
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
   /** Monotonic time of the directory's last reply. */
   #repliedAt = now();
+  #steadySince = now();
   /** When the current node list was requested. */
   #listedAt = Number.NEGATIVE_INFINITY;
   /** Number of names that the directory's last reply reported as taken over by other nodes. */
   #lostNames = 0;
-  /** The last `origin` and `version` read from Redis. A lower version later means Redis restarted from old data. */
-  #origin = "";
+  /** The directory's state as of its last report. */
+  #head: Pick<Head, "generation" | "changes" | "notices"> = { generation: "", changes: 0, notices: 0 };
+  /** The highest version seen in this generation. */
   #version = 0;
   /** Set, with the reason, once this node has left the cluster. */
   #closeReason: Error | undefined;
-  /** The most recent failure, thrown to callers that time out. */
+  /** Whether it has left of its own accord. */
+  #hasLeft = false;
+  /** Why the directory is unreachable, if it is. Thrown to callers that time out. */
   #failure: Error | undefined;
   /** Resolves when the last queued write to the directory has finished. Writes run one at a time. */
   #settled = Promise.resolve();
   #wake = () => {};
 
-  constructor(address: DirectoryAddress, prefix: string, node: ClusterNode, members: Members, entries: Entries) {
-    this.#address = address;
+  constructor(connector: Connector, { prefix, node, timeoutMs, members, entries, onContact }: RegistrationOptions) {
+    this.#connector = connector;
     this.#prefix = prefix;
-    this.node = node;
+    this.#node = node;
+    this.timeoutMs = timeoutMs;
+    this.#renewalMs = renewalIntervalMs(timeoutMs);
     this.#members = members;
     this.#entries = entries;
+    this.#onContact = onContact;
+  }
+
+  get node(): ClusterNode {
+    return this.#node;
+  }
+
+  /** Monotonic time since which the directory has been continuously reachable. */
+  get steadySince(): number {
+    return this.#steadySince;
+  }
+
+  /** Monotonic time at which the directory became reachable, or else of its last reply. */
+  get contactChangedAt(): number {
+    return this.isAvailable ? this.#steadySince : this.#repliedAt;
   }
 
   get isAvailable(): boolean {
@@ -95,6 +159,13 @@ export class Registration {
     }
   }
 
+  /** Replaces this node's record. A change of `state` or `tasks` is published at once. */
+  update(node: ClusterNode): void {
+    this.#isUrgent ||= node.state !== this.#node.state || !Bun.deepEquals(node.tasks, this.#node.tasks);
+    this.#node = node;
+    if (this.#isUrgent && this.isAvailable) this.#wake();
+  }
+
   /** Whether the node list was requested at or after `time`. If not, triggers an early renewal. */
   isListedSince(time: number): boolean {
     if (this.#listedAt >= time) return true;
@@ -110,34 +181,52 @@ export class Registration {
     return this.#settled;
   }
 
-  async close(): Promise<void> {
+  /** Ends the grace period of another node that is restarting. If that fails, the period runs out by itself. */
+  async dismiss({ id, epoch }: ClusterNode): Promise<void> {
+    const args = [this.#prefix, id, `${epoch}/closed`, "0", "", "0"];
+    await this.#connection?.run(LEAVE, [`${this.#prefix}nodes`], args).catch(() => {});
+  }
+
+  async close(restartGraceMs: number): Promise<void> {
+    // Without the announcement, the others would only wait for the node timeout. So outlast a restart of the directory.
+    if (restartGraceMs > 0 && !this.isAvailable)
+      await race(this.#registered?.promise, { timeoutMs: this.#repliedAt + DIRECTORY_OUTAGE_MS - now() });
     if (this.#closeReason !== undefined) return;
+    this.#hasLeft = true;
     this.#closeReason = new DirectoryUnavailableError("the connection to the directory was closed in this process");
-    if (this.#connection?.isOpen) await this.#send(LEAVE, [], LEAVE_TIMEOUT_MS).catch(() => {});
+    const record = writeNode({ ...this.node, state: "restarting" });
+    const args = [record, String(Math.ceil(restartGraceMs))];
+    if (this.#connection?.isOpen) await this.#send(LEAVE, args, LEAVE_TIMEOUT_MS).catch(() => {});
     this.#connection?.close();
     this.#wake();
   }
 
   async #send(script: Script, args: readonly string[], timeoutMs?: number): Promise<unknown> {
     const fence = `${this.node.epoch}/${this.#session}`;
-    const own = [this.#prefix, this.node.id, fence];
+    const own = [this.#prefix, this.node.id, fence, String(Math.floor(now() - this.#steadySince))];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // A numeric reply is the directory's change counter. Remember the highest value seen.
+    // A numeric reply is the directory's version. Remember the highest value seen.
     if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
     return reply;
   }
 
-  /** Renews the entry every second, until the node leaves the cluster. */
+  /** Renews the entry at regular intervals, until the node leaves the cluster. */
   async #renewLoop(): Promise<void> {
-    let waitMs = RENEWAL_MS;
+    let waitMs = this.#renewalMs;
     while (this.#closeReason === undefined) {
-      await this.#pause(this.isAvailable ? waitMs : Math.min(waitMs, DIRECTORY_RETRY_MS));
+      if (!this.isAvailable) await this.#pause(Math.min(waitMs, DIRECTORY_RETRY_MS));
+      else await this.#pause(this.#isUrgent ? MIN_RENEWAL_INTERVAL_MS : waitMs);
       if (this.#closeReason !== undefined) break;
       const start = now();
       try {
-        await this.#refresh();
-        waitMs = Math.max(0, start + RENEWAL_MS - now());
+        const sweepInMs = (await this.#refresh()) ?? Number.POSITIVE_INFINITY;
+        waitMs = Math.max(0, Math.min(start + this.#renewalMs - now(), sweepInMs + 1));
+        this.#entries.releaseAdoptedCopies();
+        if (this.#failure !== undefined) this.#onContact({ type: "reachable" });
+        this.#failure = undefined;
       } catch (error) {
+        if (this.#failure === undefined && !this.#hasLeft)
+          this.#onContact({ type: "unreachable", cause: error as Error });
         this.#failure = error as Error;
         this.#connection?.close();
         this.#unregister();
@@ -157,54 +246,110 @@ export class Registration {
     this.#wake();
   }
 
-  async #refresh(): Promise<void> {
+  /** Returns the milliseconds until the next sweep, if this renewal ran one. */
+  async #refresh(): Promise<number | undefined> {
     const start = now();
     if (!this.#connection?.isOpen) {
-      const connection = await Connection.open(this.#address);
+      const connection = await this.#connector.open();
       this.#connection = connection;
       this.#registered ??= Promise.withResolvers<void>();
       void connection.ended.then(() => this.#connection === connection && this.#unregister());
     }
-    let reply: unknown = "STALE";
-    while (reply === "STALE") {
-      if (this.#registered !== undefined) await this.#register();
-      reply = await this.#send(RENEW, [writeNode(this.node), String(LIFE_MS), String(this.#lostNames)]);
-      if (reply === "STALE") this.#registered ??= Promise.withResolvers<void>();
-    }
-    const [records, lost, origin, version] = reply as [string[], string[], string, number];
-    this.#origin = origin;
-    this.#version = version;
-    this.#repliedAt = now();
-    this.#lostNames = lost.length;
-    await this.#entries.lose(lost);
-    const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.node.id);
-    this.#members.update(others as ClusterNode[], this.#repliedAt);
+    const needsScript = this.#registered !== undefined || !(await this.#renewIfIdle());
+    const report = needsScript ? await this.#renew() : undefined;
+    this.#recordReply();
     this.#listedAt = start;
     void this.settle();
+    return report?.sweepInMs;
+  }
+
+  /** Extends the lease with three plain commands, which is all that an idle node sends. Returns whether that suffices. */
+  async #renewIfIdle(): Promise<boolean> {
+    if (this.#isUrgent || this.#lostNames > 0 || this.#recordToPublish() !== this.#published.record) return false;
+    const connection = this.#connection!;
+    const [hasLease, text, ttl] = await Promise.all([
+      connection.command(["PEXPIRE", `${this.#prefix}lease:${this.node.id}`, String(this.timeoutMs + KEY_SPARE_MS)]),
+      connection.command(["HGET", `${this.#prefix}cluster`, "head"]),
+      // The script also works for a user who may not call PTTL.
+      connection.command(["PTTL", `${this.#prefix}nodes`]).catch(() => -1) as Promise<number>,
+    ]);
+    if (hasLease !== 1 || text === null) return false;
+    const head: Head = JSON.parse(text as string);
+    const { generation, changes, notices } = this.#head;
+    if (head.generation !== generation || head.changes !== changes || head.notices !== notices) return false;
+    this.#version = Math.max(this.#version, head.version);
+    const canExpel = head.steady !== undefined && now() - this.#steadySince >= head.steady;
+    return !head.new && !canExpel && ttl > head.due && ttl <= head.ttl;
+  }
+
+  #recordToPublish(): string {
+    const intervalMs = Math.floor(this.#members.size / ROUTINE_CHANGES) * this.#renewalMs;
+    return this.#isUrgent || now() - this.#published.at >= intervalMs ? writeNode(this.node) : this.#published.record;
+  }
+
+  /** Runs the renewal script, and registers first whenever that is necessary. */
+  async #renew(): Promise<Report> {
+    for (let attempt = 0; attempt <= MAX_REGISTRATIONS; attempt++) {
+      if (this.#registered !== undefined) await this.#register();
+      const record = this.#recordToPublish();
+      this.#isUrgent = false;
+      const intervalMs = Math.ceil(Math.min(now() - this.#repliedAt, this.#renewalMs));
+      const counts = [this.#lostNames, this.#head.changes, intervalMs].map(String);
+      const reply = await this.#send(RENEW, [record, ...counts, ...this.#members.lostEntries]);
+      if (reply === "STALE") {
+        this.#registered ??= Promise.withResolvers<void>();
+        continue;
+      }
+      if (record !== this.#published.record) this.#published = { record, at: now() };
+      this.#members.clearLost();
+      const report = readReport(reply);
+      await this.#apply(report);
+      return report;
+    }
+    throw evictionError();
+  }
+
+  async #apply(report: Report): Promise<void> {
+    const { head, lost } = report;
+    const hasLostData = head.generation !== this.#head.generation;
+    this.#head = head;
+    this.#version = hasLostData ? head.version : Math.max(this.#version, head.version);
+    this.#lostNames = lost.length;
+    this.#members.apply(report, hasLostData);
+    await this.#entries.lose(lost);
+  }
+
+  #recordReply(): void {
+    if (now() - this.#repliedAt > DIRECTORY_OUTAGE_MS) this.#steadySince = now();
+    this.#repliedAt = now();
   }
 
   /** Creates this node's entry and rewrites its fields, which may have been lost or changed by a delayed command. */
   async #register(): Promise<void> {
     // The node may have left the cluster while connecting.
     if (this.#closeReason !== undefined) throw this.#closeReason;
-    const first = this.#session === 0 ? "1" : "0";
+    const isFirst = this.#session === 0;
     this.#session++;
-    const limits = [String(LIFE_MS), String(DIRECTORY_SETTLE_MS)];
-    const seen = [this.#origin, String(this.#version)];
-    const lost = await this.#send(REGISTER, [writeNode(this.node), ...limits, first, ...seen]);
-    if (lost === "REPLACED") {
+    this.#steadySince = now();
+    const record = writeNode(this.node);
+    const seen = [this.#head.generation, String(this.#version), String(this.#head.changes)];
+    const reply = await this.#send(REGISTER, [record, String(this.timeoutMs), isFirst ? "1" : "0", ...seen]);
+    if (reply === "REPLACED") {
       this.#closeReason = new NodeUnavailableError(`another server of node ${this.node.id} has joined the cluster`);
       throw this.#closeReason;
     }
-    this.#members.interrupted();
-    this.#lostNames = (lost as string[]).length;
-    await this.#entries.lose(lost as string[]);
+    const [outcome, adopted, report] = reply as [string, AdoptedField[], unknown];
+    if (outcome === "ADOPTED") this.#entries.adopt(adopted);
+    if (outcome === "EXPELLED") this.#onContact({ type: "expelled" });
+    this.#published = { record, at: now() };
+    this.#steadySince = now();
+    await this.#apply(readReport(report));
     this.#entries.markAllDirty();
     await this.#write();
     this.#repliedAt = now();
     this.#registered?.resolve();
     this.#registered = undefined;
-    if (first === "0") this.#members.returned();
+    if (!isFirst) this.#onContact({ type: "returned" });
   }
 
   /** Writes pending changes to the directory. Uses `#send`, because `run` retries and could resend outdated state. */
@@ -213,7 +358,7 @@ export class Registration {
       const reply = await this.#send(script, args);
       if (reply !== "STALE") return reply;
       this.#unregister();
-      throw new DirectoryUnavailableError("the directory has lost its data");
+      throw evictionError();
     });
   }
 }

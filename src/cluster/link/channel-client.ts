@@ -1,5 +1,6 @@
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { NodeUnavailableError } from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
@@ -15,13 +16,14 @@ interface Pending {
   reject(error: Error): void;
 }
 
-/** A persistent connection to another node. It avoids HTTP headers, which would dominate the cost of short messages. */
+/** A connection to another node that lasts until it is idle. HTTP headers would dominate the cost of short messages. */
 export class ChannelClient {
   readonly #connection: Connection;
   readonly #key: string;
   readonly #pending = new Map<number, Pending>();
   readonly #timer: Timeout;
   #sent = 0;
+  #repliedMs = now();
   #isOpen = true;
 
   /** `key` signs the frames. `host` names the peer in errors. */
@@ -65,12 +67,14 @@ export class ChannelClient {
     if (pending === undefined || kind === FrameKind.REQUEST) return;
     const reply = decodeMessage(body);
     this.#pending.delete(number);
+    this.#repliedMs = now();
     if (kind === FrameKind.ANSWER) pending.resolve(reply);
     else pending.reject(errorOf(reply as { code: string; message: string }));
   }
 
   #checkTimeout(host: string): void {
     const [oldest] = this.#pending.values();
+    if (oldest === undefined && now() - this.#repliedMs >= timeouts.idleLinkMs) this.close();
     if (oldest === undefined || now() - oldest.sentMs < CHANNEL_REPLY_TIMEOUT_MS) return;
     oldest.reject(new NodeUnavailableError(`the node at ${host} does not answer in time`));
     this.close();

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { PlasmidError } from "../../base/errors.ts";
+import { LockTimeoutError, PlasmidError } from "../../base/errors.ts";
 import { accept } from "../../rpc/accept.ts";
 import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
@@ -28,9 +28,7 @@ export function serveChannel(response: ServerResponse, { key, stopping, answer }
       const [path, message] = decodeMessage(body) as [string, unknown];
       frame = frameOf(key, { kind: FrameKind.ANSWER, number, body: encodeToScratch(await answer(path, message)) });
     } catch (error) {
-      const { code, message } =
-        error instanceof PlasmidError ? error : { code: "ERR_PLASMID_SERVER", message: "the server failed" };
-      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeToScratch({ code, message }) });
+      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeToScratch(refusalOf(error)) });
     }
     connection.write(frame);
     if (connection.bufferedBytes > MAX_BUFFERED_BYTES) connection.close();
@@ -43,4 +41,11 @@ export function serveChannel(response: ServerResponse, { key, stopping, answer }
     }
   });
   return connection.closed;
+}
+
+function refusalOf(error: unknown): { code: string; message: string } {
+  if (!(error instanceof PlasmidError)) return { code: "ERR_PLASMID_SERVER", message: "the server failed" };
+  // Like status 503 in HTTP, this code makes the peer try again.
+  const code = error instanceof LockTimeoutError ? "ERR_PLASMID_NODE_UNAVAILABLE" : error.code;
+  return { code, message: error.message };
 }

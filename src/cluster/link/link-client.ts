@@ -1,6 +1,6 @@
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { now, startTimeout, type Timeout, timeoutSignal } from "../../base/clock.ts";
+import { now, startTimeout, timeoutSignal } from "../../base/clock.ts";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
@@ -71,7 +71,7 @@ export class LinkClient implements Disposable {
   /** The login in progress, shared by concurrent requests. */
   #login: Promise<ClientSession> | undefined;
   #channel: ChannelClient | undefined;
-  #isOpening = false;
+  #opening: Promise<void> | undefined;
   #isClosed = false;
   /** Earliest time for the next attempt to open a channel. */
   #nextChannelMs = 0;
@@ -106,23 +106,24 @@ export class LinkClient implements Disposable {
   }
 
   /**
-   * Sends a message and returns the reply. Uses the channel if it is open, because a separate POST request costs
-   * several times as much.
+   * Sends a message and returns the reply. All messages share one channel, which is opened on demand. If the other node
+   * refuses or closes it, the message goes in a request of its own.
    *
    * @throws (rejects) as `request`
    */
   async send(path: string, message: unknown): Promise<unknown> {
-    const channel = this.#channel;
-    if (channel?.isOpen) {
-      try {
-        return await channel.send(path, message);
-      } catch (error) {
-        if (!(error instanceof ChannelLost)) throw error;
-      }
+    if (!this.#channel?.isOpen && !this.#isClosed && now() >= this.#nextChannelMs) {
+      this.#opening ??= this.#openChannel().finally(() => {
+        this.#opening = undefined;
+      });
+      await this.#opening;
     }
-    const answer = await this.request("POST", path, message);
-    void this.#openChannel();
-    return answer;
+    try {
+      if (this.#channel?.isOpen) return await this.#channel.send(path, message);
+    } catch (error) {
+      if (!(error instanceof ChannelLost)) throw error;
+    }
+    return await this.request("POST", path, message);
   }
 
   close(): void {
@@ -156,31 +157,39 @@ export class LinkClient implements Disposable {
     return { ...this.#address, text };
   }
 
+  /** @throws (rejects) NodeUnavailableError if the login fails */
   async #openChannel(): Promise<void> {
-    // Open at most one channel, even though concurrent sends may all call this method.
-    if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || now() < this.#nextChannelMs) return;
-    this.#isOpening = true;
-    const timeout = new AbortController();
-    let timer: Timeout | undefined;
+    const hadSession = this.#session !== undefined;
+    const session = await this.#ensureSession();
     try {
-      const session = await this.#ensureSession();
-      const { host } = this.#url;
-      let key = "";
-      const headers = () => {
-        const signed = this.#sign(session, "POST", CHANNEL_PATH, NO_BODY);
-        key = channelKey(session.key, signed.counter);
-        return { host, ...signed.headers };
-      };
-      timer = startTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
-      const connection = await connect({ path: CHANNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
-      this.#channel = new ChannelClient(connection, key, host);
+      this.#channel = await this.#connect(session);
       if (this.#isClosed) this.#channel.close();
-    } catch {
-      // Ignore the failure: without a channel, the next message is sent over HTTP, which reports any error.
+    } catch (error) {
+      if (hadSession && error instanceof LinkError && error.code === "ERR_PLASMID_LINK") {
+        // The other node has restarted, or the session has expired.
+        this.#session = undefined;
+        return await this.#openChannel();
+      }
+      // Without a channel, messages are sent over HTTP, which reports any error.
+      this.#nextChannelMs = now() + CHANNEL_RETRY_MS;
+    }
+  }
+
+  async #connect(session: ClientSession): Promise<ChannelClient> {
+    const { host } = this.#url;
+    let key = "";
+    const headers = () => {
+      const signed = this.#sign(session, "POST", CHANNEL_PATH, NO_BODY);
+      key = channelKey(session.key, signed.counter);
+      return { host, ...signed.headers };
+    };
+    const timeout = new AbortController();
+    const timer = startTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
+    try {
+      const connection = await connect({ path: CHANNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
+      return new ChannelClient(connection, key, host);
     } finally {
-      timer?.cancel();
-      this.#isOpening = false;
-      if (!this.#channel?.isOpen) this.#nextChannelMs = now() + CHANNEL_RETRY_MS;
+      timer.cancel();
     }
   }
 
@@ -229,6 +238,8 @@ export class LinkClient implements Disposable {
       headers,
       signal,
       redirect: "error",
+      // Only downloads reuse their connections, until the other node closes them. Messages have the channel.
+      keepalive: method === "GET",
       // Cluster traffic ignores proxy settings, as the core's download threads do.
       proxy: false,
       // Refuse to decompress: a small compressed reply could expand beyond the message size limit.

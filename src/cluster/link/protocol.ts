@@ -59,6 +59,11 @@ export const sessionKey = (secret: string, hello: Omit<Hello, "proof">, welcome:
 /** The key that signs a channel's frames. It is unique to the channel. */
 export const channelKey = (key: string, counter: number) => sign(key, "channel", counter);
 
+/** Names the task queue of the nodes that share a secret and a version of the queue's protocol. */
+export const queueName = (secret: string, version: number) => sign(secret, "queue", version).slice(0, 12);
+
+export const signOffer = (secret: string, stream: string, offer: string) => sign(secret, "offer", stream, offer);
+
 const digest = (body: Uint8Array) => new Bun.CryptoHasher("sha256").update(body).digest("hex");
 
 /** Returns the signature of a request. `path` includes the query string. */

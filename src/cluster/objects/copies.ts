@@ -1,7 +1,7 @@
 import { idText } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
-import { REF_WORDS } from "./messages.ts";
-import { joinWords } from "./ref-key.ts";
+import type { SlotChange } from "../../store/node/slot-changes.ts";
+import { TrackedObjects } from "./tracked-objects.ts";
 
 /** Only copies of at least this size are listed in the directory. */
 const MIN_LISTED_BYTES = 1 << 20;
@@ -12,14 +12,19 @@ export interface CopyList {
   dropCopies(ids: Iterable<string>): void;
 }
 
+interface Copy {
+  readonly id: string;
+  readonly words: Uint32Array;
+}
+
 /** Local copies of large remote objects, which this node can serve on behalf of their home nodes. */
 export class Copies {
-  readonly #access: NodeAccess;
   readonly #list: CopyList;
-  readonly #copies = new Map<string, Uint32Array>();
+  readonly #copies = new Map<string, Copy>();
+  readonly #tracked: TrackedObjects<Copy>;
 
   constructor(access: NodeAccess, list: CopyList) {
-    this.#access = access;
+    this.#tracked = new TrackedObjects(access);
     this.#list = list;
   }
 
@@ -27,7 +32,10 @@ export class Copies {
   add(words: Uint32Array, bytes: number): void {
     if (bytes < MIN_LISTED_BYTES) return;
     const id = idText({ a: words[1]!, b: words[2]!, c: words[3]!, d: words[4]! });
-    this.#copies.set(id, words);
+    const copy = { id, words };
+    this.#delete(id);
+    this.#copies.set(id, copy);
+    this.#tracked.add(copy);
     this.#list.addCopies([id]);
   }
 
@@ -35,14 +43,21 @@ export class Copies {
     return this.#copies.has(id);
   }
 
+  onChange({ slot }: SlotChange): void {
+    this.#tracked.slotChanged(slot);
+  }
+
   /** Removes copies from the directory once they are no longer in the store. */
   update(): void {
-    if (this.#copies.size === 0) return;
-    const ids = [...this.#copies.keys()];
-    const states = this.#access.states(new Int32Array(joinWords([...this.#copies.values()], REF_WORDS)));
-    const gone = ids.filter((_, i) => states[i] !== 0);
+    const gone = this.#tracked.takeChanged().flatMap(([{ id }, state]) => (state === 0 ? [] : [id]));
     if (gone.length === 0) return;
-    for (const id of gone) this.#copies.delete(id);
+    for (const id of gone) this.#delete(id);
     this.#list.dropCopies(gone);
+  }
+
+  #delete(id: string): void {
+    const copy = this.#copies.get(id);
+    if (copy !== undefined) this.#tracked.delete(copy);
+    this.#copies.delete(id);
   }
 }

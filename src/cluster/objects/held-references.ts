@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
 import { backoffDelay } from "../../base/backoff.ts";
-import { nextTurn, now } from "../../base/clock.ts";
+import { now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
+import type { RemoteUse, SlotChange } from "../../store/node/slot-changes.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import { REFERENCE_BACKOFF_MS, REFERENCE_UPDATE_TIMEOUT_MS } from "../timeouts.ts";
 import { REF_WORDS, REMOTE_WORDS, type ReferencesRequest } from "./messages.ts";
@@ -11,36 +11,35 @@ import { joinWords, refKey } from "./ref-key.ts";
 
 const NONE = new Uint32Array(0);
 
-/** A local reference to a remote object. */
+/** A remote object that is in the local store, or that its home node believes to be. */
 interface Held {
+  readonly home: Home;
+  readonly key: string;
   /** The object's slot on its home node, followed by the four words of its id. */
   readonly words: Uint32Array;
-  /** Sequence number of the request that reported this reference to the object's home node. */
-  readonly at: number;
-  /** True if something here needs the object; false if it is only a cached copy. */
-  readonly kept: boolean;
+  /** The object's slot in the local store and its use there, as of the last changes read. */
+  slot: number;
+  use: RemoteUse | undefined;
+  /** The number of containers of the object that are being added to the store. */
+  arriving: number;
+  /** What the home node has recorded. "unknown" after requests that it may have received in either order. */
+  reported: RemoteUse | "unknown" | undefined;
+  /** Sequence number of the last fetch that involved the object. Changes read before it may be outdated. */
+  at: number;
 }
 
-type HeldByKey = Map<string, Held>;
-
-/** The refs to one node's objects, collected during a scan of the store's remote refs. */
-interface ListedHome {
-  readonly low: number;
-  readonly high: number;
-  readonly found: HeldByKey;
-  /** The refs already reported to this home node. */
-  readonly known: HeldByKey | undefined;
-}
-
-/** The references that this node has reported to one other node, and the state of its updates to that node. */
+/** The objects of one other node, and the state of the updates to that node. */
 interface Home {
-  readonly refs: HeldByKey;
-  /** Sequence number of the last update that listed all of our refs. The receiver ignores older updates. */
-  wholeAt: number;
+  readonly node: string;
+  readonly refs: Map<string, Held>;
+  /** The refs whose use may differ from what was reported. */
+  readonly changed: Set<Held>;
+  /** Whether the next update must list all refs instead of only the changes. */
+  needsFullList: boolean;
+  /** Sequence number of the last update that may have released refs. */
+  releasedAt: number;
   /** A request is in flight. */
   isBusy: boolean;
-  /** An update was skipped because a request was in flight, so another one is due afterwards. */
-  isLate: boolean;
   /** The earliest time of the next attempt after a failure. */
   retryAt: number;
   /** Consecutive failed updates. */
@@ -51,19 +50,19 @@ interface Home {
 export class HeldReferences {
   readonly #access: NodeAccess;
   readonly #peers: Peers;
+  readonly #node: string | undefined;
   readonly #homes = new Map<string, Home>();
-  /** The nodes whose next update must list all references instead of only the changes. */
-  readonly #resets = new Set<string>();
-  /** Refs to remote objects that are about to be added to the local store. Each ref is seven words. */
-  readonly #arriving = new Set<Uint32Array>();
-  #requests = firstRequest();
-  #changes = -1;
-  /** Forces the next update to run even if the store is unchanged, because the reported refs may be out of date. */
-  #isStale = false;
+  readonly #bySlot = new Map<number, Held>();
+  #requests: number;
+  /** The last node id that was formatted, because consecutive refs usually point to objects of the same node. */
+  #last = { low: 0, high: 0, node: "" };
 
   constructor(access: NodeAccess, peers: Peers) {
     this.#access = access;
     this.#peers = peers;
+    this.#node = access.number;
+    // The uptime in µs exceeds the numbers that any previous server used.
+    this.#requests = Math.round(access.uptimeMs() * 1000);
   }
 
   /** Returns the next request sequence number, which lets peers order this node's requests. */
@@ -72,13 +71,13 @@ export class HeldReferences {
   }
 
   /** Records that request number `at` has reported `refs` (five words each) to their home node. */
-  markReported(home: string, at: number, refs: Uint32Array): void {
-    const known = this.#homeOf(home);
-    this.#isStale = true;
+  markReported(node: string, at: number, refs: Uint32Array): void {
+    const home = this.#homeOf(node);
     for (let i = 0; i < refs.length; i += REF_WORDS) {
-      const key = refKey(refs, i);
-      const old = known.refs.get(key)?.at ?? known.wholeAt;
-      if (old < at) known.refs.set(key, { words: refs.slice(i, i + REF_WORDS), at, kept: true });
+      const held = this.#heldOf(home, refs, i);
+      held.reported = at > home.releasedAt ? "kept" : "unknown";
+      held.at = Math.max(held.at, at);
+      home.changed.add(held);
     }
   }
 
@@ -88,170 +87,184 @@ export class HeldReferences {
    */
   async during<R>(remotes: Uint32Array, work: () => Promise<R>): Promise<R> {
     if (remotes.length === 0) return await work();
-    this.#arriving.add(remotes);
+    const arriving: Held[] = [];
+    for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
+      const node = this.#nodeAt(remotes, i);
+      if (node !== this.#node) arriving.push(this.#heldOf(this.#homeOf(node), remotes, i));
+    }
+    for (const held of arriving) held.arriving++;
     try {
-      await this.#announce(remotes);
+      await this.#announce(arriving.filter(({ reported }) => reported !== "kept"));
       return await work();
     } finally {
-      this.#arriving.delete(remotes);
-      this.#renew(remotes);
+      const at = this.next();
+      for (const held of arriving) {
+        held.arriving--;
+        held.at = at;
+        held.home.changed.add(held);
+      }
     }
   }
 
-  /** Makes the next update to `home` list all references, because it may have lost its state or missed a request. */
-  reset(home: string): void {
-    this.#resets.add(home);
+  /** Makes the next update to `node` list all references, because it may have lost its state or missed a request. */
+  reset(node: string): void {
+    this.#homeOf(node).needsFullList = true;
   }
 
   /** Forgets which refs were reported to a node. Call it when that node is permanently gone. */
-  forget(home: string): void {
-    this.#homes.delete(home);
-    this.#resets.delete(home);
-  }
-
-  /** Tells each node which refs to its objects were added or dropped here. Does not wait for the replies. */
-  async update(): Promise<void> {
-    const changes = this.#access.remoteChanges;
-    if (changes === this.#changes && !this.#isStale && !this.#resets.values().some(home => this.#isReady(home))) return;
-    this.#isStale = false;
-    // Refs that arrive during the scan get higher sequence numbers, so they are not mistaken for dropped ones.
-    const at = this.next();
-    const found = await this.#list(at);
-    this.#changes = changes;
-    for (const home of new Set([...found.keys(), ...this.#homes.keys(), ...this.#resets])) {
-      if (this.#isReady(home)) void this.#updateHome(home, at, found.get(home) ?? new Map());
-      else this.#homeOf(home).isLate = true;
+  forget(node: string): void {
+    const home = this.#homes.get(node);
+    if (home === undefined) return;
+    home.needsFullList = true;
+    for (const held of home.refs.values()) {
+      held.reported = undefined;
+      this.#forgetIfUnused(held);
     }
   }
 
-  #isReady(home: string): boolean {
-    const known = this.#homes.get(home);
-    const isFree = known === undefined || (!known.isBusy && now() >= known.retryAt);
-    return isFree && this.#peers.isAlive(home);
-  }
-
-  async #list(at: number): Promise<Map<string, HeldByKey>> {
-    const found = new Map<string, HeldByKey>();
-    let home: ListedHome | undefined;
-    const note = (refs: Uint32Array, start: number, kept: boolean) => {
-      const [low, high] = [refs[start + 5]!, refs[start + 6]!];
-      // Reuse the previous lookup if possible: consecutive refs usually point to objects of the same node.
-      if (home === undefined || low !== home.low || high !== home.high) home = this.#listedHome(low, high, found);
-      const key = refKey(refs, start);
-      const known = home.known?.get(key);
-      const isSame = known !== undefined && known.kept === kept;
-      home.found.set(key, isSame ? known : { words: refs.slice(start, start + REF_WORDS), at, kept });
-    };
-    for (const { refs, kept } of this.#access.remotes()) {
-      for (let i = 0; i < kept.length; i++) note(refs, i * REMOTE_WORDS, kept[i]!);
-      await nextTurn();
+  onChange({ slot, use, remote }: SlotChange): void {
+    const before = this.#bySlot.get(slot);
+    const node = use && this.#nodeAt(remote, 0);
+    const held = node === undefined || node === this.#node ? undefined : this.#heldOf(this.#homeOf(node), remote, 0);
+    // An object that has come back in another slot may have been reported there already.
+    if (before !== undefined && before !== held && before.slot === slot) {
+      before.use = undefined;
+      before.home.changed.add(before);
+      this.#forgetIfUnused(before);
     }
-    for (const refs of this.#arriving) for (let i = 0; i < refs.length; i += REMOTE_WORDS) note(refs, i, true);
-    found.delete(this.#access.number!);
-    return found;
+    if (held === undefined) return void this.#bySlot.delete(slot);
+    this.#bySlot.set(slot, held);
+    held.slot = slot;
+    held.use = use;
+    if (held.words[0] !== remote[0]) {
+      // The home node has created the object again, and knows nothing of refs to the earlier one.
+      held.words[0] = remote[0]!;
+      held.reported &&= "unknown";
+    }
+    if (use !== held.reported) held.home.changed.add(held);
   }
 
-  #listedHome(low: number, high: number, found: Map<string, HeldByKey>): ListedHome {
-    const name = formatNode(low, high);
-    return { low, high, found: found.getOrInsert(name, new Map()), known: this.#homes.get(name)?.refs };
+  /**
+   * Tells each node which refs to its objects were added or dropped here. Does not wait for the replies. `at` is a
+   * sequence number that was taken before the store's changes were read.
+   */
+  update(at: number): void {
+    for (const home of this.#homes.values()) {
+      if (home.isBusy || (home.changed.size === 0 && !home.needsFullList) || now() < home.retryAt) continue;
+      if (this.#peers.isAlive(home.node)) this.#updateHome(home, at);
+      // A node that joins gets a full list anyway.
+      else if (home.refs.size === 0) this.#homes.delete(home.node);
+    }
   }
 
-  async #updateHome(home: string, at: number, found: HeldByKey): Promise<void> {
-    const known = this.#homeOf(home);
-    const { refs } = known;
-    const isWhole = this.#resets.delete(home);
-    // When sending the complete list of refs, include those that were added while the store was being scanned.
-    if (isWhole) for (const [key, ref] of refs) if (ref.at > at && !found.has(key)) found.set(key, ref);
-    const changed = [...found].filter(([key, { kept }]) => {
-      const old = refs.get(key);
-      return isWhole || old === undefined || (old.kept !== kept && old.at < at);
-    });
-    const gone = [...refs].filter(([key, ref]) => ref.at < at && !found.has(key));
-    if (!isWhole && changed.length === 0 && gone.length === 0) return;
+  #updateHome(home: Home, at: number): void {
+    const whole = home.needsFullList;
+    const lists: Record<RemoteUse | "dropped", Held[]> = { kept: [], cached: [], freed: [], dropped: [] };
+    const gone: Held[] = [];
+    for (const held of whole ? home.refs.values() : home.changed) {
+      const use = held.arriving > 0 || held.at > at ? "kept" : held.use;
+      if (use === undefined) gone.push(held);
+      else if (whole || use !== held.reported) lists[use].push(held);
+    }
+    // A freed object has left its slot if no ref to it remained.
     const states = this.#access.states(new Int32Array(wordsOf(gone)));
-    const isFreed = (_: unknown, i: number) => states[i] === Code.FREED;
-    // Forget dropped refs before sending, so that no code relies on a reference that the peer is about to release.
-    for (const [key] of gone) refs.delete(key);
-    for (const [key, ref] of changed) if (!ref.kept) refs.set(key, ref);
-    known.isBusy = true;
-    if (isWhole) known.wholeAt = at;
+    for (const [i, held] of gone.entries())
+      if (held.reported !== "freed") lists[states[i] === Code.FREED ? "freed" : "dropped"].push(held);
+    // Record releases before sending, so that no code relies on a reference that the peer is about to release.
+    for (const use of ["cached", "freed"] as const) for (const held of lists[use]) held.reported = use;
+    for (const { key } of gone) home.refs.delete(key);
+    for (const held of home.changed) if (held.at < at) home.changed.delete(held);
+    home.needsFullList = false;
+    const releases = whole || lists.cached.length + lists.freed.length + lists.dropped.length > 0;
+    if (releases) home.releasedAt = at;
+    if (releases || lists.kept.length > 0) void this.#sendUpdate(home, at, whole, lists);
+  }
+
+  async #sendUpdate(
+    home: Home,
+    at: number,
+    whole: boolean,
+    { kept, cached, freed, dropped }: Record<RemoteUse | "dropped", Held[]>,
+  ): Promise<void> {
+    home.isBusy = true;
     try {
-      await this.#send(home, at, {
-        whole: isWhole,
-        add: wordsOf(changed.filter(([, { kept }]) => kept)),
-        cache: wordsOf(changed.filter(([, { kept }]) => !kept)),
-        free: wordsOf(gone.filter(isFreed)),
-        drop: wordsOf(gone.filter((ref, i) => !isFreed(ref, i))),
-      });
-      for (const [key, ref] of changed) if ((refs.get(key)?.at ?? 0) < at) refs.set(key, ref);
-      known.failures = 0;
+      const changes = { add: wordsOf(kept), cache: wordsOf(cached), free: wordsOf(freed), drop: wordsOf(dropped) };
+      await this.#send(home.node, at, { whole, ...changes });
+      for (const { words } of kept) {
+        const held = this.#heldOf(home, words, 0);
+        held.reported = "kept";
+        if (held.use !== "kept") home.changed.add(held);
+      }
+      home.failures = 0;
     } catch {
-      // The request may not have arrived. Put the freed refs back, so that the next update reports the frees again.
-      for (const [key, ref] of gone.filter(isFreed)) if (!refs.has(key)) refs.set(key, ref);
-      this.#resets.add(home);
-      known.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, known.failures++);
+      // The request may not have arrived. A full list makes up for all of it, if the freed objects are still in it.
+      for (const { words } of freed) this.#heldOf(home, words, 0).reported = "unknown";
+      home.needsFullList = true;
+      home.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, home.failures++);
     } finally {
-      known.isBusy = false;
-      this.#isStale ||= known.isLate;
-      known.isLate = false;
+      home.isBusy = false;
     }
   }
 
-  async #announce(remotes: Uint32Array): Promise<void> {
-    const added = new Map<string, Uint32Array[]>();
-    const own = this.#access.number;
-    for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
-      const home = formatNode(remotes[i + 5]!, remotes[i + 6]!);
-      if (home === own || this.#homeOf(home).refs.get(refKey(remotes, i))?.kept) continue;
-      added.getOrInsert(home, []).push(remotes.slice(i, i + REF_WORDS));
-    }
-    const requests = [...added].map(async ([home, list]) => {
-      const refs = joinWords(list, REF_WORDS);
+  async #announce(added: readonly Held[]): Promise<void> {
+    const requests = [...Map.groupBy(added, ({ home }) => home.node)].map(async ([node, list]) => {
+      const refs = wordsOf(list);
       const at = this.next();
       try {
-        await this.#send(home, at, { add: refs });
-        this.markReported(home, at, refs);
+        await this.#send(node, at, { add: refs });
+        this.markReported(node, at, refs);
       } catch {
-        this.reset(home);
+        this.reset(node);
       }
     });
     await Promise.all(requests);
   }
 
-  // Gives the refs a new sequence number, so that an update based on an older scan does not report them as dropped.
-  #renew(remotes: Uint32Array): void {
-    const at = this.next();
-    this.#isStale = true;
-    for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
-      const refs = this.#homes.get(formatNode(remotes[i + 5]!, remotes[i + 6]!))?.refs;
-      const key = refKey(remotes, i);
-      const known = refs?.get(key);
-      if (known !== undefined) refs!.set(key, { ...known, at });
-    }
-  }
-
-  async #send(home: string, at: number, changes: Partial<ReferencesRequest>): Promise<void> {
+  async #send(node: string, at: number, changes: Partial<ReferencesRequest>): Promise<void> {
     const request: ReferencesRequest = { at, whole: false, add: NONE, cache: NONE, drop: NONE, free: NONE, ...changes };
-    await this.#peers.send(home, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
+    await this.#peers.send(node, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
   }
 
-  #homeOf(home: string): Home {
-    return this.#homes.getOrInsertComputed(home, () => {
-      // A previous server of this store may have reported other refs, so start with a full list.
-      this.#resets.add(home);
-      return { refs: new Map(), wholeAt: 0, isBusy: false, isLate: false, retryAt: 0, failures: 0 };
+  // Keeps refs to a node that is gone, or never existed, from piling up. Other refs end with an update.
+  #forgetIfUnused(held: Held): void {
+    const { home } = held;
+    if (held.use !== undefined || held.reported !== undefined || held.arriving > 0) return;
+    if (this.#peers.isAlive(home.node)) return;
+    home.refs.delete(held.key);
+    home.changed.delete(held);
+  }
+
+  #heldOf(home: Home, refs: Uint32Array, at: number): Held {
+    return home.refs.getOrInsertComputed(refKey(refs, at), key => {
+      const words = refs.slice(at, at + REF_WORDS);
+      return { home, key, words, slot: 0, use: undefined, arriving: 0, reported: undefined, at: 0 };
     });
   }
+
+  #homeOf(node: string): Home {
+    // A previous server of this store may have reported other refs, so start with a full list.
+    return this.#homes.getOrInsertComputed(node, () => ({
+      node,
+      refs: new Map(),
+      changed: new Set(),
+      needsFullList: true,
+      releasedAt: 0,
+      isBusy: false,
+      retryAt: 0,
+      failures: 0,
+    }));
+  }
+
+  #nodeAt(remotes: Uint32Array, at: number): string {
+    const [low, high] = [remotes[at + 5]!, remotes[at + 6]!];
+    if (low !== this.#last.low || high !== this.#last.high) this.#last = { low, high, node: formatNode(low, high) };
+    return this.#last.node;
+  }
 }
 
-/** Returns the first sequence number: the uptime in µs, which exceeds the numbers that any previous server used. */
-function firstRequest(): number {
-  return Math.round(Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]) * 1e6);
-}
-
-function wordsOf(refs: readonly [string, Held][]): Uint32Array {
+function wordsOf(refs: readonly Held[]): Uint32Array {
   return joinWords(
-    refs.map(([, { words }]) => words),
+    refs.map(({ words }) => words),
     REF_WORDS,
   );
 }

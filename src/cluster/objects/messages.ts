@@ -14,7 +14,7 @@ export const REMOTE_WORDS = 7;
 /** Length in 32-bit words of a ref without a node id: slot (1 word) and object id (4). */
 export const REF_WORDS = 5;
 
-const isRefs = (words: number) =>
+export const isRefs = (words: number) =>
   is.where(is.instanceOf<Uint32Array>(Uint32Array), ({ length }) => length % words === 0 && length / words <= MAX_REFS);
 const refs = isRefs(REF_WORDS);
 
@@ -24,6 +24,8 @@ const isSealed = is.object({
   inband: is.count,
   /** The lengths of the buffers. */
   buffers: is.array(is.count),
+  /** The format of the encoded value. Default: 1. */
+  format: is.optional(is.count),
   /** The refs that the value contains, seven words each. */
   references: isRefs(REMOTE_WORDS),
   /** The encoded value and the buffers, if they are small. */
@@ -71,8 +73,14 @@ const isReferencesRequest = is.object({
 });
 export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
 
-/** Validates `POST /v1/cluster/objects`, with which a peer asks for objects. `at` is the request's sequence number. */
-export const checkObjectsRequest = validator("a request for objects", is.object({ refs, at: is.count }));
+/**
+ * Validates `POST /v1/cluster/objects`, with which a peer asks for objects. `at` is the request's sequence number, and
+ * `format` the latest message format that the peer can read: 1 if it is missing.
+ */
+export const checkObjectsRequest = validator(
+  "a request for objects",
+  is.object({ refs, at: is.count, format: is.optional(is.count) }),
+);
 
 /** Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. */
 export const checkRefsMessage = validator("a list of refs", is.object({ refs }));

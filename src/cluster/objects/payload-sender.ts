@@ -8,7 +8,7 @@ import type { NodeAccess } from "../../store/node/node-access.ts";
 import { UPLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
 import { ChunkSums, type ObjectSums } from "./chunk-sums.ts";
 import { chunksOf } from "./chunks.ts";
-import type { ObjectReader } from "./object-reader.ts";
+import type { ObjectReader, Payload } from "./object-reader.ts";
 import type { Traffic } from "./traffic.ts";
 
 const SUM_BYTES = 8;
@@ -32,8 +32,8 @@ export class PayloadSender {
   }
 
   /** Sends a payload. Resolves once the kernel no longer uses its memory. @throws FreedError, ObjectLostError */
-  send(node: string, response: ServerResponse, ref: ObjectRef, from: number): Promise<void> {
-    return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async payload => {
+  send(node: string, response: ServerResponse, ref: ObjectRef, from: number, format: number): Promise<void> {
+    const sendPayload = async (payload: Payload) => {
       const isInMemory = Array.isArray(payload);
       const lengths = isInMemory ? payload.map(({ length }) => length) : payload.lengths;
       const bytes = lengths.reduce((sum, length) => sum + length, -from);
@@ -43,14 +43,15 @@ export class PayloadSender {
         "content-type": "application/octet-stream",
         "content-length": bytes + chunks * SUM_BYTES,
       });
-      const sums = this.#sums.of(idText(ref), from + bytes);
+      const sums = this.#sums.of(`${idText(ref)} ${format}`, from + bytes);
       if (!isInMemory) return await this.#write(node, response, payload.chunks(from), from, sums);
       const { socket } = response.req;
       const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, payload, from, sums));
       if (!isSent) await this.#write(node, response, chunksOf(payload, from), from, sums);
       // A zero-copy send leaves the socket using the object's pages. Hold the object until the socket closes.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
-    });
+    };
+    return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), sendPayload, format);
   }
 
   // Sends the payload from a native thread. Returns false if that thread cannot use this socket.

@@ -4,18 +4,20 @@ import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { Directory } from "../directory/directory.ts";
-import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkClient, type LinkOptions, type RequestOptions } from "../link/link-client.ts";
-import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
+import { HOLDER_LOOKUP_TIMEOUT_MS, MAX_SILENCE_EXTENSION_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
 import { type Download, streamedDownload } from "./streamed-download.ts";
 
 /** Maximum number of unknown node ids remembered. */
 const MAX_UNKNOWN_NODES = 1000;
 
-/** The path of an object's payload. */
-function pathOf({ id, slot, from }: Download): string {
-  return `/v1/cluster/objects/${id}?slot=${slot}&from=${from}`;
+/**
+ * The path of an object's payload. The format is in the path, because a node of c123aaf0 would ignore a parameter, and
+ * send its copy in format 1.
+ */
+function pathOf({ id, format, slot, from }: Download): string {
+  return `/v1/cluster/objects/${id}${format === 1 ? "" : `/${format}`}?slot=${slot}&from=${from}`;
 }
 
 /** Sends requests to the other nodes of the cluster, and tracks whether they are alive. */
@@ -23,8 +25,8 @@ export class Peers {
   readonly #access: NodeAccess;
   readonly #options: LinkOptions;
   readonly #links = new Map<string, { epoch: string; client: LinkClient }>();
-  /** Monotonic time at which each node left. */
-  readonly #left = new Map<string, number>();
+  /** The nodes that have left, with the monotonic time at which they did. */
+  readonly #left = new Map<string, { at: number; wasDraining: boolean }>();
   /** When each node that the directory has never listed was first looked up. */
   readonly #unknown = new Map<string, number>();
   #directory: Directory | undefined;
@@ -44,7 +46,7 @@ export class Peers {
   }
 
   left(node: ClusterNode): void {
-    this.#left.set(node.id, now());
+    this.#left.set(node.id, { at: now(), wasDraining: node.state === "draining" });
     this.#links.get(node.id)?.client.close();
     this.#links.delete(node.id);
   }
@@ -54,15 +56,53 @@ export class Peers {
     return this.#find(node) !== undefined;
   }
 
+  /** Whether the node has announced a restart, and its grace period has not ended. */
+  isRestarting(node: string): boolean {
+    return this.#find(node)?.state === "restarting";
+  }
+
+  isDraining(node: string): boolean {
+    return this.#find(node)?.state === "draining";
+  }
+
+  /** Whether the node is expected to answer requests. */
+  isServing(node: string): boolean {
+    return this.isAlive(node) && !this.isRestarting(node);
+  }
+
+  /** Whether the node may have handed objects over. That is possible for any node that left before this one joined. */
+  mayHaveDrained(node: string): boolean {
+    return this.isAlive(node) ? this.isDraining(node) : (this.#left.get(node)?.wasDraining ?? true);
+  }
+
+  /** The other nodes that the directory lists. */
+  ids(): string[] {
+    const own = this.#access.number;
+    return this.#directory?.nodes().flatMap(({ id }) => (id === own ? [] : [id])) ?? [];
+  }
+
   /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
   isGone(node: string, since: number): boolean {
     // Require an up-to-date node list from the directory: the node may have rejoined since the last one was read.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
     const time = now();
-    // For a node never seen before, allow one refresh of the node list, because it may have only just joined.
-    const left = this.#left.get(node) ?? this.#firstMiss(node, time) + RENEWAL_MS;
-    // After a directory outage, give all nodes time to re-register.
-    return time - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
+    // A node never seen before may have only just joined, or not have registered since a directory outage.
+    const { steadySince, timeoutMs } = this.#directory;
+    const left =
+      this.#left.get(node)?.at ?? Math.max(this.#firstMiss(node, time) + timeouts.renewalMs, steadySince + timeoutMs);
+    return time - left >= timeouts.nodeGoneMs;
+  }
+
+  /** How long a fetch retries a silent node: until it would be known to be gone if it had died. */
+  silenceLimitMs(node: string): number {
+    const timeoutMs = this.#directory?.timeoutOf(node) ?? timeouts.nodeLifeMs;
+    return Math.min(timeoutMs + timeouts.fetchSilenceMs + timeouts.nodeGoneMs, timeouts.maxFetchSilenceMs);
+  }
+
+  /** Whether a node has been silent for `limitMs`. An outage of the directory restarts this time, like the node's timeout. */
+  isOverdue(node: string, silentSince: number, limitMs = this.silenceLimitMs(node)): boolean {
+    const restartedAt = Math.min(this.#directory?.contactChangedAt ?? 0, silentSince + MAX_SILENCE_EXTENSION_MS);
+    return now() - Math.max(silentSince, restartedAt) >= limitMs;
   }
 
   /** Returns the time of the first failed lookup of a node. */
@@ -125,7 +165,7 @@ export class Peers {
   }
 
   #find(id: string): ClusterNode | undefined {
-    return this.#directory?.nodes().find(node => node.id === id);
+    return this.#directory?.node(id);
   }
 
   #linkTo(id: string): LinkClient {

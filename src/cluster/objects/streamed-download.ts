@@ -4,15 +4,21 @@ import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { DOWNLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
 
-/** Source and destination of a payload download. */
-export interface Download {
+/** What a node asks another to send. */
+export interface PayloadRequest {
   /** The object's slot on the source node, or 0 if unknown. */
   readonly slot: number;
   /** The object id, as 32 hexadecimal digits. */
   readonly id: string;
-  readonly destinations: readonly Destination[];
+  /** The message format. Copies of an object in different formats have different bytes. */
+  readonly format: number;
   /** Offset to resume from, a multiple of CHUNK_BYTES. */
   readonly from: number;
+}
+
+/** Source and destination of a payload download. */
+export interface Download extends PayloadRequest {
+  readonly destinations: readonly Destination[];
   /** Bytes of the whole payload. */
   readonly bytes: number;
 }

@@ -1,74 +1,82 @@
-import { sleep, startInterval, type Timeout } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/backoff.ts";
+import { now, sleep, startInterval, type Timeout } from "../../base/clock.ts";
+import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
 import type { Job } from "../../tasks/core/job.ts";
-import { isPlain } from "../../tasks/core/job.ts";
-import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
-import { bytesHere } from "../../tasks/protocol/arguments.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
-import { NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
-import { bestNodeFor, decidingRefs } from "./locality.ts";
-import type { ModuleTexts } from "./module-texts.ts";
-import { NO_LOAD, Offers } from "./offers.ts";
-import { RemoteDispatcher } from "./remote-dispatcher.ts";
-import { RemoteExecutor } from "./remote-executor.ts";
-import { Sequencer } from "./sequencer.ts";
-import { ASK_DETAILS, ASK_LOAD, checkFoundActors, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
+import { ACTOR_NODE_BACKOFF_MS, LAST_REPORTS_TIMEOUT_MS, NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
+import { ActorCalls } from "./actor-calls.ts";
+import { ActorService } from "./actor-service.ts";
+import type { TaskParts } from "./guests.ts";
+import { bestNodeFor } from "./locality.ts";
+import { HeldResults } from "./results.ts";
+import { ASK_DETAILS, type BundleReply, checkFoundActors, TaskPath, type TaskRequests } from "./task-messages.ts";
+import type { CommonPath, TaskNode } from "./task-node.ts";
+import { TaskQueue } from "./task-queue.ts";
 
-/** Places tasks across the cluster: on the node that holds their arguments, or on one with idle workers. */
+/** Connects a node's task host to the cluster: its tasks to the queue, and its actor calls to other nodes. */
 export class ClusterTasks implements Placement {
+  readonly #parts: TaskParts;
   readonly #node: NodeService;
   readonly #store: Store;
   readonly #host: TaskHost;
-  readonly #texts: ModuleTexts;
-  readonly #dispatcher: RemoteDispatcher;
-  readonly #executor: RemoteExecutor;
+  readonly #log: ErrorLog;
+  readonly #queue: TaskQueue;
+  readonly #held: HeldResults;
+  readonly #actorCalls: ActorCalls;
+  readonly #actorService: ActorService;
   readonly #timer: Timeout;
-  readonly #offers: Offers;
-  /** Keeps each client's jobs in order while nodes are being chosen for them, which may require asking a peer. */
-  readonly #sequencers = new Map<number, Sequencer>();
-  /** Round-robin counter for choosing a peer when this node lacks the resources for a job. */
-  #turn = 0;
-  #isStopped = false;
+  #isClosed = false;
 
-  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: ErrorLog) {
+  constructor(parts: TaskParts, taskNode: TaskNode, log: ErrorLog) {
+    const { node, store, host } = parts;
+    this.#parts = parts;
     this.#node = node;
     this.#store = store;
     this.#host = host;
-    this.#texts = texts;
-    this.#dispatcher = new RemoteDispatcher(node, store, host, texts, log, job => void this.#place(job, node.number));
-    this.#executor = new RemoteExecutor(node, store, host, rules, texts, log);
-    this.#offers = new Offers(node, host.scheduler, this.#dispatcher, this.#executor);
+    this.#log = log;
+    this.#held = new HeldResults(node, host);
+    this.#queue = new TaskQueue({ ...parts, taskNode, held: this.#held, log });
+    this.#actorCalls = new ActorCalls(node, store, host);
+    this.#actorService = new ActorService(node, store, host, this.#held, log);
     node.onActorLost = name => host.loseActorName(name);
     this.#timer = startInterval(() => {
-      const live = new Set(node.peerIds);
-      this.#executor.removeOthers(live);
-      this.#offers.update(live);
-      this.#dispatcher.absent.update(live, job => void this.#place(job, node.number));
-      // Ignore errors: a peer that did not reply is polled again in the next interval.
-      this.#dispatcher.update(live).catch(() => undefined);
+      this.#queue.update();
+      this.#actorService.update();
+      void this.#actorCalls.update();
     }, NODE_POLL_MS);
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.#offers.stop();
-    this.#executor.stop();
-    this.#timer.cancel();
-    this.#texts.clear();
+  /** While it drains, a node takes no tasks from other nodes, and returns those that have not started. */
+  setDraining(isDraining: boolean): void {
+    this.#queue.emit({ type: "drain", isDraining });
+    this.#queue.update();
   }
 
-  /** See `RemoteExecutor.settled`. */
-  settled(end: number): Promise<void> {
-    return this.#executor.settled(end);
+  /** Whether no task of another node is here, and all messages about tasks have been delivered. */
+  get isQuiet(): boolean {
+    return this.#queue.isQuiet;
+  }
+
+  /** Call it after the host has closed. Sends the last reports, and lets peers request results until the time `end`. */
+  async close(end: number): Promise<void> {
+    this.#timer.cancel();
+    await Promise.all([
+      this.#queue.close(now() + LAST_REPORTS_TIMEOUT_MS),
+      this.#actorService.reports.wait(end - now()),
+    ]);
+    await this.#held.close(end);
+    this.#isClosed = true;
+    this.#parts.texts.clear();
   }
 
   get node(): string {
@@ -76,22 +84,67 @@ export class ClusterTasks implements Placement {
   }
 
   get otherWorkers(): number {
-    return this.#offers.otherWorkers;
+    return this.#queue.otherWorkers;
+  }
+
+  place(call: TaskCall, owner: number, parent: number | undefined): void {
+    // Register the job before choosing its node, so that later calls that use its results can wait for it.
+    const job = this.#host.scheduler.addAway(call, owner, parent);
+    this.#store.internals.lock.run(() => this.#submitWhenReady(job));
+  }
+
+  #submitWhenReady(job: Job): void {
+    const { call } = job;
+    const { scheduler } = this.#host;
+    // A job waits here for the calls that compute its arguments. Where those end up may decide its node.
+    const ends = [...(call.needs ?? []), ...(call.near === undefined ? [] : [call.near])]
+      .filter(ref => this.#isPending(ref))
+      .map(ref => this.#actorCalls.ended(ref) ?? scheduler.ended(ref));
+    if (ends.length === 0) this.#submit(job);
+    else void Promise.all(ends).then(() => this.#store.internals.lock.run(() => this.#submit(job)));
+  }
+
+  #submit(job: Job): void {
+    if (job.state !== "away") return;
+    const best = bestNodeFor(job.call, this.#store, this.#node);
+    this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });
+    if (typeof best !== "string") void best.then(node => this.#queue.emit({ type: "located", job, node }));
+  }
+
+  isPlacing(owner: number): boolean {
+    return this.#queue.isLocating(owner);
+  }
+
+  onEnd(job: Job, isKept: boolean): void {
+    if (this.#queue.has(job)) this.#queue.emit({ type: "closed", job, isKept });
+  }
+
+  onDisconnect(owner: number): void {
+    this.#queue.emit({ type: "disconnect", client: owner });
   }
 
   async findActor(name: string): Promise<FoundActor | undefined> {
-    for (;;) {
-      const node = await this.#node.actorNames.nodeOfActor(name);
-      if (node === undefined) return undefined;
-      if (node === this.#node.number) return this.#host.findOwnActor(name);
-      if (this.#node.peerIds.includes(node)) {
-        const [found] = checkFoundActors(await this.#node.request(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
-        if (found === undefined) return undefined;
-        return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
+    const since = now();
+    for (let attempt = 0; ; attempt++) {
+      let node: string | undefined;
+      try {
+        node = await this.#node.actorNames.nodeOfActor(name);
+        return node === undefined ? undefined : await this.#findActorOn(node, name);
+      } catch (error) {
+        // The node has only just joined, or it is dead and its name about to be released. An outage may interrupt that wait.
+        const isAway =
+          error instanceof NodeUnavailableError || (attempt > 0 && error instanceof DirectoryUnavailableError);
+        if (!isAway || this.#isClosed || this.#node.parts.peers.isOverdue(node ?? this.node, since)) throw error;
       }
-      // The node has only just joined. Wait for the next directory renewal to provide its address.
-      await sleep(PEER_RETRY_MS);
+      await sleep(backoffDelay(ACTOR_NODE_BACKOFF_MS, attempt));
     }
+  }
+
+  async #findActorOn(node: string, name: string): Promise<FoundActor | undefined> {
+    if (node === this.#node.number) return this.#host.findOwnActor(name);
+    const [found] = checkFoundActors(await this.#node.request(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
+    if (found === undefined) return undefined;
+    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
   }
 
   claimName(name: string): Promise<boolean> {
@@ -103,11 +156,11 @@ export class ClusterTasks implements Placement {
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#dispatcher.callActor(actor, method, args, result);
+    this.#actorCalls.call(actor, method, args, result);
   }
 
   cancelCall(result: ObjectRef): void {
-    this.#dispatcher.cancelCall(result);
+    this.#actorCalls.cancel(result);
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
@@ -131,7 +184,7 @@ export class ClusterTasks implements Placement {
 
   // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
   async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
-    while (!this.#isStopped && this.#node.peerIds.includes(node)) {
+    while (!this.#isClosed && this.#node.peerIds.includes(node)) {
       const isOpen = await this.#node.request(node, TaskPath.GATE, { gate, goesOn }).then(
         () => true,
         () => false,
@@ -141,83 +194,30 @@ export class ClusterTasks implements Placement {
     }
   }
 
-  /** Replies to a message from another node. @throws ClusterProtocolError */
-  answer<Path extends TaskPath>(path: Path, peer: string, message: unknown): unknown {
-    return this.#handlers[path](checkRequest(path, message), peer) ?? null;
-  }
-
-  readonly #handlers: Handlers<TaskRequests, [peer: string], unknown> = {
-    [TaskPath.IDLE]: message => {
-      const load = this.#executor.isOpen ? this.#offers.ownLoad : NO_LOAD;
-      return message === ASK_LOAD ? load : load.idle;
-    },
-    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.refs.parse(ref))),
-    [TaskPath.RUN]: (calls, peer) => this.#executor.run(peer, calls),
-    [TaskPath.DONE]: (calls, peer) => {
-      this.#dispatcher.finish(peer, calls);
-      this.#offers.onDone(peer);
-    },
-    [TaskPath.STATES]: (calls, peer) => this.#executor.states(peer, calls),
-    [TaskPath.CANCEL]: (calls, peer) => this.#executor.cancel(peer, calls),
-    [TaskPath.ENDED]: (clients, peer) => this.#executor.endPrograms(peer, clients),
+  readonly handlers: Handlers<Omit<TaskRequests, CommonPath>, [peer: string], unknown> = {
+    [TaskPath.BATCH]: (batch, peer) => this.#queue.receive(peer, batch),
+    [TaskPath.BUNDLE]: ({ module, version }) => this.#bundleOf(module, version),
+    [TaskPath.DONE]: (calls, peer) => this.#actorCalls.finish(peer, calls),
+    [TaskPath.STATES]: (calls, peer) => this.#actorService.states(peer, calls),
+    [TaskPath.CANCEL]: (calls, peer) => this.#actorService.cancel(peer, calls),
     [TaskPath.GATE]: ({ gate, goesOn }) => openGate(this.#store, ObjectRef.parse(gate), goesOn),
     [TaskPath.FIND_ACTOR]: names => {
       const found = names.flatMap(name => this.#host.findOwnActor(name) ?? []);
       return names[1] === ASK_DETAILS ? found : found.map(({ number }) => number);
     },
-    [TaskPath.CALL_ACTOR]: (calls, peer) => this.#executor.callActors(peer, calls),
+    [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
     [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
     [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(ObjectRef.parse(ref))),
   };
 
-  place(call: TaskCall, owner: number, parent: number | undefined): void {
-    const { scheduler } = this.#host;
-    // Register the job before choosing its node, so that later calls that use its results can wait for it.
-    const job = scheduler.addRemote(call, owner, parent);
-    const ends = decidingRefs(call)
-      .filter(ref => this.#isPending(ref))
-      .map(ref => this.#dispatcher.callEnded(ref) ?? scheduler.ended(ref));
-    if (ends.length === 0) void this.#placeInOrder(job, owner);
-    else void Promise.all(ends).then(() => this.#placeInOrder(job, owner));
-  }
-
-  isPlacing(owner: number): boolean {
-    return this.#sequencers.has(owner);
-  }
-
-  async #placeInOrder(job: Job, owner: number): Promise<void> {
-    const inOrder = this.#sequencerOf(owner).join();
-    const best = await bestNodeFor(job.call, this.#store, this.#node).catch(() => this.#node.number);
-    inOrder(() => void this.#place(job, best));
-  }
-
-  // Assigns a job to the node `best`. Other nodes are tried only if the local node lacks the job's resources.
-  async #place(job: Job, best: string): Promise<void> {
-    const { scheduler } = this.#host;
-    const { absent } = this.#dispatcher;
-    const canRun = scheduler.canRun(job.call);
-    const others = canRun ? [best] : [best, ...this.#rotatedPeers().filter(node => node !== best)];
-    const isPossible = (node: string) => this.#node.peerIds.includes(node) && this.#dispatcher.isPossible(node, job);
-    for (const node of others) {
-      if (job.state !== "away") break;
-      if (!isPossible(node) || absent.has(node)) continue;
-      if (isPlain(job.call) && job.call.near === undefined) return this.#offers.add(job, node);
-      if ((await this.#dispatcher.send(node, [job])).length === 0) return;
+  async #bundleOf(module: string, version: string): Promise<BundleReply> {
+    try {
+      this.#parts.rules.check({ module, task: "" });
+      return { isBuilt: true, text: await this.#parts.texts.bundleOf(module, version) };
+    } catch (error) {
+      this.#log("sending a module to another node failed", error);
+      return { isBuilt: false, text: (error as Error).message };
     }
-    if (!canRun && job.state === "away" && others.some(node => isPossible(node) && absent.has(node)))
-      return absent.postpone(job);
-    scheduler.runLocally(job, { refusal: canRun ? "" : noNodeFor(job, this.#dispatcher.refusalOf(job)) });
-    this.onWaiting();
-  }
-
-  #rotatedPeers(): string[] {
-    const { peerIds: others } = this.#node;
-    const first = this.#turn++ % Math.max(1, others.length);
-    return [...others.slice(first), ...others.slice(0, first)];
-  }
-
-  onWaiting(): void {
-    this.#offers.onWaiting();
   }
 
   // Whether `ref` is a pending result, whose location is unknown until its task finishes.
@@ -227,18 +227,4 @@ export class ClusterTasks implements Placement {
       this.#store.internals.node.isPromised(wordsOf(ref))
     );
   }
-
-  #sequencerOf(owner: number): Sequencer {
-    return this.#sequencers.getOrInsertComputed(owner, () => new Sequencer(() => this.#sequencers.delete(owner)));
-  }
-}
-
-/** Error message for a job that no node has the resources for. `refusals` says why peers rejected its module. */
-function noNodeFor({ call: { task, options } }: Job, refusals: string): string {
-  const { cpus = 1, resources = {} } = options;
-  const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
-  const needs = [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
-  if (refusals !== "") return `${refusals} Task "${task}" needs ${needs}, which no other live node has.`;
-  const advice = "Check `plasmid nodes`: a node drops off that list when it stops or cannot reach the directory.";
-  return `Task "${task}" needs ${needs}, which no live node has. ${advice}`;
 }

@@ -12,21 +12,17 @@ const SHORT_LIST_BYTES = 4096;
 
 const sum = (a: number, b: number) => a + b;
 
-/** Returns the refs whose location decides which node runs a call: the `near` option, or else the ref arguments. */
-export function decidingRefs({ needs = [], near }: TaskCall): readonly ObjectRef[] {
-  return near === undefined ? needs : [near];
-}
-
 /**
- * Returns the node that holds the most bytes of a call's arguments, and sets `call.sizes`.
- *
- * @throws (rejects) if a size query fails
+ * Returns the node of the `near` option, or else the one that holds the most bytes of a call's arguments. Sets
+ * `call.sizes`. The result is a promise only if other nodes must be asked.
  */
-export async function bestNodeFor(call: TaskCall, store: Store, node: NodeService): Promise<string> {
+export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): string | Promise<string> {
   const own = node.number;
   const { needs = [], near } = call;
   // The node that has an object, if this one does not.
   const homeOf = (ref: ObjectRef) => (bytesHere(store, ref) > 0 ? own : (store.internals.originOf(ref)?.node ?? own));
+  const nearHome = near && homeOf(near);
+  if (needs.length === 0 && nearHome !== undefined) return nearHome;
   const sizes = needs.map(ref => bytesHere(store, ref));
   call.sizes = sizes;
   const listBytes = bytesHere(store, call.args);
@@ -40,11 +36,9 @@ export async function bestNodeFor(call: TaskCall, store: Store, node: NodeServic
     const bytes = found.reduce(sum, 0);
     if (bytes > best.bytes) best = { node: other, bytes };
   });
-  if (near !== undefined) {
-    // The sizes then only serve the byte budget, so a slow node must not hold up the call.
-    await race(Promise.allSettled(queries), { timeoutMs: PEER_RETRY_MS });
-    return homeOf(near);
-  }
-  await Promise.all(queries);
-  return best.node;
+  const choose = () => nearHome ?? best.node;
+  if (queries.length === 0) return choose();
+  const answered = Promise.allSettled(queries);
+  // With `near`, the sizes only serve the byte budget, so a slow node must not hold up the call.
+  return (near === undefined ? answered : race(answered, { timeoutMs: PEER_RETRY_MS })).then(choose);
 }

@@ -5,19 +5,22 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { now } from "../../base/clock.ts";
+import { procDirectory } from "../../base/procfs.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { readSources } from "../../tasks/protocol/module-sources.ts";
+import { sourcesOf } from "../../tasks/protocol/module-sources.ts";
 
 /** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */
 const PACKAGE = "plasmid-store";
 
-const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)-/;
+/** Captures the pid of the owner, and its pid namespace, which older servers omit. */
+const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)(?:\.(\d+))?-/;
 
 const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 
@@ -59,13 +62,11 @@ export class ModuleTexts {
   versionOf(module: string): string {
     const known = this.#versions.get(module);
     if (known !== undefined && now() - known.at < timeouts.moduleVersionMs) return known.version;
-    const sources = readSources(module);
-    for (const [path, text] of sources) {
-      const hash = Bun.hash(text);
+    const { version = "", hashes = [] } = sourcesOf(module) ?? {};
+    for (const [path, hash] of hashes) {
       if ((this.#hashes.get(path) ?? hash) !== hash) this.#edits++;
       this.#hashes.set(path, hash);
     }
-    const version = versionOf(sources);
     // Take the time after the scan. Otherwise a slow scan's result would already be expired when it is cached.
     this.#versions.set(module, { version, at: now() });
     return version;
@@ -99,8 +100,9 @@ export class ModuleTexts {
   /** Saves a peer's bundle as a file for workers to import. `packageDirectory` holds the plasmid-store they use. */
   saveBundle(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
     if (this.#directory === undefined) {
-      removeStaleDirectories();
-      this.#directory = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}-`));
+      const pidNamespace = String(statSync("/proc/self/ns/pid").ino);
+      removeStaleDirectories(pidNamespace);
+      this.#directory = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}.${pidNamespace}-`));
       mkdirSync(join(this.#directory, "node_modules"));
       symlinkSync(packageDirectory, join(this.#directory, "node_modules", PACKAGE));
     }
@@ -120,20 +122,14 @@ export class ModuleTexts {
   }
 }
 
-/** Removes bundle directories left behind by killed servers. */
-function removeStaleDirectories(): void {
+/** Removes bundle directories left behind by killed servers. A server in another pid namespace may be alive. */
+function removeStaleDirectories(ownNamespace: string): void {
   for (const name of readdirSync(tmpdir())) {
-    const pid = BUNDLE_DIRECTORY.exec(name)?.[1];
-    if (pid !== undefined && !existsSync(`/proc/${pid}`))
-      rmSync(join(tmpdir(), name), { recursive: true, force: true });
+    const [, pid, pidNamespace = ownNamespace] = BUNDLE_DIRECTORY.exec(name) ?? [];
+    if (pid === undefined || pidNamespace !== ownNamespace) continue;
+    const owner = procDirectory({ pid: Number(pid) });
+    if (owner !== undefined && !existsSync(owner)) rmSync(join(tmpdir(), name), { recursive: true, force: true });
   }
-}
-
-function versionOf(sources: ReadonlyMap<string, string>): string {
-  if (sources.size === 0) return "";
-  const hasher = new Bun.CryptoHasher("sha256");
-  for (const [path, text] of [...sources].sort(([a], [b]) => (a < b ? -1 : 1))) hasher.update(`${path}\n${text}\n`);
-  return hasher.digest("hex");
 }
 
 async function build(module: string): Promise<string> {

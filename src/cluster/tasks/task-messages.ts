@@ -1,66 +1,59 @@
-/** Messages about tasks between the servers of a cluster. Refs are sent as strings, which include the object's node. */
+/** Messages about tasks between the servers of a cluster. A ref that is sent as a string includes the object's node. */
 
 import * as is from "../../rpc/schema.ts";
-import { isActorDetails, isJobOptions } from "../../tasks/protocol/messages.ts";
+import { isActorDetails, isJobOptions, isRefWords, MAX_RESULTS } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
+import type { Batch, Message, Offer } from "./core/events.ts";
 
 /** The URL path of each kind of message. */
 export const TaskPath = {
-  /** Asks for the receiver's number of idle workers or, if the message is `ASK_LOAD`, for all of its worker counts. */
-  IDLE: "/v1/cluster/tasks/idle",
+  /** A `Batch` of claims, grants and reports. */
+  BATCH: "/v1/cluster/tasks/batch",
+  /** Asks for a bundle of a module. */
+  BUNDLE: "/v1/cluster/tasks/bundle",
+  /** With `true`, asks the receiver to call back. The reply is true, the reason for the failure, or null for "later". */
+  PROBE: "/v1/cluster/tasks/probe",
   /** Asks for the sizes of objects on the receiver. */
   BYTES: "/v1/cluster/tasks/bytes",
-  /** Submits calls to the receiver. */
-  RUN: "/v1/cluster/tasks/run",
-  /** Reports the result slots and console output of calls that the sender ran for the receiver. */
-  DONE: "/v1/cluster/tasks/done",
-  /** Polls the states of calls, in case a message was lost or the receiver has restarted. */
-  STATES: "/v1/cluster/tasks/states",
-  /** Cancels calls. A call is listed once for each time it was cancelled, which makes the message safe to resend. */
-  CANCEL: "/v1/cluster/tasks/cancel",
-  /** Lists clients that have disconnected from the sender. */
-  ENDED: "/v1/cluster/tasks/ended",
   /** Resumes or stops a generator task that is paused on the receiver. */
   GATE: "/v1/cluster/tasks/gate",
   /** Looks up a named actor on the receiver. The reply lists its number or, after `ASK_DETAILS`, its description. */
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
+  /** Reports the result slots of actor calls. */
+  DONE: "/v1/cluster/tasks/done",
+  /** Polls the states of actor calls, in case a message was lost or the receiver has restarted. */
+  STATES: "/v1/cluster/tasks/states",
+  /** Cancels actor calls. Each is listed once for each time it was cancelled, which makes the message safe to resend. */
+  CANCEL: "/v1/cluster/tasks/cancel",
   END_ACTOR: "/v1/cluster/tasks/end-actor",
   /** Asks whether the receiver still uses any of these objects. References from evictable objects don't count. */
   KEEP: "/v1/cluster/tasks/keep",
+  // Only earlier releases send these, to push tasks.
+  IDLE: "/v1/cluster/tasks/idle",
+  RUN: "/v1/cluster/tasks/run",
+  ENDED: "/v1/cluster/tasks/ended",
 } as const;
-
-export const ASK_LOAD = "load";
 
 /** Follows the name in a `FIND_ACTOR` request. An older server takes it for a second name, which no actor has. */
 export const ASK_DETAILS = "\0details";
 
 const isStrings = is.array(is.string);
 const isNumbers = is.array(is.count);
+const isBytes = is.instanceOf<Uint8Array>(Uint8Array);
 
-/** Worker counts of a node. */
-export type Load = is.Shape<typeof isLoad>;
-const isLoad = is.object({
-  /** Total number of workers, or 0 while the node accepts no tasks from other nodes. */
-  workers: is.count,
-  /** Workers that could start a task now. */
-  free: is.count,
-  /** Workers that have been free for a while. */
-  idle: is.count,
+export const isOffer = is.object<Offer>({
+  owner: is.string,
+  id: is.count,
+  lane: is.string,
+  priority: is.number,
+  cpus: is.optional(is.count),
+  resources: is.optional(is.record(is.number)),
 });
 
-/** A message with one part per call. Call numbers restart with the calling server, so `epoch` identifies its run. */
-export interface CallsOf<Part> {
-  readonly epoch: string;
-  readonly parts: readonly Part[];
-}
-const isCallsOf = <Part>(part: is.Schema<Part>) => is.object({ epoch: is.string, parts: is.array(part) });
-
-/** A task call that is forwarded to another node. */
+/** The call in a `Grant`. See `TaskCall` for the fields. */
 export type SentCall = is.Shape<typeof isSentCall>;
 const isSentCall = is.object({
-  /** The sender's number for the call. */
-  number: is.count,
   module: is.string,
   /** Hash of the source of the module and its imports. */
   version: is.string,
@@ -68,17 +61,53 @@ const isSentCall = is.object({
   code: is.boolean,
   each: is.boolean,
   stream: is.boolean,
-  args: is.string,
-  results: is.array(is.string, 1),
-  needs: isStrings,
-  /** See `TaskCall.sizes`. Older servers send none. */
+  /** The encoded argument list if it is small and has no refs, and otherwise a ref to it. */
+  args: is.union<Uint8Array | string>(isBytes, is.string),
+  /** With the slots that they have on the owner. */
+  results: is.array(isRefWords, 1, MAX_RESULTS),
+  needs: is.optional(isStrings),
   sizes: is.optional(isNumbers),
   options: isJobOptions,
-  /** The sender's id for the client that submitted the call. Default: 0, the id for calls that actors submit. */
-  program: is.optional(is.count),
-  /** Ref to a bundle of the module and its imports. Sent only after the receiver has replied that it lacks them. */
-  bundleRef: is.optional(is.string),
 });
+
+/** For each result of a task, its encoded value if that is small, and otherwise its slot on the node that ran it. */
+export type SentResults = readonly (Uint8Array | number)[];
+
+const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
+  ping: is.anything,
+  pong: is.anything,
+  claim: is.object({ lane: is.string, offer: is.count, room: is.count }),
+  streaming: is.object({ number: is.count }),
+  done: is.object({
+    number: is.count,
+    hasFailed: is.boolean,
+    results: is.array(is.union<Uint8Array | number>(isBytes, is.count)),
+  }),
+  return: is.object({
+    numbers: isNumbers,
+    reason: is.oneOf("unstarted", "refused", "interrupted", "unfetched", "lost"),
+    detail: is.string,
+  }),
+  print: is.object({ client: is.count, lines: is.object({ printed: is.string, isError: is.boolean }) }),
+  grant: is.object({
+    grants: is.array(is.object({ number: is.count, client: is.count, priority: is.number, call: isSentCall })),
+  }),
+  cancel: is.object({ number: is.count }),
+  forget: is.object({ number: is.count, isKept: is.boolean }),
+  disconnect: is.object({ client: is.count }),
+};
+
+function isMessage(value: unknown): value is Message {
+  const type = (value as Message | null)?.type;
+  return typeof type === "string" && Object.hasOwn(MESSAGE_SCHEMAS, type) && MESSAGE_SCHEMAS[type](value);
+}
+
+/** A message with one part per actor call. Their numbers restart with the calling server, so `epoch` identifies it. */
+export interface CallsOf<Part> {
+  readonly epoch: string;
+  readonly parts: readonly Part[];
+}
+const isCallsOf = <Part>(part: is.Schema<Part>) => is.object({ epoch: is.string, parts: is.array(part) });
 
 /** A call of an actor that lives on the receiver. */
 export type SentActorCall = is.Shape<typeof isActorCall>;
@@ -90,50 +119,35 @@ const isActorCall = is.object({
   result: is.string,
 });
 
-/**
- * The reply to each forwarded call.
- * - `unknown`: the node lacks this version of the module, and would accept a bundle.
- * - `refused`: the node will never run the module.
- * - `lacking`: the node has too few workers or resources.
- * - `absent`: the node accepts no tasks for now, because it has lost the cluster directory or is stopping.
- */
-export type Reply = is.Infer<typeof isReply>;
-const isReply = is.oneOf("taken", "unknown", "refused", "lacking", "absent");
-
-/** A finished call. `slots` locates its results in the object table of the node that ran it. */
+/** A finished actor call. `slots` locates its result in the object table of the actor's node. */
 export type DoneCall = is.Shape<typeof isDoneCall>;
-const isDoneCall = is.object({ number: is.count, slots: isNumbers, hasFailed: is.optional(is.boolean) });
+const isDoneCall = is.object({ number: is.count, slots: isNumbers });
 
-/** Console output for a client of the receiver. */
-export type SentLines = is.Shape<typeof isLines>;
-const isLines = is.object({ program: is.count, printed: is.string, isError: is.boolean });
-
-/** Finished calls and console output, sent back to the node that forwarded the calls. */
-export interface DoneCalls extends CallsOf<DoneCall> {
-  readonly lines?: readonly SentLines[];
-}
-
-/** The state of a call on the node that it was forwarded to. */
+/** The state of a call on the actor's node. */
 export type CallState = "running" | "unknown" | DoneCall;
 const isCallState = is.union<CallState>(is.oneOf("running", "unknown"), isDoneCall);
 
 const REQUEST_SCHEMAS = {
-  [TaskPath.IDLE]: is.anything,
-  [TaskPath.BYTES]: isStrings,
-  [TaskPath.RUN]: isCallsOf(isSentCall),
-  [TaskPath.DONE]: is.object<DoneCalls>({
-    epoch: is.string,
-    parts: is.array(isDoneCall),
-    lines: is.optional(is.array(isLines)),
+  [TaskPath.BATCH]: is.object<Batch>({
+    from: is.string,
+    to: is.optional(is.string),
+    sequence: is.count,
+    messages: is.array(isMessage),
   }),
-  [TaskPath.STATES]: isCallsOf(is.count),
-  [TaskPath.CANCEL]: isCallsOf(is.count),
-  [TaskPath.ENDED]: isCallsOf(is.count),
+  [TaskPath.BUNDLE]: is.object({ module: is.string, version: is.string }),
+  [TaskPath.PROBE]: is.boolean,
+  [TaskPath.BYTES]: isStrings,
   [TaskPath.GATE]: is.object({ gate: is.string, goesOn: is.boolean }),
   [TaskPath.FIND_ACTOR]: isStrings,
   [TaskPath.CALL_ACTOR]: isCallsOf(isActorCall),
+  [TaskPath.DONE]: isCallsOf(isDoneCall),
+  [TaskPath.STATES]: isCallsOf(is.count),
+  [TaskPath.CANCEL]: isCallsOf(is.count),
   [TaskPath.END_ACTOR]: isNumbers,
   [TaskPath.KEEP]: isStrings,
+  [TaskPath.IDLE]: is.anything,
+  [TaskPath.RUN]: isCallsOf(is.anything),
+  [TaskPath.ENDED]: is.anything,
 };
 
 export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
@@ -146,11 +160,16 @@ export function checkRequest<Path extends TaskPath>(path: Path, message: unknown
   return validator<unknown>(`a request for ${path}`, REQUEST_SCHEMAS[path])(message) as TaskRequests[Path];
 }
 
+/** The reply to a batch. `isStored`: the receiver has stored all the values that came with its reports. */
+export type BatchReply = ReturnType<typeof checkBatchReply>;
+export const checkBatchReply = validator("a reply to a batch", is.object({ session: is.string, isStored: is.boolean }));
+
+/** The text of a bundle, or why there is none. */
+export type BundleReply = ReturnType<typeof checkBundleReply>;
+export const checkBundleReply = validator("a bundle", is.object({ isBuilt: is.boolean, text: is.string }));
+
 export const checkNumbers = validator("a list of numbers", isNumbers);
-export const checkStrings = validator("a list of strings", isStrings);
-export const checkReplies = validator("replies to calls", is.array(isReply));
 export const checkStates = validator("states of calls", is.array(isCallState));
-const checkCounts = validator("worker counts", isLoad);
 
 const isFoundActor = is.object({ number: is.count, hasWith: is.optional(is.boolean), details: isActorDetails });
 /** An older server replies with the actor's number only. */
@@ -158,8 +177,3 @@ export const checkFoundActors = validator(
   "a list of actors",
   is.array(is.union<number | is.Shape<typeof isFoundActor>>(is.count, isFoundActor)),
 );
-
-/** Validates a peer's load. An older server sends only its number of idle workers. @throws ClusterProtocolError */
-export function checkLoad(message: unknown): Load {
-  return is.count(message) ? { workers: Math.max(1, message), free: message, idle: message } : checkCounts(message);
-}

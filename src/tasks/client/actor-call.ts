@@ -1,4 +1,5 @@
 import { checkOptionsStrict } from "../../base/arguments.ts";
+import type { Duration } from "../../base/duration.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { whenAborted } from "../../base/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -11,20 +12,26 @@ import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 /**
  * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
  * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
- *
- * @example `const options: ActorCallOptions = { timeoutMs: 5000, signal: new AbortController().signal };`
  */
 export interface ActorCallOptions {
-  /** Maximum time for each call in milliseconds, including its wait behind other calls. Default: no limit. */
-  timeoutMs?: number;
+  /**
+   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
+   * no limit.
+   */
+  timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
+}
+
+/** Validated `ActorCallOptions`. */
+export interface CallLimits extends ActorCallOptions {
+  timeoutMs?: number;
 }
 
 const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeoutMs: 1, signal: 1 });
 
 /** Returns the validated options. @throws InvalidArgumentError */
-export function checkCallOptions(options: ActorCallOptions | undefined): ActorCallOptions {
+export function checkCallOptions(options: ActorCallOptions | undefined): CallLimits {
   checkOptionsStrict(options, "{ timeoutMs: 5000 }", CALL_OPTION_NAMES);
   const { timeoutMs, signal } = options ?? {};
   checkSignal(signal);
@@ -45,7 +52,7 @@ function sendCancellations(): void {
 export function callWithin(
   pool: PoolClient,
   method: string,
-  { timeoutMs = Infinity, signal }: ActorCallOptions,
+  { timeoutMs = Infinity, signal }: CallLimits,
   send: () => ObjectRef,
 ): ObjectRef {
   const { store } = pool;

@@ -2,7 +2,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
-import { type ActorCallOptions, callWithin, checkCallOptions } from "./actor-call.ts";
+import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
 import type { PoolClient } from "./client.ts";
 import { findPool } from "./current.ts";
 import type { Submitted } from "./task.ts";
@@ -21,22 +21,14 @@ type Method = (...args: never[]) => unknown;
 
 type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
 
-/**
- * An actor's methods, in the form that returns refs to future results.
- *
- * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
- */
+/** An actor's methods, in the form that returns refs to future results. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
     ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
     : never;
 };
 
-/**
- * An actor's methods, which return promises. The same methods under `call` return refs.
- *
- * @example `const hurried: BoundActor<{ add(by: number): number }> = (await Counter.create()).with({ timeoutMs: 500 });`
- */
+/** An actor's methods, which return promises. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
     ? (...args: Submitted<A>) => Promise<Awaited<R>>
@@ -105,7 +97,7 @@ export function actorProxy(actor: ActorId): object {
 }
 
 /** Creates a proxy that calls the actor through `pool`. `limits` apply to each of its calls. */
-export function createProxy(actor: ActorId, pool: ProxyPool, limits?: ActorCallOptions): object {
+export function createProxy(actor: ActorId, pool: ProxyPool, limits?: CallLimits): object {
   const address = addressOf(actor);
   const refMethod =
     (method: string) =>

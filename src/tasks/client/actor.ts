@@ -15,28 +15,16 @@ import { type ActorId, type ActorProxy, createProxy, type ProxyPool } from "./ac
 import type { PoolClient } from "./client.ts";
 import { currentPool } from "./current.ts";
 
-/**
- * A class that can be used as an actor.
- *
- * @example `const type: ActorType = class {};`
- */
+/** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
 
-/**
- * Selects the pool in which an actor is created or looked up.
- *
- * @example `const options: ActorPoolOptions = { pool: Pool.current };`
- */
+/** Selects the pool in which an actor is created or looked up. */
 export interface ActorPoolOptions {
   /** The pool to use. Default: `Pool.current`. */
   pool?: PoolClient;
 }
 
-/**
- * Options for creating an actor.
- *
- * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
- */
+/** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
   /** The constructor's arguments. Default: none. */
   args?: A;

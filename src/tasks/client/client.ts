@@ -1,4 +1,6 @@
+import { checkOptions } from "../../base/arguments.ts";
 import { now, sleep } from "../../base/clock.ts";
+import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -38,6 +40,8 @@ interface CompletionState<T> {
 
 /** `asCompleted` rescans all pending refs for each result. With more refs than this, it pauses between scans. */
 const THROTTLE_ABOVE_REFS = 1000;
+
+const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeoutMs: 1, signal: 1 });
 const REFS_PER_MS = 500;
 
 /** A task call that the host does not have yet. */
@@ -55,6 +59,8 @@ interface Submission {
   readonly held?: BareRef[];
   /** See `TaskCall.onEnd`. */
   readonly onEnd?: (() => void) | undefined;
+  /** If it aborts while the call waits for room in the queue, the call is not submitted. */
+  readonly stopped?: AbortSignal;
 }
 
 /** An actor call that is not sent yet, because it or an earlier call is waiting for store space. */
@@ -68,7 +74,7 @@ interface DelayedCall {
 /**
  * The pool API that is available both in applications and inside tasks.
  *
- * @example `const client: PoolClient = Pool.current;`
+ * @example `console.log(await Pool.current.run(double, 21)); // 42`
  */
 export abstract class PoolClient implements TaskPool {
   /** The store that holds arguments and results. */
@@ -126,6 +132,7 @@ export abstract class PoolClient implements TaskPool {
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
     const { writer } = this.store.internals;
     const { list } = call;
+    call.stopped?.throwIfAborted();
     if (this.isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
       const snapshotted = {
@@ -354,7 +361,8 @@ export abstract class PoolClient implements TaskPool {
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
-    return this.#eachCompleted({ ready: [], pending: [...refs] }, options);
+    checkOptions(options, "{ timeoutMs: 5000 }", AS_COMPLETED_OPTION_NAMES);
+    return this.#eachCompleted({ ready: [], pending: [...refs] }, AS_COMPLETED_OPTION_NAMES.pick(options ?? {}));
   }
 
   // Keeps refs in `state` and never in local variables, whose old values JavaScriptCore retains in a generator. Each
@@ -398,8 +406,8 @@ export abstract class PoolClient implements TaskPool {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
       listOf: this.#listOf(called),
-      submit: (args, list) =>
-        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, ...abortable }) as
+      submit: (args, list, stopped) =>
+        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, stopped, ...abortable }) as
           | ObjectRef
           | Promise<ObjectRef>,
       flush: () => this.flush(),

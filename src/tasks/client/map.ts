@@ -1,5 +1,6 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
 import { coalesced, now, startUserTimeout } from "../../base/clock.ts";
+import type { Duration } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { race, whenAborted } from "../../base/race.ts";
@@ -14,16 +15,15 @@ import { ChunkCopies } from "./chunk-copies.ts";
 import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
-/**
- * Options of `map`.
- *
- * @example `const options: MapOptions = { chunk: 16, timeoutMs: 60_000 };`
- */
+/** Options of `map`. */
 export interface MapOptions {
   /** Items per task. Default: 1. */
   chunk?: number;
-  /** Cancels the whole `map` after this many milliseconds. For each task, use `task.with`. Default: no timeout. */
-  timeoutMs?: number;
+  /**
+   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
+   * Default: no timeout.
+   */
+  timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
 }
@@ -54,7 +54,7 @@ export interface MapPool {
   /** Builds the argument list to store for these items. */
   listOf(items: readonly unknown[]): readonly unknown[];
   /** Submits a chunk. Returns a promise only if it must wait. */
-  submit(items: readonly unknown[], list: ListSource): ObjectRef | Promise<ObjectRef>;
+  submit(items: readonly unknown[], list: ListSource, stopped: AbortSignal): ObjectRef | Promise<ObjectRef>;
   flush(): void;
   cancel(result: ObjectRef): void;
   /** Cancels tasks, and kills the workers of those that ignore it. */
@@ -88,7 +88,7 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
     flush: () => pool.flush(),
     send(chunk, copy) {
       stopped.signal.throwIfAborted();
-      const result = pool.submit(chunk, copy?.list ?? pool.listOf(chunk));
+      const result = pool.submit(chunk, copy?.list ?? pool.listOf(chunk), stopped.signal);
       const add = (ref: ObjectRef) => {
         if (copy !== undefined) copies.onSent(copy);
         return chunks.add(ref);

@@ -1,11 +1,7 @@
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { ProgressLine, progressBar, type Terminal } from "../../base/progress-line.ts";
 
-/**
- * A pool's task counts.
- *
- * @example `const { running, failed }: Progress = pool.progress();`
- */
+/** A pool's task counts. */
 export interface Progress {
   /** Tasks not yet assigned to a worker. */
   readonly waiting: number;

@@ -5,11 +5,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { type TaskContext, taskContext } from "./context.ts";
 
-/**
- * Carries one kind of context into tasks and actor calls. See `propagateContext`.
- *
- * @example `const propagator: ContextPropagator<string> = { capture: () => "en", restore: (_language, run) => run() };`
- */
+/** Carries one kind of context into tasks and actor calls. See `propagateContext`. */
 export interface ContextPropagator<T = unknown> {
   /** Returns the caller's context as a value that can be stored, or undefined if there is none. */
   capture(): T | undefined;
@@ -39,7 +35,9 @@ const propagators = keptAcrossReloads("propagators", () => new Map<string, Conte
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
- * const user = new (await import("node:async_hooks")).AsyncLocalStorage<string>();
+ * import { AsyncLocalStorage } from "node:async_hooks";
+ *
+ * const user = new AsyncLocalStorage<string>();
  * using _user = propagateContext("user", { capture: () => user.getStore(), restore: (id, run) => user.run(id, run) });
  * ```
  */

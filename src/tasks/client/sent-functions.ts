@@ -2,14 +2,14 @@ import { decode, Encoder } from "../../codec/index.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
-import type { Task, TaskOptions } from "./task.ts";
+import type { Task, TaskSettings } from "./task.ts";
 
 type Run = (...args: never[]) => unknown;
 
 /** A task's function, with the options that are applied in the worker. */
 export interface TaskFunction {
   readonly run: Run;
-  readonly options: Pick<TaskOptions, "retryOn" | "retries" | "retryDelayMs" | "returns">;
+  readonly options: Pick<TaskSettings, "retryOn" | "retries" | "retryDelayMs" | "returns">;
 }
 
 /** Size of the cache of decoded functions. Compiling a function takes longer than running a short task. */

@@ -1,15 +1,16 @@
 import { checkInteger, showValue } from "../../base/arguments.ts";
 import { MAX_TIMER_MS } from "../../base/clock.ts";
+import { type Duration, parseDuration } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import { checkRef } from "../protocol/ref-words.ts";
-import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
+import { retriesOf, type SubmitOptions, type TaskSettings } from "./task.ts";
 
 /** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
-export function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
-  if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
-  if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
-  throw new InvalidArgumentError(`timeoutMs is ${showValue(timeoutMs)}`, {}, "pass a number of milliseconds");
+export function normalizeTimeout(timeout: Duration | undefined): number | undefined {
+  if (timeout === undefined) return undefined;
+  const ms = parseDuration(timeout, "timeoutMs");
+  return ms > MAX_TIMER_MS ? undefined : Math.ceil(ms);
 }
 
 /** @throws InvalidArgumentError unless `resources` is a non-iterable object */
@@ -29,7 +30,7 @@ const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 
 /** Validates and merges the options of a task and of one call. @throws InvalidArgumentError */
 export function jobOptionsOf(
-  task: TaskOptions,
+  task: TaskSettings,
   call: SubmitOptions,
   hasSignal = call.signal !== undefined,
 ): JobOptions {

@@ -1,5 +1,6 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
 import { startTimeout } from "../../base/clock.ts";
+import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
@@ -23,18 +24,10 @@ export interface TaskPool extends OpenPool {
 
 const taskPool = (): TaskPool => currentPool() as TaskPool;
 
-/**
- * An argument value, or a ref to it.
- *
- * @example `const argument: OrRef<number> = pool.store.put(1);`
- */
+/** An argument value, or a ref to it. */
 export type OrRef<T> = T | ObjectRef<T>;
 
-/**
- * A task's arguments as `submit` accepts them: each one can be a value or a ref.
- *
- * @example `const args: Submitted<[number, string]> = [pool.store.put(1), "a"];`
- */
+/** A task's arguments as `submit` accepts them: each one can be a value or a ref. */
 export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[K]> };
 
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
@@ -63,8 +56,6 @@ type RefsOf<V, N extends number> = V extends readonly unknown[]
 /**
  * What `submit` returns for a function that returns `R`: a ref to the future result, a `RefStream` for a generator, or
  * an array of N refs for a task with `returns: N`.
- *
- * @example `const result: Results<Promise<number>> = double.submit(1);`
  */
 export type Results<R, N extends number | undefined = undefined> = [N] extends [number]
   ? RefsOf<Awaited<R>, N>
@@ -74,19 +65,15 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
       ? RefStream<T>
       : ObjectRef<Awaited<R>>;
 
-/**
- * Options of a task definition.
- *
- * @example `const options: TaskOptions = { idempotent: true, retries: 3 };`
- */
+/** Options of a task definition. */
 export interface TaskOptions {
   /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
   /**
-   * Milliseconds before the first retry. The delay doubles with each retry, up to 10 seconds, and is lengthened by up to
-   * half at random. Default: 100.
+   * The delay before the first retry, in milliseconds or as a string like `"1s"`. It doubles with each retry, up to 10
+   * seconds, and is lengthened by up to half at random. Default: 100.
    */
-  retryDelayMs?: number;
+  retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -106,16 +93,17 @@ export interface TaskOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
-/**
- * Options for a single call of a task.
- *
- * @example `const options: SubmitOptions = { timeoutMs: 5000 };`
- */
+/** Validated `TaskOptions`. */
+export interface TaskSettings extends TaskOptions {
+  retryDelayMs?: number;
+}
+
+/** Options for a single call of a task. */
 export interface SubmitOptions {
   /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
-  /** Cancels the task this many milliseconds after it starts. Default: no timeout. */
-  timeoutMs?: number;
+  /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
+  timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
@@ -128,17 +116,21 @@ export interface SubmitOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
-const TASK_OPTION_NAMES = new OptionNames<TaskOptions>("task", {
-  retries: 1,
-  retryDelayMs: 1,
-  priority: 1,
-  idempotent: 1,
-  retryOn: 1,
-  returns: 1,
-  code: 1,
-  cpus: 1,
-  resources: 1,
-});
+const TASK_OPTION_NAMES = new OptionNames<TaskOptions>(
+  "task",
+  {
+    retries: 1,
+    retryDelayMs: 1,
+    priority: 1,
+    idempotent: 1,
+    retryOn: 1,
+    returns: 1,
+    code: 1,
+    cpus: 1,
+    resources: 1,
+  },
+  { timeout: "Set it on the call: myTask.with({ timeoutMs })." },
+);
 
 const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
   pool: 1,
@@ -150,11 +142,7 @@ const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
   resources: 1,
 });
 
-/**
- * A task bound to call options by `Task.with`.
- *
- * @example `const bound: BoundTask<[number], number> = double.with({ timeoutMs: 1000 });`
- */
+/** A task bound to call options by `Task.with`. */
 export interface BoundTask<A extends unknown[], R, N extends number | undefined = undefined> {
   /** See `Task.submit`. */
   submit(...args: Submitted<A>): Results<R, N>;
@@ -202,12 +190,12 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   /** The underlying function. Calling it runs it in the current process. */
   readonly run: (...args: A) => R;
   /** @internal */
-  readonly options: TaskOptions;
+  readonly options: TaskSettings;
   /** @internal */
   readonly identity: Identity;
 
   /** @internal Use `task`. */
-  constructor(module: string, identity: Identity, run: (...args: A) => R, options: TaskOptions) {
+  constructor(module: string, identity: Identity, run: (...args: A) => R, options: TaskSettings) {
     this.module = module;
     this.identity = identity;
     this.name = withoutFingerprints(identity.key);
@@ -315,7 +303,6 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
     throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
   for (const [option, min] of [
     ["retries", 0],
-    ["retryDelayMs", 0],
     ["returns", 1],
     ["cpus", 0],
   ] as const) {
@@ -324,7 +311,12 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   }
   if ((options.returns ?? 0) > MAX_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `use at most ${MAX_RESULTS}`);
-  const create = (identity: Identity) => new Task(meta.path, identity, run, options);
+  const { retryDelayMs } = options;
+  const settings =
+    retryDelayMs === undefined
+      ? (options as TaskSettings)
+      : { ...options, retryDelayMs: parseWholeMs(retryDelayMs, "retryDelayMs", 0) };
+  const create = (identity: Identity) => new Task(meta.path, identity, run, settings);
   // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${meta.path}\n${name}`;
@@ -347,7 +339,7 @@ export function retriesOf({ retries, idempotent = false, retryOn }: TaskOptions)
 interface SentTask {
   readonly module: string;
   readonly name: string;
-  readonly options: TaskOptions;
+  readonly options: TaskSettings;
   /** The task's function. Only sent for a task with the `code` option. */
   readonly run?: (...args: never[]) => unknown;
   /** The function is a generator. */

@@ -1,21 +1,18 @@
 import { availableParallelism } from "node:os";
 import { checkInteger, checkOptionsStrict } from "../../base/arguments.ts";
+import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { OptionNames } from "../../base/option-names.ts";
 
 export const MAX_WORKERS = 1000;
 
-/**
- * A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle.
- *
- * @example `const workers: WorkerRange = { min: 0, max: 8 };`
- */
+/** A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle. */
 export interface WorkerRange {
   /** The number of workers that stay when the pool is idle. Default: 0. */
   min?: number;
   /** The number of tasks that may compute at once. Default: one per CPU, or `min` if that is more. */
   max?: number;
-  /** A worker beyond `min` exits after it has been idle for this many milliseconds. Default: 10,000. */
-  idleMs?: number;
+  /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
+  idleMs?: Duration;
 }
 
 const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, idleMs: 1 });
@@ -24,7 +21,7 @@ const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, id
 export function workerRangeOf(
   workers: number | WorkerRange = availableParallelism(),
   store: string,
-): WorkerRange & { min: number; max: number } {
+): { min: number; max: number; idleMs?: number } {
   if (typeof workers !== "object" || workers === null || Array.isArray(workers)) {
     checkInteger(workers as number, "workers", 0, MAX_WORKERS, { store });
     return { min: workers as number, max: workers as number };
@@ -34,6 +31,5 @@ export function workerRangeOf(
   checkInteger(min, "workers.min", 0, MAX_WORKERS, { store });
   checkInteger(max, "workers.max", Math.max(1, min), MAX_WORKERS, { store });
   if (idleMs === undefined) return { min, max };
-  checkInteger(idleMs, "workers.idleMs", 0, Infinity, { store });
-  return { min, max, idleMs };
+  return { min, max, idleMs: parseWholeMs(idleMs, "workers.idleMs", 0, Infinity, { store }) };
 }

@@ -26,7 +26,7 @@ export class Resources {
   }
 
   /** Acquires a job's resources if `sign` is 1, and releases them if it is -1. */
-  charge({ call: { options } }: Job, sign: number): void {
+  charge({ call: { options } }: { readonly call: Pick<Job["call"], "options"> }, sign: number): void {
     if (options.resources === undefined) return;
     for (const [name, amount] of Object.entries(options.resources))
       this.used.set(name, (this.used.get(name) ?? 0) + sign * amount);

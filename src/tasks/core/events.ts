@@ -45,6 +45,8 @@ export type Event =
   // From the store. `byteLimit` is the current budget for the inputs of all admitted jobs.
   | { type: "resolved"; job: Job; inputs: readonly Input[]; byteLimit: number }
   | { type: "fetched"; job: Job }
+  /** An input must be recomputed first, so the job gives up its bytes. */
+  | { type: "inputLost"; job: Job }
   // From timers.
   | { type: "timer"; job: Job }
   | { type: "tick" }
@@ -68,6 +70,10 @@ export type Event =
   | { type: "refused"; worker: Worker; failure: JobFailure }
   // From the cluster.
   | { type: "sendAway"; job: Job }
+  /** Requeues those of the jobs that are on a worker but have not started. Release them before the next dispatch. */
+  | { type: "recall"; jobs: readonly Job[] }
+  /** Ends a job of another node that has not started, and leaves its results pending. */
+  | { type: "release"; job: Job }
   /** The job has not started elsewhere. It is queued here, unless `failure` says why it cannot run here. */
   | { type: "returned"; job: Job; isFirst: boolean; failure: JobFailure | undefined }
   | { type: "finishedAway"; job: Job; hasFailed: boolean }

@@ -4,7 +4,7 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * The states of a job, each with the states that may follow it.
  *
  * - `new`: not submitted yet.
- * - `waiting`: some arguments are pending results.
+ * - `waiting`: some arguments are pending results, or have been lost.
  * - `throttled`: its arguments don't fit the byte budget yet.
  * - `fetching`: its arguments are arriving from other nodes.
  * - `ready`: queued for a worker.
@@ -14,15 +14,15 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * - `running`: its function has started.
  * - `cancelling`: its signal is aborted. What it returns still counts.
  * - `killing`: it is being stopped by force.
- * - `away`: handed to the cluster, which chooses a node or runs it on one.
+ * - `away`: handed to the cluster's task queue, which has states of its own.
  * - `withdrawing`: cancelled while away.
  */
 export const TRANSITIONS = {
   new: ["waiting", "ready", "away"],
-  waiting: ["throttled", "ready", "failed", "cancelled"],
-  throttled: ["fetching", "ready", "failed", "cancelled"],
-  fetching: ["ready", "failed", "cancelled"],
-  ready: ["assigned", "away", "failed", "cancelled"],
+  waiting: ["throttled", "ready", "away", "failed", "cancelled"],
+  throttled: ["waiting", "fetching", "ready", "away", "failed", "cancelled"],
+  fetching: ["waiting", "ready", "away", "failed", "cancelled"],
+  ready: ["waiting", "assigned", "away", "failed", "cancelled"],
   delayed: ["waiting", "ready", "failed", "cancelled"],
   assigned: ["importing", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
   importing: ["assigned", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
@@ -86,8 +86,10 @@ export class Job {
   /** Links of the `JobQueue` list that the job is in. */
   previous: Job | undefined;
   next: Job | undefined;
-  /** Cancels the job on the node that runs it. The cluster sets it, and the state machine never reads it. */
-  cancelRemote: (() => void) | undefined;
+  /** The node that has been granted the job. The cluster sets it, and the state machine never reads it. */
+  node: string | undefined;
+  /** The job has ended with its results pending, because another server or node will run it. The host sets it. */
+  hasLeftResults = false;
 
   /** `parent` is the number of the submitting job, and `parentJob` that job if it is still unfinished. */
   constructor(number: number, call: TaskCall, owner: number, parent?: number, parentJob?: Job) {

@@ -3,7 +3,7 @@ import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { dispatch } from "./assign.ts";
 import { cancel, enforce, inspect, isCancelled, settleCancelled } from "./cancel.ts";
 import type { Cause, Effect, Event } from "./events.ts";
-import { isAway, isOnWorker, isUnconfirmed, type Job } from "./job.ts";
+import { isAway, isFinal, isOnWorker, isUnconfirmed, type Job } from "./job.ts";
 import { MAX_FAILED_STARTS, retire, stop } from "./scale.ts";
 import type { State } from "./state.ts";
 import { recallQueued, scheduleTick, tick } from "./watch.ts";
@@ -37,6 +37,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   },
   resolved: onResolved,
   fetched: (state, { job }) => job.state === "fetching" && state.transition(job, "ready"),
+  inputLost: onInputLost,
   timer: onTimer,
   tick,
   ready: onReady,
@@ -64,7 +65,9 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   inspected: onInspected,
   exited: onExited,
   refused: onRefused,
-  sendAway: (state, { job }) => job.state === "ready" && state.transition(job, "away"),
+  sendAway: (state, { job }) => (job.state === "ready" || job.state === "throttled") && state.transition(job, "away"),
+  recall: onRecall,
+  release: onRelease,
   returned: onReturned,
   finishedAway: (state, { job, hasFailed }) => isAway(job.state) && state.settle(job, hasFailed ? "failed" : "done"),
   lost: onLost,
@@ -83,7 +86,7 @@ function enqueue(state: State, job: Job, isFirst: boolean): void {
     state.spawnAt = 0;
     state.failedStarts = 0;
   }
-  if (job.call.needs === undefined || (isFirst && job.state === "away")) {
+  if (job.call.needs === undefined) {
     state.transition(job, "ready", isFirst);
   } else {
     state.transition(job, "waiting");
@@ -96,6 +99,16 @@ function onResolved(state: State, { job, inputs, byteLimit }: EventOf<"resolved"
   job.inputs = inputs;
   if (inputs.length > 0) state.bytes.limit = byteLimit;
   state.transition(job, inputs.length > 0 ? "throttled" : "ready", job.retries > 0);
+}
+
+function onInputLost(state: State, { job }: EventOf<"inputLost">): void {
+  if (job.inputs.length === 0) return;
+  if (isOnWorker(job.state)) {
+    state.releaseInputs(job);
+  } else {
+    state.transition(job, "waiting");
+    state.effects.push({ type: "resolve", job });
+  }
 }
 
 function onReplace(state: State, { rests }: EventOf<"replace">): void {
@@ -255,6 +268,18 @@ function giveUp(state: State, cause: Cause, worker?: Worker): void {
 
 function isQueuedHere({ state }: Job): boolean {
   return !isOnWorker(state) && !isAway(state);
+}
+
+function onRecall(state: State, { jobs }: EventOf<"recall">): void {
+  const unconfirmed = jobs.filter(job => isUnconfirmed(job.state));
+  for (const [id, jobs] of Map.groupBy(unconfirmed, job => job.worker))
+    state.effects.push({ type: "recall", worker: state.workers.get(id)!, jobs, isForced: true });
+}
+
+function onRelease(state: State, { job }: EventOf<"release">): void {
+  if (isFinal(job.state) || !isQueuedHere(job)) return;
+  state.transition(job, "away");
+  state.settle(job, "cancelled");
 }
 
 function onReturned(state: State, { job, isFirst, failure }: EventOf<"returned">): void {

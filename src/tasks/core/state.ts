@@ -115,6 +115,13 @@ export class State {
     this.effects.push({ type: "settle", job, from, cause, worker });
   }
 
+  /** Stops charging a job that is on a worker for its inputs. */
+  releaseInputs(job: Job): void {
+    this.bytes.release(job);
+    job.inputs = NO_INPUTS;
+    if (isUnconfirmed(job.state) && !isWatched(job)) this.workers.get(job.worker)!.watched--;
+  }
+
   /** Sets the job's only timer, which the next transition clears. */
   setTimer(job: Job, ms: number | undefined): void {
     job.timerAt = ms === undefined ? undefined : this.now + ms;

@@ -119,7 +119,7 @@ export class ActorHost {
 
   /** Waits for the constructor. @throws (rejects) TaskError, ActorDiedError */
   async constructed(): Promise<void> {
-    await this.#store.get(this.#made);
+    await this.#store.internals.lock.retry(() => this.#store.get(this.#made));
     await this.#constructing;
   }
 
@@ -178,7 +178,7 @@ export class ActorHost {
 
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
-    const onExit = () => this.#onExit(child);
+    const onExit = () => this.#store.internals.lock.run(() => this.#onExit(child));
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
       : new Child(this.#workers, onMessage, onExit);
@@ -193,7 +193,7 @@ export class ActorHost {
 
   async #readTraits(made: ObjectRef, signal: AbortSignal): Promise<void> {
     try {
-      this.#traits = (await this.#store.get(made, { signal })) as ActorTraits;
+      this.#traits = (await this.#store.internals.lock.retry(() => this.#store.get(made, { signal }))) as ActorTraits;
     } catch {
       // `constructed` reports a failed start, and the calls report a failed restart.
     }
@@ -244,6 +244,10 @@ export class ActorHost {
     if (this.#store.closed) return;
     this.#unsent.length = 0;
     const isPending = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
+    const isConstructed = !isPending({ result: this.#made });
+    // This needs the store's lock, so it comes before anything that cannot be repeated.
+    const made =
+      isConstructed && !this.#hasEnded && this.#restarts > 0 ? this.#store.internals.refs.promise() : this.#made;
     const { pending = [], settled = [] } = Object.groupBy(this.#calls.takeAll(), call =>
       isPending(call) ? "pending" : "settled",
     );
@@ -255,7 +259,6 @@ export class ActorHost {
     const willRestart = mayRestart && versionError === undefined;
     if (!willRestart && !wasStopped) this.#why = why;
     this.#hasEnded ||= !willRestart;
-    const isConstructed = !isPending({ result: this.#made });
     const started = willRestart ? pending.splice(0, this.#settings.concurrency) : pending.splice(0);
     for (const call of started) this.#fail(call, why);
     if (!willRestart) {
@@ -263,9 +266,7 @@ export class ActorHost {
       if (!wasStopped) this.onEnd();
       return;
     }
-    this.#child = isConstructed
-      ? this.#start(this.#store.internals.refs.promise(), true)
-      : this.#start(this.#made, false);
+    this.#child = this.#start(made, isConstructed);
     for (const call of pending) this.#calls.add(call);
     for (const call of pending) if (call.isCancelled) this.#drop(call);
     this.#send(pending.filter(({ isCancelled }) => !isCancelled));

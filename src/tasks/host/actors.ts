@@ -142,10 +142,11 @@ export class Actors {
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#lastNumber;
     const made = this.#store.internals.refs.promise();
+    // This can fail, so it comes before the actor's process is started.
+    const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.end.bind(this, number);
     host.onResult = this.onResult;
-    const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // Use a non-owning ref, so the host can detect when the last proxy is gone.
     const held = token && refOf(wordsOf(token));
     const retention = { token: held, retainer: held, denials: 0, isAsking: false };
@@ -256,7 +257,7 @@ export class Actors {
       try {
         this.#endDropped();
       } catch (error) {
-        if (!(error instanceof StoreDestroyedError)) throw error;
+        if (!(error instanceof StoreDestroyedError || this.#store.internals.lock.catches(error))) throw error;
       }
     };
     this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS).unref();

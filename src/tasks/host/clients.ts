@@ -93,8 +93,8 @@ export class Clients {
 
   #reportRunning(): void {
     const counts = new Map<number, number>();
-    for (const { owner, parent, state, cancelRemote } of this.#jobs().values())
-      if (parent === undefined && (isOnWorker(state) || cancelRemote !== undefined))
+    for (const { owner, parent, state, node } of this.#jobs().values())
+      if (parent === undefined && (isOnWorker(state) || node !== undefined))
         counts.set(owner, (counts.get(owner) ?? 0) + 1);
     for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;

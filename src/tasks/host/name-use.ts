@@ -1,6 +1,8 @@
 /** Detects that several pools on one store each have an actor with the same name, which is rarely intended. */
+
 import { warnOnce } from "../../base/arguments.ts";
 import { PlasmidError } from "../../base/errors.ts";
+import { type ProcessId, pidLabel } from "../../base/process-id.ts";
 import { Claims, claimBytes } from "../../store/shared/claims.ts";
 import { StructureKind } from "../../store/shared/structures.ts";
 import type { Store } from "../../store/store.ts";
@@ -16,7 +18,7 @@ const PLAIN_NAME = /^[ -~]{0,200}$/;
  * does. The record is a permit of a semaphore, because the store releases the permits of a process that is killed.
  */
 export function announceName(store: Store, name: string): (() => void) | undefined {
-  const { structures, server } = store.internals;
+  const { structures, server, lock } = store.internals;
   const key = `plasmid.actor:${PLAIN_NAME.test(name) ? name : Bun.hash(name).toString(16)}`;
   try {
     server.reap();
@@ -25,12 +27,13 @@ export function announceName(store: Store, name: string): (() => void) | undefin
     const own = claims.tryAcquire(ONE_OF_MANY);
     // Only earlier owners count, so that the first of several pools that start together stays silent.
     const earlier = claims.list().find(({ token }) => token < (own?.token ?? Infinity));
-    if (earlier !== undefined) warnOnce(`${store.name} ${key}`, () => warningOf(store.name, name, earlier.pid));
-    return () => {
-      if (store.closed) return;
-      if (own !== undefined) claims.release(own.row);
-      structures.segment.detachAndRelease(structure.buffer);
-    };
+    if (earlier !== undefined) warnOnce(`${store.name} ${key}`, () => warningOf(store.name, name, earlier.process));
+    return () =>
+      lock.run(() => {
+        if (store.closed) return;
+        if (own !== undefined) claims.release(own.row);
+        structures.segment.detachAndRelease(structure.buffer);
+      });
   } catch (error) {
     // The actor matters more than the warning, so a full store is no reason to fail.
     if (error instanceof PlasmidError) return undefined;
@@ -38,8 +41,8 @@ export function announceName(store: Store, name: string): (() => void) | undefin
   }
 }
 
-function warningOf(store: string, name: string, pid: number): string {
-  const what = `Another pool on store "${store}", in process ${pid}, also has an actor named ${JSON.stringify(name)}`;
+function warningOf(store: string, name: string, other: ProcessId): string {
+  const what = `Another pool on store "${store}", in process ${pidLabel(other)}, also has an actor named ${JSON.stringify(name)}`;
   const advice = "To share one, run `plasmid serve --workers N`, and use Pool.connect in place of Pool.open";
   return `${what}. Actor names are per pool, so these are separate actors. ${advice}.`;
 }

@@ -3,6 +3,7 @@ import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
+import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
@@ -49,6 +50,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly forwardsLines?: boolean;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
+  /** The workers' `lockTimeoutMs`. Default: that of `Store.open`. */
+  readonly lockTimeoutMs?: number;
   /** Whether the host is a cluster node. Default: false. */
   readonly isNode?: boolean;
   /** Whether arguments and results may contain serialized functions. Default: false. */
@@ -82,8 +85,9 @@ export interface Placement extends OtherNodes {
   place(call: TaskCall, owner: number, parent: number | undefined): void;
   /** Whether a node is still being chosen for any of this client's calls. Later calls must not overtake those. */
   isPlacing(owner: number): boolean;
-  /** Signals that there may be queued jobs that other nodes could run. */
-  onWaiting(): void;
+  /** Called for each job that has ended. With `isKept`, a node that is running it should go on. */
+  onEnd(job: Job, isKept: boolean): void;
+  onDisconnect(owner: number): void;
   /** Resumes or stops a generator that is paused on another node. */
   openGate(node: string, gate: string, goesOn: boolean): void;
   /** The number of workers on all other nodes. */
@@ -98,10 +102,19 @@ export interface Placement extends OtherNodes {
   endActor(actor: ActorAddress): Promise<void>;
 }
 
+/** Learns of the calls that are submitted on this node, wherever they run. */
+export interface CallObserver {
+  onSubmit(call: TaskCall): void;
+  onEnd(job: Job): void;
+  /** Only for actors on other nodes. */
+  onActorCall(method: string, result: ObjectRef): void;
+}
+
 /** Runs its clients' tasks and actors in child processes. */
 export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
+  readonly #lock: LockGate;
   readonly #rules: ModuleRules | undefined;
   readonly #countEdits: HostOptions["countEdits"];
   #edits = 0;
@@ -113,6 +126,7 @@ export class TaskHost {
   readonly #origin = Date.now();
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
   readonly #released: ObjectRef[] | undefined;
+  observer: CallObserver | undefined;
   /** Called whenever a job finishes. */
   onEnd: () => void = () => undefined;
   /** Tracks the unfinished jobs while `stop` waits for them. */
@@ -129,9 +143,11 @@ export class TaskHost {
       code = false,
       forwardsLines = false,
       ownsResults = false,
+      lockTimeoutMs,
       ...limits
     } = options;
     this.#store = store;
+    this.#lock = store.internals.lock;
     this.#rules = rules;
     this.program = program;
     this.#countEdits = countEdits;
@@ -144,6 +160,7 @@ export class TaskHost {
         parent: process.pid,
         code,
         forwardsLines,
+        ...(lockTimeoutMs !== undefined && { lockTimeoutMs }),
         ...this.welcome,
       },
       ...(program !== undefined && { program }),
@@ -158,8 +175,10 @@ export class TaskHost {
     this.scheduler = new Scheduler(store, settings, limits, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
-      isLeftToOwner: ({ owner, parent, call }) =>
-        this.#draining !== undefined && parent === undefined && this.#clients.resubmits(owner, call.options),
+      isLeftToOwner: job =>
+        this.#draining !== undefined &&
+        job.parent === undefined &&
+        (job.call.isGuest === true || job.node !== undefined || this.#clients.resubmits(job.owner, job.call.options)),
       onFetchError: (job, error) => this.#clients.onFetchError(job, error),
     });
   }
@@ -186,9 +205,9 @@ export class TaskHost {
     let running = 0;
     // Jobs sent to another node are counted in that node's report.
     let sent = 0;
-    for (const { state, cancelRemote } of jobs.values()) {
+    for (const { state, node } of jobs.values()) {
       if (isOnWorker(state)) running++;
-      else if (cancelRemote !== undefined) sent++;
+      else if (node !== undefined) sent++;
     }
     const { doneCount: done, failedCount: failed } = scheduler.history;
     return {
@@ -223,9 +242,13 @@ export class TaskHost {
 
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
-    this.#clients.delete(owner);
-    this.scheduler.cancelAll(owner);
-    void this.#actors.endAllOf(owner);
+    // Its postponed requests go first.
+    this.#lock.run(() => {
+      this.#clients.delete(owner);
+      this.scheduler.cancelAll(owner);
+      void this.#actors.endAllOf(owner);
+      this.#placement?.onDisconnect(owner);
+    });
   }
 
   /** Whether this client has disconnected. */
@@ -277,8 +300,12 @@ export class TaskHost {
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    if (this.#isRemote(actor)) this.placement!.callActor(actor, method, args, result);
-    else this.#actors.call(actor.number, method, args, result);
+    if (this.#isRemote(actor)) {
+      this.observer?.onActorCall(method, result);
+      this.placement!.callActor(actor, method, args, result);
+    } else {
+      this.#actors.call(actor.number, method, args, result);
+    }
   }
 
   async endActor(actor: ActorAddress): Promise<void> {
@@ -305,26 +332,33 @@ export class TaskHost {
   /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
   readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
     submit: ({ submit }, from, owner, bundle) => {
-      for (const call of submit) this.#accept(call, owner, bundle);
-      const otherWorkers = this.#placement?.otherWorkers;
-      from.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
-      this.#clients.watch();
+      for (const call of submit) this.#lock.run(() => this.#accept(call, owner, bundle));
+      this.#lock.run(() => {
+        const otherWorkers = this.#placement?.otherWorkers;
+        from.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
+        this.#clients.watch();
+      });
     },
-    cancel: ({ cancel }) => this.cancel(refOf(cancel)),
-    gate: ({ gate, goesOn }) => this.#openGate(gate, goesOn),
-    callActor: ({ callActor: { actor, method, args, result } }, from) => {
-      this.#attempt(method, [result], false, ([promised]) =>
-        this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
-      );
-      from.send({ taken: 1 });
-    },
+    cancel: ({ cancel }) => this.#lock.run(() => this.cancel(refOf(cancel))),
+    gate: ({ gate, goesOn }) => this.#lock.run(() => this.#openGate(gate, goesOn)),
+    callActor: ({ callActor: { actor, method, args, result } }, from) =>
+      this.#lock.run(() => {
+        this.#attempt(method, [result], false, ([promised]) =>
+          this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
+        );
+        from.send({ taken: 1 });
+      }),
     createActor: ({ createActor }, _, owner, bundle) =>
-      void this.#answer(createActor.answer, this.#createFor(createActor, owner, bundle)),
-    printed: ({ job = 0, ...lines }, _, owner) => this.print(this.scheduler.jobs.get(job)?.owner ?? owner, lines),
-    trace: ({ answer }) => void this.#answer(answer, Promise.resolve(traceOf(this.history))),
-    findActor: ({ findActor, answer }) => void this.#answer(answer, this.findActor(findActor)),
-    listActors: ({ answer }) => void this.#answer(answer, Promise.resolve(this.#actors.reports)),
-    endActor: ({ endActor, answer }) => void this.#answer(answer, this.endActor(endActor)),
+      this.#answer(createActor.answer, () => this.#createFor(createActor, owner, bundle)),
+    printed: ({ job: number = 0, ...lines }, _, owner) => {
+      const job = this.scheduler.jobs.get(number);
+      if (job !== undefined) this.scheduler.history.journal?.onPrinted(job, this.scheduler.pidOf(job.worker), lines);
+      this.print(job?.owner ?? owner, lines);
+    },
+    trace: ({ answer }) => this.#answer(answer, () => traceOf(this.history)),
+    findActor: ({ findActor, answer }) => this.#answer(answer, () => this.findActor(findActor)),
+    listActors: ({ answer }) => this.#answer(answer, () => this.#actors.reports),
+    endActor: ({ endActor, answer }) => this.#answer(answer, () => this.endActor(endActor)),
   });
 
   #accept(
@@ -345,9 +379,9 @@ export class TaskHost {
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
-      if (file === undefined || call.code) this.#rules?.check(call);
-      if (!call.code) this.checkForEdits(call.module);
-      this.#add(file === undefined || call.code ? call : { ...call, file }, owner, parent);
+      const accepted = file === undefined || call.code ? call : { ...call, file };
+      this.observer?.onSubmit(accepted);
+      this.submit(accepted, owner, parent);
     });
     if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
   }
@@ -367,15 +401,14 @@ export class TaskHost {
     this.#edits = edits;
   }
 
-  #add(call: TaskCall, owner: number, parent: number | undefined): void {
+  /** Runs a call here or on another node. @throws if the rules forbid its module, or it can never run */
+  submit(call: TaskCall, owner: number, parent?: number): void {
+    if (call.file === undefined) this.#rules?.check(call);
+    if (!call.code) this.checkForEdits(call.module);
     const { placement } = this;
     const isPlaced = call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
-    if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) {
-      placement.place(call, owner, parent);
-    } else {
-      this.scheduler.addReceived(call, owner, parent);
-      placement?.onWaiting();
-    }
+    if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) placement.place(call, owner, parent);
+    else this.scheduler.addReceived(call, owner, parent);
   }
 
   async #createFor(
@@ -417,28 +450,37 @@ export class TaskHost {
       work(promised);
       return true;
     } catch (error) {
+      if (this.#lock.catches(error)) throw error;
       // `promised` is empty if taking ownership failed. The results are then gone, so there is nothing to reject.
       rejectResults(this.#store, promised, failureOf(error, { task, pid: 0 }));
       return false;
     }
   }
 
-  async #answer(words: RefWords, work: Promise<unknown>): Promise<void> {
-    let answer: ObjectRef;
-    try {
-      answer = this.#store.internals.refs.promise(words);
-    } catch {
-      work.catch(() => undefined);
-      return; // The client has exited.
-    }
+  #answer(words: RefWords, work: () => unknown): void {
+    this.#lock.run(() => {
+      let answer: ObjectRef;
+      try {
+        answer = this.#store.internals.refs.promise(words);
+      } catch (error) {
+        if (this.#lock.catches(error)) throw error;
+        // The client has exited.
+        return void Promise.try(work).catch(() => undefined);
+      }
+      void this.#reply(answer, work);
+    });
+  }
+
+  async #reply(answer: ObjectRef, work: () => unknown): Promise<void> {
     let value: unknown;
     try {
-      value = (await work) ?? null;
+      value = (await this.#lock.retry(work)) ?? null;
     } catch (error) {
       value = requestFailure(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
-    else if (!this.#store.closed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
+    else if (!this.#store.closed)
+      await this.#lock.retry(() => fulfilWhenFits(this.#store, answer, value)).catch(() => undefined);
     // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
@@ -447,6 +489,8 @@ export class TaskHost {
   #ended(job: Job): void {
     this.onEnd();
     this.#draining?.set(this.scheduler.count);
+    this.#placement?.onEnd(job, job.hasLeftResults && !this.#clients.resubmits(job.owner, job.call.options));
+    if (!job.call.isGuest) this.observer?.onEnd(job);
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { checkInteger } from "../../base/arguments.ts";
+import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { isTerminal, STDERR } from "../../base/write-all.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -7,7 +7,7 @@ import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import type { OpenOptions } from "../../store/options.ts";
+import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
 import { beforeBlocking } from "../client/client.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
@@ -23,11 +23,7 @@ import { type Request, rejectRequest, storeOf, type TaskRequest } from "./reques
 import { Resubmissions } from "./resubmissions.ts";
 import { openServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
 
-/**
- * Options for `Pool.connect`. They extend those of `Store.open`.
- *
- * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
- */
+/** Options for `Pool.connect`. They extend those of `Store.open`. */
 export interface ConnectOptions extends OpenOptions {
   /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
@@ -38,20 +34,21 @@ export interface ConnectOptions extends OpenOptions {
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
   /**
-   * How many milliseconds a call waits for a stopped server to come back. With 0, calls throw while it is away, and no
-   * task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
+   * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
+   * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
-  reconnectTimeoutMs?: number;
+  reconnectTimeoutMs?: Duration;
 }
 
 interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | "socket">> {
   readonly server: ServerAddress;
+  readonly reconnectTimeoutMs: number;
 }
 
 /**
  * A client of a server's worker pool. See `Pool.connect`.
  *
- * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
+ * @example `await using pool = await Pool.connect("features");`
  */
 export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #settings: Settings;
@@ -89,10 +86,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       queue = 100_000,
       progress = false,
       logs = true,
-      reconnectTimeoutMs = RECONNECT_TIMEOUT_MS,
-      ...opening
+      reconnectTimeoutMs: timeout = RECONNECT_TIMEOUT_MS,
     } = options;
-    checkInteger(reconnectTimeoutMs, "reconnectTimeoutMs", 0, Infinity, { store: name });
+    const reconnectTimeoutMs = parseWholeMs(timeout, "reconnectTimeoutMs", 0, Infinity, { store: name });
+    const opening = STORE_OPTION_NAMES.pick(options);
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
     const link = await openServerLink(server);
@@ -104,8 +101,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log(connected?.isConnected);
+   * await using pool = await Pool.connect("features");
+   * console.log(pool.isConnected);
    * ```
    */
   get isConnected(): boolean {
@@ -121,7 +118,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     taken: message => this.onTaken(message),
     ended: ({ ended, failed = 0 }) => {
       this.#countFinished(ended, failed);
-      this.#resubmissions.onEnded(ended);
+      this.#resubmissions.onEnded(ended, this.#jobCount === 0);
     },
     stopping: () => (this.#isServerStopping = true),
     running: ({ running }) => (this.#runningCount = running),
@@ -136,8 +133,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log(connected?.progress().done);
+   * await using pool = await Pool.connect("features");
+   * console.log(pool.progress().done);
    * ```
    */
   progress(): Progress {
@@ -151,8 +148,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log((await connected?.trace())?.length);
+   * await using pool = await Pool.connect("features");
+   * await Bun.write("trace.json", JSON.stringify(await pool.trace()));
    * ```
    */
   async trace(): Promise<TraceEvent[]> {
@@ -172,8 +169,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * await connected?.close();
+   * const pool = await Pool.connect("features");
+   * await pool.close();
    * ```
    */
   async close(): Promise<void> {

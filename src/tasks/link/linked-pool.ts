@@ -24,7 +24,7 @@ const MAX_CALLS = 1000;
 /**
  * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
- * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
+ * @example `await using pool = await Pool.connect("features");`
  */
 export class LinkedPool extends PoolClient implements ActorPool {
   #store: Store;

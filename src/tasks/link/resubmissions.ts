@@ -33,10 +33,10 @@ export class Resubmissions {
     if (sent !== undefined) sent.isCancelled = true;
   }
 
-  /** Forgets finished calls. The server only reports their number, so check all of them once half may be done. */
-  onEnded(count: number): void {
+  /** Forgets finished calls. The server only reports their number, so check them once half may be done, and at the end. */
+  onEnded(count: number, isIdle: boolean): void {
     this.#endedSincePrune += count;
-    if (2 * this.#endedSincePrune < this.#calls.size) return;
+    if (!isIdle && 2 * this.#endedSincePrune < this.#calls.size) return;
     this.#endedSincePrune = 0;
     for (const [id, sent] of this.#calls) if (!unlessGone(() => this.#isUnfinished(sent))) this.#calls.delete(id);
   }

@@ -8,6 +8,8 @@ import type { Connection } from "../../rpc/connection.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import { ClusterNames } from "../../store/cluster/cluster-names.ts";
+import { LocalServer } from "../../store/cluster/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import { PROTOCOL_HEADER, RESUBMITS_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
@@ -43,6 +45,8 @@ export async function openServerLink(server: ServerAddress, signal?: AbortSignal
   const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal);
   try {
     const store = Store.open(server.store, { ...server.opening, mustExist: true });
+    if (welcome.isNode)
+      store.internals.clusterNames = new ClusterNames(store, new LocalServer(server.store, { socket: server.path }));
     link = { connection, welcome, store, onMessage: ignore };
     return link;
   } catch (error) {

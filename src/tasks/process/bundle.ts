@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { timeouts } from "../../base/timeouts.ts";
-import { isBundled } from "../../native/embedded.ts";
+import { hasOwnMeta, isBundled } from "../../native/embedded.ts";
 import { BUNDLE_START_FACTOR, MAX_BUNDLE_START_TIMEOUT_MS } from "../timeouts.ts";
 
 /** JavaScript that `bun build` wrote, or an executable that contains it. */
@@ -31,7 +31,7 @@ export function ownBundle(): Bundle | undefined {
   if (Bun.isStandaloneExecutable) return { file: ownExecutable(), kind: "executable" };
   if (!isBundled) return undefined;
   // In a CommonJS bundle, `import.meta.path` is still the path of the source file.
-  return { file: import.meta.path.endsWith("/process/bundle.ts") ? Bun.main : import.meta.path, kind: "bundle" };
+  return { file: hasOwnMeta ? Bun.main : import.meta.path, kind: "bundle" };
 }
 
 /** If a deployment has replaced the executable, its workers must still run the code of this process. */

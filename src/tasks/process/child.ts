@@ -1,8 +1,10 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
@@ -11,7 +13,7 @@ import { StderrRelay } from "./stderr-relay.ts";
 import { childMark, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
-export const POOL_CLIENTS = 256;
+export const POOL_CLIENTS: number = Math.min(1024, Math.max(256, 4 * availableParallelism()));
 
 /** What workers run. */
 export interface WorkerProgram {
@@ -31,7 +33,7 @@ export interface WorkerSettings {
   readonly program?: WorkerProgram;
 }
 
-const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
+const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
 
 /**
  * Finds the worker script for task modules in these directories. It must belong to the copy of this package that those

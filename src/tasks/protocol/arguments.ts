@@ -71,10 +71,12 @@ export async function awaitArguments(store: Store, args: readonly unknown[], sig
 
 /** Frees a call's argument list. Left to eviction, it would keep the objects that it refers to alive. */
 export function freeArguments(store: Store, args: ObjectRef): void {
-  try {
-    if (!store.closed) store.free(args);
-  } catch (error) {
-    // Closing a pool must succeed even if its store was destroyed.
-    if (!(error instanceof StoreDestroyedError)) throw error;
-  }
+  store.internals.lock.run(() => {
+    try {
+      if (!store.closed) store.free(args);
+    } catch (error) {
+      // Closing a pool must succeed even if its store was destroyed.
+      if (!(error instanceof StoreDestroyedError)) throw error;
+    }
+  });
 }

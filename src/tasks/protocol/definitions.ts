@@ -4,7 +4,7 @@
  * `name#variant-fingerprint`. A process without that fingerprint rejects the call rather than run the wrong code.
  */
 
-import { sourceOf } from "../../codec/functions/source.ts";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import type { Callable } from "../../codec/index.ts";
 import { callSite } from "../../engine/call-site.ts";
 import { isBundled } from "../../native/embedded.ts";
@@ -24,6 +24,12 @@ const THIS_THREAD = `${process.pid} ${Math.random()}`;
  */
 const BUILT_INS =
   /^(?:Array|ArrayBuffer|Atomics|BigInt|Boolean|Buffer|Bun|DataView|Date|(?:Range|Type)?Error|Infinity|JSON|Map|Math|NaN|Number|Object|Promise|Reflect|RegExp|Set|String|Symbol|TextDecoder|TextEncoder|(?:Float|(?:Big)?(?:Int|Uint))\d+Array)$/;
+
+const DEFINING_COPIES = Symbol.for("plasmid.definingCopies");
+
+/** For each module with definitions, the directory of the package copy that holds them. Shared by all copies. */
+const definingCopies: Map<string, string> = Reflect.get(globalThis, DEFINING_COPIES) ?? new Map();
+Reflect.set(globalThis, DEFINING_COPIES, definingCopies);
 
 /** The key by which messages refer to a definition. It changes when another definition with the same name appears. */
 export interface Identity {
@@ -56,6 +62,7 @@ export class Definitions<T> {
   /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
     const { definitions, countsBySite } = this.#groupOf(meta, name);
+    definingCopies.set(meta.path, PACKAGE_ROOT);
     const text = hash(Function.prototype.toString.call(code));
     const sameSource = definitions.filter(other => other.text === text);
     const same = sameSource.find(other => other.code === code || isSelfContained(code));
@@ -92,10 +99,10 @@ export class Definitions<T> {
     return matches.every(({ text }) => text === matches[0]!.text) ? matches[0]?.value : undefined;
   }
 
-  /** Explains a failed `find` if duplicate names or a bundle caused it. The string completes the sentence "the module ...". */
+  /** Explains a failed `find` if duplicate names, a bundle or another copy caused it. Completes "the module ...". */
   conflictOf(module: string, key: string): string | undefined {
     const name = withoutFingerprints(key);
-    if (name === key && !this.#modules.get(module)?.has(name)) return bundleProblem(name);
+    if (name === key && !this.#modules.get(module)?.has(name)) return packagingProblem(module, name);
     return `has several definitions of "${name}", and this process cannot find the one that was called. Give each its own name, and define it at the top of its module. The modules of a bundle count as one`;
   }
 
@@ -119,9 +126,12 @@ export function reportForeignBundle(): void {
   Reflect.set(globalThis, FOREIGN_BUNDLE, true);
 }
 
-function bundleProblem(name: string): string | undefined {
+function packagingProblem(module: string, name: string): string | undefined {
   if (FOREIGN_BUNDLE in globalThis)
     return "is or imports a bundle with its own copy of plasmid-store. Start the server with --modules and the bundle's entry file, or bundle with --external plasmid-store";
+  const copy = definingCopies.get(module) ?? PACKAGE_ROOT;
+  if (copy !== PACKAGE_ROOT)
+    return `imports the copy of plasmid-store in ${copy}, but this process runs the one in ${PACKAGE_ROOT}. Install one copy for all modules, in a node_modules directory above them, or start a server for each release`;
   if (!isBundled) return undefined;
   return `has not defined "${name}" where it opens its pool. In a bundle, import tasks and actors before that, or lazily with --splitting`;
 }
@@ -137,6 +147,7 @@ function hash(text: string): string {
 
 /** Whether the code captures nothing but built-ins such as `Math`, so any two copies of it behave the same. */
 function isSelfContained(code: Callable): boolean {
+  const { sourceOf } = require("../../codec/functions/source.ts") as typeof import("../../codec/functions/source.ts");
   const { free, problem, usesThis, extendsParent } = sourceOf(code);
   return problem === null && !usesThis && !extendsParent && free.every(name => BUILT_INS.test(name));
 }

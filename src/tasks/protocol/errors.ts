@@ -2,11 +2,7 @@ import { nameErrors } from "../../base/error-names.ts";
 import { InvalidArgumentError, PlasmidError } from "../../base/errors.ts";
 import { storedError } from "../../codec/wire/errors.ts";
 
-/**
- * Identifies a failed task and the process it ran in.
- *
- * @example `const { task, pid }: TaskPlace = { task: "double", pid: 4711 };`
- */
+/** Identifies a failed task and the process it ran in. */
 export interface TaskPlace {
   /** The name of the task. */
   readonly task: string;
@@ -35,11 +31,7 @@ export class TaskError extends PlasmidError implements TaskPlace {
   }
 }
 
-/**
- * A worker died before finishing its task. Only `idempotent` tasks are retried after that.
- *
- * @example `if (error instanceof WorkerDiedError) console.error(error.pid, error.message);`
- */
+/** A worker died before finishing its task. Only `idempotent` tasks are retried after that. */
 export class WorkerDiedError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_WORKER_DIED";
   readonly task: string;
@@ -54,9 +46,8 @@ export class WorkerDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * An actor's process exited before the call returned. The call may have partly run.
- *
- * @example `if (error instanceof ActorDiedError) console.error("create the actor again:", error.message);`
+ * An actor's process exited before the call returned. The call may have partly run. Create the actor again, or give it
+ * `restarts`.
  */
 export class ActorDiedError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_ACTOR_DIED";
@@ -72,38 +63,33 @@ export class ActorDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * No live actor has the name.
+ * No live actor has the name. Create it first, or use `getOrCreate`.
  *
  * @example `await Counter.lookup("nobody"); // throws an ActorNotFoundError`
  */
 export class ActorNotFoundError extends InvalidArgumentError {}
 
 /**
- * Another actor has the name.
+ * Another actor has the name. Use `getOrCreate` or `lookup`.
  *
  * @example `await Counter.create({ name: "counter" }); // throws an ActorNameTakenError`
  */
 export class ActorNameTakenError extends InvalidArgumentError {}
 
-/**
- * The pool's `queue` limit is reached. Use `submitAsync` to wait for space.
- *
- * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
- */
+/** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
 export class TaskQueueFullError extends PlasmidError {
   declare readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
 
   constructor(limit: number) {
     const advice = "Use submitAsync, which waits, or open the pool with a larger queue.";
-    super("ERR_PLASMID_TASK_QUEUE_FULL", `The pool has ${limit} unfinished tasks. ${advice}`);
+    super(
+      "ERR_PLASMID_TASK_QUEUE_FULL",
+      `The pool has ${limit} unfinished tasks, which is the limit that its option queue sets. ${advice}`,
+    );
   }
 }
 
-/**
- * The task was cancelled or exceeded its `timeoutMs`.
- *
- * @example `if (error instanceof TaskCancelledError) console.log("cancelled or timed out");`
- */
+/** The task was cancelled or exceeded its `timeoutMs`. */
 export class TaskCancelledError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
   readonly task: string;
@@ -117,11 +103,7 @@ export class TaskCancelledError extends PlasmidError implements TaskPlace {
   }
 }
 
-/**
- * A worker imported the task's module, but the module does not define the task.
- *
- * @example `if (error instanceof TaskUnknownError) console.error("task not found:", error.message);`
- */
+/** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */
 export class TaskUnknownError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_UNKNOWN";
   readonly task: string;

@@ -92,6 +92,31 @@ export class Failure {
 
 const MAX_SHORT_MESSAGE_LENGTH = 1000;
 
+/** A failure as text, for display. `stack` is that of the thrown error, if it has one. */
+export interface ErrorText {
+  readonly message: string;
+  readonly stack: string | null;
+}
+
+const MAX_ERROR_TEXT_LENGTH = 2048;
+
+export function errorTextOf({ data: { message, task, cause } }: Failure): ErrorText {
+  // Read the own data property, because a getter could throw.
+  const stack: unknown = Error.isError(cause) && Object.getOwnPropertyDescriptor(cause, "stack")?.value;
+  return {
+    message: truncated(message.replaceAll(task, withoutFingerprints)),
+    stack: typeof stack === "string" ? truncated(stack) : null,
+  };
+}
+
+/** Cuts out the middle, because a stack ends with its frames, and a crash report with the last output. */
+function truncated(text: string): string {
+  if (text.length <= MAX_ERROR_TEXT_LENGTH) return text;
+  const half = MAX_ERROR_TEXT_LENGTH / 2;
+  // Copy the slices, which would otherwise retain the whole string.
+  return Buffer.from(`${text.slice(0, half)}…${text.slice(1 - half)}`).toString();
+}
+
 function describeThrown(thrown: unknown): string {
   return typeof thrown === "object" ? Bun.inspect(thrown, { depth: 2 }) : String(thrown);
 }

@@ -6,6 +6,7 @@
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
+import type { ErrorText } from "./failure.ts";
 
 /**
  * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Increment it for
@@ -90,6 +91,7 @@ export interface OpenMessage extends Welcome {
   readonly forwardsLines?: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
+  readonly lockTimeoutMs?: number;
 }
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
@@ -142,11 +144,7 @@ export const isActorDetails = is.object({
   isOutdated: is.boolean,
 });
 
-/**
- * The status of a live actor.
- *
- * @example `const outdated: ActorInfo[] = (await Actor.list()).filter(({ isOutdated }) => isOutdated);`
- */
+/** The status of a live actor. */
 export interface ActorInfo {
   /** The name of its class. */
   readonly type: string;
@@ -226,7 +224,7 @@ export type ToWorker = Message<WorkerCommands> | ToClient;
 /** Maximum results per call. Each takes an entry in the store. */
 export const MAX_RESULTS = 10_000;
 
-const isRef = (value: unknown): value is RefWords =>
+export const isRefWords = (value: unknown): value is RefWords =>
   Array.isArray(value) && value.length === 5 && value.every(word => word === (word | 0));
 
 export const isJobOptions = is.object<JobOptions>({
@@ -253,11 +251,11 @@ const isSubmit = is.object({
   each: is.optional(is.boolean),
   stream: is.optional(is.boolean),
   consumes: is.optional(is.boolean),
-  args: isRef,
-  results: is.array(isRef, 1, MAX_RESULTS),
+  args: isRefWords,
+  results: is.array(isRefWords, 1, MAX_RESULTS),
   options: isJobOptions,
-  needs: is.optional(is.array(isRef)),
-  near: is.optional(isRef),
+  needs: is.optional(is.array(isRefWords)),
+  near: is.optional(isRefWords),
   /** The job that submitted this call. */
   parent: is.optional(is.count),
 });
@@ -274,10 +272,10 @@ const isActorRequest = is.object({
   /** The actor's options. Any values pass here, because the host validates them when it creates the actor. */
   rules: is.record(is.anything) as is.Schema<ActorRules>,
   /** Ref to the array of constructor arguments. */
-  args: isRef,
+  args: isRefWords,
   /** The number of the job whose task is creating the actor, if any. */
   parent: is.optional(is.count),
-  answer: isRef,
+  answer: isRefWords,
 });
 
 /** Requests to a host from an application, task or actor. The host writes any reply into the object `answer`. */
@@ -302,24 +300,27 @@ export interface ClientRequests {
 /** Validates a message that a client has sent to a server. */
 export const isClientRequest = is.tagged<ClientRequests>({
   submit: is.object({ submit: is.array(isSubmit) }),
-  cancel: is.object({ cancel: isRef }),
+  cancel: is.object({ cancel: isRefWords }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
   createActor: is.object({ createActor: isActorRequest }),
-  findActor: is.object({ findActor: is.string, answer: isRef }),
-  listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRef }),
-  trace: is.object({ trace: is.oneOf(true), answer: isRef }),
+  findActor: is.object({ findActor: is.string, answer: isRefWords }),
+  listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
+  trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
   callActor: is.object({
-    callActor: is.object({ actor: isActorAddress, method: is.string, args: isRef, result: isRef }),
+    callActor: is.object({ actor: isActorAddress, method: is.string, args: isRefWords, result: isRefWords }),
   }),
-  endActor: is.object({ endActor: isActorAddress, answer: isRef }),
+  endActor: is.object({ endActor: isActorAddress, answer: isRefWords }),
 });
 
 /** Status messages from a child process to its host. */
 export interface WorkerReports {
   ready: { ready: true };
-  /** `ms` is the time since the previous report, `rss` the process's private memory in bytes. */
-  done: { done: PackedReports; ms: number; rss: number };
+  /**
+   * `ms` is the time since the previous report, `rss` the process's private memory in bytes. A server's workers add the
+   * `errors` of failed jobs, by job number.
+   */
+  done: { done: PackedReports; ms: number; rss: number; errors?: Record<number, ErrorText> | undefined };
   retry: { retry: number };
   /** Whether results are waiting for space in the store. */
   isFull: { isFull: boolean };

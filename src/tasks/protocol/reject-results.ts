@@ -14,16 +14,18 @@ import { wordsOf } from "./ref-words.ts";
  */
 export function rejectResults(store: Store, results: readonly ObjectRef[], failure: Failure): void {
   // Reject the first result last, because it signals that the task is done.
-  for (const result of [...results].reverse()) {
-    let stored = failure;
-    let outcome = attempt(store, result, stored);
-    if (outcome === "refused") {
-      // The error may contain a ref to a freed object, or to an object of another store.
-      stored = failure.withoutRefs;
-      outcome = attempt(store, result, stored);
-    }
-    if (outcome === "full") void retryLater(store, result, stored);
+  for (const result of results.toReversed()) store.internals.lock.run(() => reject(store, result, failure));
+}
+
+function reject(store: Store, result: ObjectRef, failure: Failure): void {
+  let stored = failure;
+  let outcome = attempt(store, result, stored);
+  if (outcome === "refused") {
+    // The error may contain a ref to a freed object, or to an object of another store.
+    stored = failure.withoutRefs;
+    outcome = attempt(store, result, stored);
   }
+  if (outcome === "full") void retryLater(store, result, stored);
 }
 
 function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
@@ -31,6 +33,7 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
     if (!store.closed) store.internals.writer.fulfil(result, failure);
     return "done";
   } catch (error) {
+    if (store.internals.lock.catches(error)) throw error;
     return error instanceof StoreFullError ? "full" : "refused";
   }
 }
@@ -38,11 +41,12 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
 async function retryLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
   // Snapshot the error, because the next task may reuse one of its buffers.
   const snapshot = store.internals.codec.snapshot(failure);
+  const retry = (value: Failure | Snapshot) => store.internals.lock.retry(() => attempt(store, result, value));
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
     await sleep(FAILURE_RETRY_MS);
-    outcome = attempt(store, result, snapshot);
+    outcome = await retry(snapshot);
   }
-  if (outcome !== "done" && attempt(store, result, failure.short) === "full")
+  if (outcome !== "done" && (await retry(failure.short)) === "full")
     store.internals.node.fail(wordsOf(result), Code.LOST);
 }

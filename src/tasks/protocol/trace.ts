@@ -8,11 +8,7 @@ export interface FinishedTask {
   readonly hasFailed: boolean;
 }
 
-/**
- * One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto.
- *
- * @example `const [first]: TraceEvent[] = pool.trace();`
- */
+/** One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto. */
 export interface TraceEvent {
   /** The name of the task. */
   readonly name: string;

@@ -111,7 +111,7 @@ export class WorkerStateView {
 
   /** False if the host has taken the job back. */
   isQueued(claim: number): boolean {
-    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, Stage.QUEUED);
+    return this.#isAt(claim, Stage.QUEUED);
   }
 
   /** Marks a job as dequeued. Returns false if the host has taken it back. */
@@ -119,9 +119,13 @@ export class WorkerStateView {
     return this.#advance(claim, Stage.QUEUED, Stage.TAKEN);
   }
 
-  /** Marks a job's function as started. Returns false if the host has forbidden that. */
+  /** Marks a job's function as started, unless it already is. Returns false if the host has forbidden that. */
   begin(claim: number): boolean {
-    return this.#advance(claim, Stage.TAKEN, Stage.STARTED);
+    return this.#advance(claim, Stage.TAKEN, Stage.STARTED) || this.#isAt(claim, Stage.STARTED);
+  }
+
+  #isAt(claim: number, stage: typeof Stage.QUEUED | typeof Stage.STARTED): boolean {
+    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, stage);
   }
 
   #advance(

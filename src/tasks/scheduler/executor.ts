@@ -1,5 +1,6 @@
 import type { Event, Inspection } from "../core/events.ts";
 import type { Job } from "../core/job.ts";
+import type { ErrorText } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
 
 /**
@@ -29,5 +30,5 @@ export interface Executor {
 export interface ExecutorHost {
   readonly emit: (event: Event) => void;
   /** Adds an attempt to the trace. */
-  readonly record: (task: FinishedTask) => void;
+  readonly record: (task: FinishedTask, job: Job, error?: ErrorText) => void;
 }

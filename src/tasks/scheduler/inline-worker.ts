@@ -108,7 +108,10 @@ export class InlineWorker implements Executor {
     const ms = now() - start;
     if (outcome !== "retry") {
       const [us, duration] = [Math.round((start - this.#origin) * 1000), Math.round(ms * 1000)];
-      this.#host.record({ task: job.call.task, pid: this.pid, start: us, duration, hasFailed: outcome !== "done" });
+      this.#host.record(
+        { task: job.call.task, pid: this.pid, start: us, duration, hasFailed: outcome !== "done" },
+        job,
+      );
     }
     this.#host.emit({ type: "finished", worker, job, outcome });
     if (job.call.stream) this.#reportBlocked();

@@ -1,4 +1,3 @@
-import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { Event } from "../core/events.ts";
@@ -20,28 +19,27 @@ export interface InputsHost {
 export class Inputs {
   readonly #store: Store;
   readonly #host: InputsHost;
+  readonly #isNode: boolean;
   readonly #spills: boolean;
-  readonly #waits = new Map<Job, { readonly since: number; controller: AbortController | undefined }>();
+  readonly #waits = new Map<Job, AbortController>();
   /** For each queued job, the jobs that wait for its results. */
   readonly #dependents = new Map<Job, Job[]>();
+  /** The `needs` that were complete on another node, and have been lost there. */
+  readonly #lost = new WeakSet<ObjectRef>();
 
-  constructor(store: Store, host: InputsHost) {
+  constructor(store: Store, isNode: boolean, host: InputsHost) {
     this.#store = store;
+    this.#isNode = isNode;
     this.#host = host;
     this.#spills = store.stats().spillFolders > 0;
-  }
-
-  /** The number of jobs that have been waiting for less than `ms`. */
-  countWithin(ms: number): number {
-    const from = now() - ms;
-    return this.#waits.values().reduce((count, { since }) => count + Number(since > from), 0);
   }
 
   /** Reports "resolved" once all arguments exist, here or on another node. */
   resolve(job: Job): void {
     if (job.state !== "waiting") return;
-    const remote = this.#remoteSizes(job);
-    const pending = pendingRefs(this.#store, job.call.needs ?? []).filter(ref => !remote.has(ref));
+    const { needs = [], sizes = [] } = job.call;
+    // An argument with a known size is complete on another node.
+    const pending = needs.filter((ref, i) => (!sizes[i] || this.#lost.has(ref)) && isPending(this.#store, ref));
     // The store polls each of its waits, so a large graph of queued jobs waits here instead.
     const producer = pending.map(this.#host.producerOf).find(other => other !== undefined && !isOnWorker(other.state));
     if (pending.length === 0) {
@@ -49,7 +47,6 @@ export class Inputs {
     } else if (producer === undefined) {
       void this.#wait(job, pending, () => job.state === "waiting" && this.#report(job));
     } else {
-      this.#waits.getOrInsert(job, { since: now(), controller: undefined });
       this.#dependents.getOrInsert(producer, []).push(job);
     }
   }
@@ -60,10 +57,19 @@ export class Inputs {
     void this.#wait(job, pendingRefs(this.#store, job.call.needs!), () => this.#host.emit({ type: "fetched", job }));
   }
 
+  /** Makes a job wait again if any of its arguments has been lost. */
+  checkForLosses(job: Job, isLost: (ref: ObjectRef) => boolean): void {
+    const lost = job.call.needs!.filter(isLost);
+    if (lost.length === 0) return;
+    for (const ref of lost) this.#lost.add(ref);
+    this.#waits.get(job)?.abort();
+    this.#host.emit({ type: "inputLost", job });
+  }
+
   /** Call it when a job is sent to a worker or has ended. */
   onLeftQueue(job: Job): void {
     if (this.#waits.size + this.#dependents.size === 0) return;
-    this.#waits.get(job)?.controller?.abort();
+    this.#waits.get(job)?.abort();
     this.#waits.delete(job);
     const dependents = this.#dependents.get(job) ?? [];
     this.#dependents.delete(job);
@@ -72,7 +78,7 @@ export class Inputs {
 
   async #wait(job: Job, refs: readonly ObjectRef[], then: () => void): Promise<void> {
     const controller = new AbortController();
-    this.#waits.set(job, { since: this.#waits.get(job)?.since ?? now(), controller });
+    this.#waits.set(job, controller);
     try {
       await this.#store.wait(refs, { signal: controller.signal });
     } catch (error) {
@@ -84,28 +90,24 @@ export class Inputs {
     then();
   }
 
-  // The arguments that are complete on another node, with their sizes.
-  #remoteSizes({ call: { needs = [], sizes = [] } }: Job): Map<ObjectRef, number> {
-    return new Map(needs.flatMap((ref, i) => (sizes[i] && isPending(this.#store, ref) ? [[ref, sizes[i]]] : [])));
-  }
-
   #report(job: Job): void {
     this.#waits.delete(job);
     this.#host.emit({ type: "resolved", job, ...this.#measure(job) });
   }
 
-  // Arguments count only if some must be fetched, or the store has spilled objects. Otherwise all are in memory.
-  #measure(job: Job): { inputs: readonly Input[]; byteLimit: number } {
-    const remote = this.#remoteSizes(job);
+  // Arguments count unless all of them stay in memory. Copies of remote objects do not: a full store drops them first.
+  #measure({ call: { needs = [], sizes = [] } }: Job): { inputs: readonly Input[]; byteLimit: number } {
+    const store = this.#store;
     const unlimited = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
-    if (remote.size === 0 && !this.#spills) return unlimited;
     try {
-      const { capacity, spilled } = this.#store.stats();
-      if (remote.size === 0 && spilled === 0) return unlimited;
+      const hasRemote = this.#isNode && needs.some(ref => !store.internals.originOf(ref)?.isHere);
+      if (!hasRemote && !this.#spills) return unlimited;
+      const { capacity, spilled } = store.stats();
+      if (!hasRemote && spilled === 0) return unlimited;
       const inputs = new Map<string, Input>();
-      for (const ref of job.call.needs!) {
+      for (const [i, ref] of needs.entries()) {
         const key = wordsOf(ref).slice(1).join();
-        inputs.set(key, { key, bytes: remote.get(ref) ?? bytesHere(this.#store, ref), isRemote: remote.has(ref) });
+        inputs.set(key, { key, bytes: bytesHere(store, ref) || (sizes[i] ?? 0), isRemote: isPending(store, ref) });
       }
       return { inputs: [...inputs.values()], byteLimit: capacity * INPUT_SHARE };
     } catch {

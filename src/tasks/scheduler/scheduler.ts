@@ -49,13 +49,23 @@ export interface SchedulerOptions {
 
 export interface SchedulerEvents extends Pick<ProcessHost, "onRequest">, Pick<InputsHost, "onFetchError"> {
   readonly onEnd: (job: Job) => void;
-  /** Whether the host is stopping, and the job's client will submit it again with the same arguments and results. */
+  /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
   readonly isLeftToOwner: (job: Job) => boolean;
+}
+
+/** The cluster's side of the jobs that are away. */
+export interface ClusterQueue {
+  /** See the effect "withdraw". */
+  withdraw(job: Job): void;
+  /** Called when slots may have become free, or jobs have been queued. */
+  onDispatch(): void;
 }
 
 /** Drives the state machine in `core`: turns calls into events, and performs the effects. */
 export class Scheduler {
   readonly history = new TaskHistory();
+  /** Set in a cluster. */
+  queue: ClusterQueue | undefined;
   readonly #store: Store;
   readonly #settings: WorkerSettings;
   readonly #events: SchedulerEvents;
@@ -99,7 +109,11 @@ export class Scheduler {
     });
     this.#backlog = new Backlog(store);
     const { onFetchError } = events;
-    this.#inputs = new Inputs(store, { emit: this.#emit, producerOf: ref => this.#jobAt(ref), onFetchError });
+    this.#inputs = new Inputs(store, settings.open.isNode, {
+      emit: this.emit,
+      producerOf: ref => this.#jobAt(ref),
+      onFetchError,
+    });
     this.dispatch();
   }
 
@@ -156,7 +170,7 @@ export class Scheduler {
       // Workers can wait for arguments themselves.
       for (const job of this.jobs.values())
         if (job.state === "waiting" && job.call.options.resources === undefined)
-          this.#emit({ type: "resolved", job, inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY });
+          this.emit({ type: "resolved", job, inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY });
       this.dispatch();
     }
     const job = this.#jobOf(result);
@@ -165,15 +179,17 @@ export class Scheduler {
 
   /** Resolves when the job with this result has ended. */
   async ended(result: ObjectRef): Promise<void> {
-    const job = this.#jobOf(result);
-    if (job !== undefined) await new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
+    await this.#store.internals.lock.retry(() => {
+      const job = this.#jobOf(result);
+      return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
+    });
   }
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
   cancel(result: ObjectRef): boolean {
     const packed = this.#jobAt(result) === undefined ? this.#backlog.take(result) : undefined;
     const job = packed === undefined ? this.#jobOf(result) : this.#submit(packed.call, packed.owner);
-    if (job !== undefined) this.#emit({ type: "cancel", job, isEnforced: false });
+    if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
     return job !== undefined;
   }
 
@@ -181,102 +197,73 @@ export class Scheduler {
   cancelAll(owner: number): void {
     this.#unpack(owner);
     for (const job of [...this.jobs.values()])
-      if (job.owner === owner) this.#emit({ type: "cancel", job, isEnforced: true });
+      if (job.owner === owner) this.emit({ type: "cancel", job, isEnforced: true });
   }
 
   /** Cancels the jobs that are not assigned to a worker, except those that a running task or its client relies on. */
   cancelWaiting(): void {
     this.#unpackAll();
     for (const job of [...this.jobs.values()]) {
-      const isRunning = isOnWorker(job.state) || (job.cancelRemote !== undefined && this.#events.isLeftToOwner(job));
-      if (!isRunning && !this.jobs.has(job.parent ?? 0)) this.#emit({ type: "cancel", job, isEnforced: false });
+      const isRunning = isOnWorker(job.state) || job.node !== undefined;
+      if (!isRunning && !this.jobs.has(job.parent ?? 0)) this.emit({ type: "cancel", job, isEnforced: false });
     }
   }
 
   /** Replaces each worker once it has finished its current tasks. */
   replaceWorkers(): void {
-    this.#emit({ type: "replace", rests: false });
+    this.emit({ type: "replace", rests: false });
   }
 
   /** Retires all workers, and starts new ones only on demand. */
   rest(): void {
-    this.#emit({ type: "replace", rests: true });
+    this.emit({ type: "replace", rests: true });
   }
 
   /** Cancels all tasks like `close`, but still runs later ones. */
   clear(): void {
     this.#unpackAll();
-    this.#emit({ type: "clear" });
+    this.emit({ type: "clear" });
   }
 
   /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
     this.#unpackAll();
-    this.#emit({ type: "close" });
+    this.emit({ type: "close" });
     this.#tick?.cancel();
     await Promise.all([...this.workers].map(worker => this.#executors.get(worker)?.stop()));
   }
 
-  // What the cluster needs to move jobs between nodes.
+  // What the cluster needs to move jobs between nodes, besides `queue` and `emit`.
 
-  /** The number of tasks that may compute at once, or 0 while no worker can be started. */
-  get slots(): number {
-    return Number.isFinite(this.#state.spawnAt) ? this.#state.config.slots : 0;
+  /** Lets the jobs that need a lost object wait outside the byte budget, which its recomputation may need. */
+  awaitLostInputs(isLost: (ref: ObjectRef) => boolean): void {
+    const { throttled, bytes } = this.#state;
+    for (const job of [...throttled.plainJobs(), ...bytes.holders]) this.#inputs.checkForLosses(job, isLost);
   }
 
-  /** The number of queued jobs that need just one worker. */
-  get waitingCount(): number {
-    return this.#state.ready.plainCount;
+  /** Whether any task is computing, rather than waiting. */
+  get isComputing(): boolean {
+    return this.#state.usedSlots > 0;
   }
 
-  /** The number of slots that have been free for at least `ms`; 0 if queued jobs are about to use them. */
-  idleFor(ms: number): number {
-    const { ready, resources, usedSlots } = this.#state;
-    if (ready.jobs().some(job => resources.fits(job))) return 0;
-    const isUnsettled = ({ phase, slots, since }: Worker) =>
-      phase === "starting" || (phase === "ready" && slots === 0 && now() - since < ms);
-    return Math.max(0, this.slots - usedSlots - [...this.workers].filter(isUnsettled).length);
-  }
-
-  /** The number of jobs that have been waiting for their arguments for less than `ms`. */
-  heldWithin(ms: number): number {
-    return this.#inputs.countWithin(ms);
+  /** For reading only. */
+  get state(): State {
+    return this.#state;
   }
 
   /** Creates a job for which the cluster chooses a node. */
-  addRemote(call: TaskCall, owner: number, parent?: number): Job {
+  addAway(call: TaskCall, owner: number, parent?: number): Job {
     return this.#submit(call, owner, parent, true);
   }
 
-  /** Dequeues up to `count` jobs to run on another node. */
-  takeForRemote(count: number, isPossible: (job: Job) => boolean): Job[] {
-    const workers = [...this.workers];
-    // Keep the jobs here if all workers run short tasks. Forwarding one would take longer than running many.
-    if (count <= 0 || (workers.length > 0 && workers.every(({ ahead, active }) => ahead > 2 && active > 1))) return [];
-    const jobs = [...this.#state.ready.plainJobs().take(count).filter(isPossible)];
-    for (const job of jobs) this.#emit({ type: "sendAway", job });
-    return jobs;
-  }
-
-  /**
-   * Queues a remote job locally instead, at the front if `isFirst`. If this node lacks the workers or resources, the
-   * job fails with `refusal` as its message.
-   */
-  runLocally(job: Job, { refusal = "", isFirst = false } = {}): void {
-    const shortage = shortageOf(this.#state, job.call);
-    const failure: JobFailure | undefined = shortage && { kind: "task", message: refusal || shortage.message, pid: 0 };
-    this.#emit({ type: "returned", job, isFirst, failure });
-  }
-
-  /** Completes a job that ran on another node and whose results are stored. */
-  finishRemote(job: Job, hasFailed: boolean): void {
-    this.#emit({ type: "finishedAway", job, hasFailed });
+  /** Queues a call from another node. */
+  addGuest(call: TaskCall, owner: number): Job {
+    return this.#submit(call, owner);
   }
 
   /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
-  takeBackRemote(job: Job, failure: JobFailure): boolean {
-    job.cancelRemote = undefined;
-    if (isAway(job.state)) this.#emit({ type: "lost", job, isSpent: isSpent(this.#store, job.call.args), failure });
+  retryLost(job: Job, failure: JobFailure): boolean {
+    if (isAway(job.state)) this.emit({ type: "lost", job, isSpent: isSpent(this.#store, job.call.args), failure });
     return job.state === "away";
   }
 
@@ -305,7 +292,7 @@ export class Scheduler {
   #submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     for (const { slot } of call.results) this.#bySlot.set(slot, job);
-    this.#emit({ type: "submit", job, isAway });
+    this.emit({ type: "submit", job, isAway });
     return job;
   }
 
@@ -341,7 +328,7 @@ export class Scheduler {
     return local && this.#jobAt(local);
   }
 
-  readonly #emit = (event: Event): void => {
+  readonly emit = (event: Event): void => {
     // These events may fail queued jobs, and the calls in the backlog must share their fate.
     const isFatal = event.type === "exited" && (event.importing !== undefined || event.worker.phase === "starting");
     if (isFatal || event.type === "refused") this.#unpackAll();
@@ -358,6 +345,7 @@ export class Scheduler {
     this.#isDispatchDue = false;
     this.#handle(DISPATCH);
     this.#refill();
+    this.queue?.onDispatch();
   };
 
   #handle(event: Event): void {
@@ -389,8 +377,7 @@ export class Scheduler {
         this.#inputs.fetch(effect.job);
         break;
       case "withdraw":
-        if (effect.job.cancelRemote === undefined) this.runLocally(effect.job);
-        else effect.job.cancelRemote();
+        this.queue!.withdraw(effect.job);
         break;
       case "setTimer":
         this.#setTimer(effect.job, effect.ms);
@@ -417,10 +404,10 @@ export class Scheduler {
         for (const job of effect.jobs) this.#inputs.onLeftQueue(job);
         break;
       case "recall":
-        this.#emit({ type: "recalled", worker, jobs: executor.recall(effect.jobs, effect.isForced) });
+        this.emit({ type: "recalled", worker, jobs: executor.recall(effect.jobs, effect.isForced) });
         break;
       case "inspect":
-        this.#emit({ type: "inspected", worker, jobs: effect.jobs, ...executor.inspect(effect.jobs) });
+        this.emit({ type: "inspected", worker, jobs: effect.jobs, ...executor.inspect(effect.jobs) });
         break;
       case "abort":
         executor.abort(effect.job);
@@ -433,7 +420,7 @@ export class Scheduler {
   #spawn(worker: Worker): void {
     const { open, program } = this.#settings;
     const { onRequest } = this.#events;
-    const host: ProcessHost = { emit: this.#emit, record: task => this.history.record(task), onRequest };
+    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest };
     if (this.#state.config.isInline) {
       this.#inline = new InlineWorker(this.#store, open.origin, worker, host);
       this.#executors.set(worker, this.#inline);
@@ -441,14 +428,14 @@ export class Scheduler {
     }
     const refusal = workerVersionError(program);
     if (refusal !== undefined) {
-      this.#emit({ type: "refused", worker, failure: { kind: "version", message: refusal.message, pid: 0 } });
+      this.emit({ type: "refused", worker, failure: { kind: "version", message: refusal.message, pid: 0 } });
       return;
     }
     try {
       this.#executors.set(worker, new WorkerProcess(this.#store, this.#settings, worker, host));
     } catch (error) {
       this.#spawnErrors.set(worker, { pid: 0, exitSummary: String(error) });
-      this.#emit({ type: "exited", worker, running: [], finished: [], importing: undefined, spent: [] });
+      this.emit({ type: "exited", worker, running: [], finished: [], importing: undefined, spent: [] });
     }
   }
 
@@ -459,7 +446,7 @@ export class Scheduler {
       this.#unpackAll();
       for (const { call } of this.jobs.values()) call.onEnd?.();
     }
-    this.#emit({ type: "tick" });
+    this.emit({ type: "tick" });
   }
 
   #setTimer(job: Job, ms: number | undefined): void {
@@ -468,7 +455,7 @@ export class Scheduler {
     if (ms === undefined) return;
     const fire = () => {
       this.#timers.delete(job);
-      this.#emit({ type: "timer", job });
+      this.emit({ type: "timer", job });
     };
     this.#timers.set(job, startUserTimeout(fire, Math.min(ms, MAX_TIMER_MS)));
   }
@@ -482,14 +469,15 @@ export class Scheduler {
     const { task, results } = job.call;
     for (const { slot } of results) if (this.#bySlot.get(slot) === job) this.#bySlot.delete(slot);
     const isLeft = (cause === "request" || cause === "closed") && this.#events.isLeftToOwner(job);
+    job.hasLeftResults = isLeft;
     // Free the arguments first, because the failure may need their space.
     this.#dropArguments(job.call, isLeft);
-    if (cause !== undefined && !isLeft) {
-      const involved = worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
-      rejectResults(this.#store, results, new Failure({ ...failureFor(job, cause, involved), task }));
-    }
+    const involved = cause && worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
+    const failure = cause && new Failure({ ...failureFor(job, cause, involved), task });
+    if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
     // Each node counts the tasks that it ran.
-    if (cause !== undefined || !isAway(from)) this.history.count(job.state !== "done");
+    if (cause !== undefined || !isAway(from)) this.history.count(job, failure);
+    else this.history.journal?.forget(job);
     this.#inputs.onLeftQueue(job);
     this.#events.onEnd(job);
     job.call.onEnd?.();

@@ -1,27 +1,34 @@
+import { Ring } from "../../base/ring.ts";
+import type { Job } from "../core/job.ts";
+import type { ErrorText, Failure } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
+import type { TaskJournal } from "./task-journal.ts";
 
 const MAX_TASKS = 10_000;
 
 /** Counts finished tasks and keeps the most recent runs in a ring buffer. */
 export class TaskHistory {
-  readonly #last: FinishedTask[] = [];
-  #next = 0;
+  readonly #last = new Ring<FinishedTask>(MAX_TASKS);
   /** The number of finished tasks, including failed ones. */
   doneCount = 0;
   failedCount = 0;
+  /** Set by a server. */
+  journal: TaskJournal | undefined;
 
   /** The most recent runs, oldest first. */
   get tasks(): FinishedTask[] {
-    return [...this.#last.slice(this.#next), ...this.#last.slice(0, this.#next)];
+    return this.#last.toArray();
   }
 
-  record(task: FinishedTask): void {
-    this.#last[this.#next] = task;
-    this.#next = (this.#next + 1) % MAX_TASKS;
-  }
+  readonly record = (task: FinishedTask, job: Job, error?: ErrorText): void => {
+    this.#last.push(task);
+    this.journal?.onRun(job, task, error);
+  };
 
-  count(hasFailed: boolean): void {
+  /** Counts a job that has ended on this node. `failure` is set if the scheduler ended it. */
+  count(job: Job, failure: Failure | undefined): void {
     this.doneCount++;
-    if (hasFailed) this.failedCount++;
+    if (job.state !== "done") this.failedCount++;
+    this.journal?.onEnd(job, failure);
   }
 }

@@ -127,14 +127,15 @@ export class WorkerProcess implements Executor {
     request => this.#host.onRequest(request, this),
   );
 
-  #onDone({ done, ms, rss }: WorkerReports["done"]): void {
+  #onDone({ done, ms, rss, errors }: WorkerReports["done"]): void {
     const { pid } = this;
     const worker = this.#worker;
     for (let at = 0; at < done.length; at += REPORT_WORDS) {
       const job = this.#remove(done[at]!);
       if (job === undefined) continue;
       const hasFailed = done[at + 3] !== 0;
-      this.#host.record({ task: job.call.task, pid, start: done[at + 1]!, duration: done[at + 2]!, hasFailed });
+      const run = { task: job.call.task, pid, start: done[at + 1]!, duration: done[at + 2]!, hasFailed };
+      this.#host.record(run, job, errors?.[job.number]);
       // A worker reports a cancelled task as failed, and leaves its results pending.
       const hasGivenUp = hasFailed && isCancelled(job) && isPending(this.#store, job.call.results[0]!);
       const outcome = hasGivenUp ? "cancelled" : hasFailed ? "failed" : "done";

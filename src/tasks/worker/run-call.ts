@@ -9,7 +9,7 @@ import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
 import { awaitArguments, resolveArguments } from "../protocol/arguments.ts";
-import { failureOf } from "../protocol/failure.ts";
+import { type Failure, failureOf } from "../protocol/failure.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { isAborted } from "./cancellation.ts";
@@ -31,8 +31,12 @@ export interface RunnableCall {
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayStart?: () => boolean;
+  /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
+  readonly mayFail?: () => boolean;
   /** Called if the results are stored without a wait. Other calls may block the thread before `runCall` resolves. */
   readonly onStored?: ((outcome: Outcome) => void) | undefined;
+  /** Called with the failure that is stored in place of the results. */
+  readonly onFailure?: ((failure: Failure) => void) | undefined;
 }
 
 /** Wraps the outcome of storing the results, so that an async function can return it without awaiting it. */
@@ -58,8 +62,8 @@ export async function runCall(
       options = sent.options;
     });
   } catch (error) {
-    // If the task was cancelled, assume that the cancellation caused the error.
-    if (isAborted(cancellation)) return "cancelled";
+    // If the task was cancelled or recalled, assume that this caused the error.
+    if (isAborted(cancellation) || call.mayFail?.() === false) return "cancelled";
     let reason = error;
     try {
       if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
@@ -71,8 +75,12 @@ export async function runCall(
   return delivery?.outcome ?? "cancelled";
 }
 
-function fail(store: Store, { task, results }: Pick<RunnableCall, "task" | "results">, error: unknown): Outcome {
-  rejectResults(store, results, failureOf(error, { task, pid: process.pid }));
+type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure">;
+
+function fail(store: Store, { task, results, onFailure }: FailingCall, error: unknown): Outcome {
+  const failure = failureOf(error, { task, pid: process.pid });
+  onFailure?.(failure);
+  rejectResults(store, results, failure);
   return "failed";
 }
 
@@ -80,7 +88,7 @@ function fail(store: Store, { task, results }: Pick<RunnableCall, "task" | "resu
 // stored, because that would keep the arguments alive, and the results may need their space.
 async function callFunction(
   store: Store,
-  { task, job, each, args, results, mayStart, onStored, retriesOnCrash = false }: RunnableCall,
+  { task, job, each, args, results, mayStart, onStored, onFailure, retriesOnCrash = false }: RunnableCall,
   defined: TaskFunction | undefined,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
@@ -97,7 +105,7 @@ async function callFunction(
   if (turn !== undefined) await turn;
   if (isAborted(cancellation) || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
-  const resultsOf = { task, results, cancellation, used: { args, isNeeded: retriesOnCrash } };
+  const resultsOf = { task, results, onFailure, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const outcome = storeResults(store, resultsOf, value, isList);
@@ -158,7 +166,7 @@ async function runEach(
  */
 function storeResults(
   store: Store,
-  pending: PendingResults,
+  pending: PendingResults & FailingCall,
   value: unknown,
   isList: boolean,
 ): Outcome | Promise<Outcome> {
@@ -180,7 +188,7 @@ function storeResults(
   }
 }
 
-async function outcomeOf(store: Store, pending: PendingResults, isComplete: Promise<boolean>): Promise<Outcome> {
+async function outcomeOf(store: Store, pending: FailingCall, isComplete: Promise<boolean>): Promise<Outcome> {
   try {
     return (await isComplete) ? "done" : "cancelled";
   } catch (error) {

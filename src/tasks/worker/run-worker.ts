@@ -91,7 +91,8 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin: settings.origin });
+      const { origin, forwardsLines: reportsErrors = false } = settings;
+      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin, reportsErrors });
       catchStrayErrors(runner);
     }
     runner.add(message);
@@ -112,9 +113,16 @@ function receive(message: ToWorker): void {
 }
 
 // Opens the pool's store. On failure, prints only the error's message, because the stack has no user code.
-function openStore({ store: name, directory, code }: OpenMessage): Store {
+function openStore({ store: name, directory, code, lockTimeoutMs }: OpenMessage): Store {
   try {
-    return Store.open(name, { directory, mustExist: true, code });
+    const store = Store.open(name, {
+      directory,
+      mustExist: true,
+      code,
+      ...(lockTimeoutMs !== undefined && { lockTimeoutMs }),
+    });
+    store.internals.spilled.copyWhenFull();
+    return store;
   } catch (error) {
     console.error((error as Error).message);
     process.exit(1);

@@ -3,7 +3,7 @@ import type { Store } from "../../store/store.ts";
 import { threadWaits } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
-import { Failure } from "../protocol/failure.ts";
+import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
 import {
   type FromWorker,
   type NamedTask,
@@ -46,12 +46,15 @@ interface RunningCall {
   readonly start: number;
   readonly cancellation: Cancellation;
   isReported: boolean;
+  error: ErrorText | undefined;
 }
 
 export interface RunnerSettings {
   readonly state: WorkerStateView;
   /** See `OpenMessage`. */
   readonly origin: number;
+  /** Whether to tell the host why tasks have failed. */
+  readonly reportsErrors: boolean;
 }
 
 /** Runs a worker's tasks one at a time, except that the next can start while one waits for an object. */
@@ -61,6 +64,7 @@ export class Runner {
   readonly #state: WorkerStateView;
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
+  readonly #reportsErrors: boolean;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, RunningCall>();
   /** Whether the running task must stay the only one. */
@@ -75,6 +79,8 @@ export class Runner {
   /** Errors of modules that threw during import after defining their tasks. Test files do that in a worker. */
   readonly #importErrors = new Map<string, string>();
   #done: number[] = [];
+  /** The errors of the tasks in `#done`, by job number. */
+  #errors: Record<number, ErrorText> | undefined;
   /** When the first task in `#done` started. */
   #unreportedSince = 0;
   #reportTimer: Timeout | undefined;
@@ -88,11 +94,12 @@ export class Runner {
   #isFull = false;
   #timer: Timeout | undefined;
 
-  constructor(store: Store, send: (message: FromWorker) => void, { state, origin }: RunnerSettings) {
+  constructor(store: Store, send: (message: FromWorker) => void, { state, origin, reportsErrors }: RunnerSettings) {
     this.#store = store;
     this.#send = send;
     this.#state = state;
     this.#origin = origin - performance.timeOrigin;
+    this.#reportsErrors = reportsErrors;
     threadWaits.onBegin = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
@@ -114,6 +121,7 @@ export class Runner {
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [this.#store.internals.node.refOf(run, at + 7)];
       if (others !== undefined) results.push(...(others.get(job) ?? []).map(refOf));
+      const begin = () => this.#state.begin(claim);
       const call: QueuedCall = {
         task,
         each,
@@ -128,8 +136,10 @@ export class Runner {
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         claim,
-        mayStart: () => this.#state.begin(claim),
+        mayStart: begin,
+        mayFail: begin,
         onStored: (flags & RunFlag.AWAITED) === 0 ? undefined : outcome => this.#report(job, outcome),
+        onFailure: this.#reportsErrors ? failure => this.#noteFailure(job, failure) : undefined,
       };
       if (!call.isLight) this.#queue.push(call);
       else if (this.#state.take(call.claim)) void this.#run(call);
@@ -154,10 +164,9 @@ export class Runner {
     if (culprit !== undefined && this.#running.size === 1) return false;
     this.#send({ retire: true });
     if (culprit === undefined) return true;
-    const { task, results, retriesOnCrash } = culprit.call;
+    const { task, retriesOnCrash } = culprit.call;
     const message = `task "${task}" left an uncaught error in process ${process.pid}: ${error}`;
-    if (!retriesOnCrash)
-      rejectResults(this.#store, results, new Failure({ kind: "died", message, task, pid: process.pid }));
+    if (!retriesOnCrash) this.#reject(culprit.call, new Failure({ kind: "died", message, task, pid: process.pid }));
     culprit.cancellation.abort();
     this.#finish(culprit.call.job, retriesOnCrash ? "retry" : "failed");
     return true;
@@ -192,17 +201,18 @@ export class Runner {
   }
 
   async #run(call: QueuedCall): Promise<void> {
-    const { job, number, results } = call;
+    const { job, number } = call;
     const { module, task, code } = this.#tasks[number]!;
     const cancellation = new Cancellation();
-    this.#running.set(job, { call, start: now(), cancellation, isReported: false });
+    this.#running.set(job, { call, start: now(), cancellation, isReported: false, error: undefined });
     this.#startedCount++;
     if (call.isLight) this.#light++;
     if (call.isAlone) this.#isAlone = true;
     let outcome: Outcome = "failed";
     const found = code ? undefined : (findTask(module, task) ?? (await this.#import(number)));
     if (found instanceof Failure) {
-      rejectResults(this.#store, results, found);
+      // A call that was recalled during the import may succeed elsewhere.
+      if (this.#state.begin(call.claim)) this.#reject(call, found);
     } else {
       const why = this.#importErrors.get(module);
       const defined =
@@ -210,6 +220,16 @@ export class Runner {
       outcome = await runCall(this.#store, call, defined, cancellation);
     }
     this.#finish(job, outcome);
+  }
+
+  #reject({ results, onFailure }: QueuedCall, failure: Failure): void {
+    onFailure?.(failure);
+    rejectResults(this.#store, results, failure);
+  }
+
+  #noteFailure(job: number, failure: Failure): void {
+    const running = this.#running.get(job);
+    if (running !== undefined) running.error = errorTextOf(failure);
   }
 
   #finish(job: number, outcome: Outcome): void {
@@ -233,7 +253,11 @@ export class Runner {
       this.#send({ retry: job });
       return;
     }
-    const { call, start } = running;
+    const { call, start, error } = running;
+    if (error !== undefined) {
+      this.#errors ??= {};
+      this.#errors[job] = error;
+    }
     const us = (ms: number) => Math.round(ms * 1000);
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), outcome === "done" ? 0 : 1);
@@ -257,7 +281,8 @@ export class Runner {
       this.#rss = privateMemory();
       this.#rssSampledAt = time;
     }
-    this.#send({ done, ms: time - this.#since, rss: this.#rss });
+    this.#send({ done, ms: time - this.#since, rss: this.#rss, errors: this.#errors });
+    this.#errors = undefined;
     this.#since = time;
   }
 

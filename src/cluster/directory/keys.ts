@@ -1,0 +1,201 @@
+import { DIRECTORY_SETTLE_MS, LEGACY_NODE_LIFE_MS } from "../timeouts.ts";
+
+/** Number of membership changes that the directory remembers. A node that has missed more reads the whole list. */
+const MAX_CHANGES = 1024;
+
+/**
+ * The start of every script: access to the keys that "The cluster directory" in docs/internals/format.md describes.
+ *
+ * Members, names and copies share the hash `cluster`, so Redis can evict them only together, which every node notices
+ * and handles as data loss. A missing key never means that a node has died.
+ *
+ * Legacy nodes (release c123aaf0) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those
+ * are maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
+ *
+ * Every script takes the prefix, the node's id, its fence, and how many milliseconds it has been in contact with the
+ * directory. A delayed command from an earlier start or connection carries a stale fence and has no effect.
+ */
+export const KEYS = `
+local prefix, id, fence, steady = ARGV[1], ARGV[2], ARGV[3], tonumber(ARGV[4])
+local cluster, nodes, versions = prefix .. 'cluster', prefix .. 'nodes', prefix .. 'version'
+local origin, settling = prefix .. 'origin', prefix .. 'settling'
+local function key(kind, node) return prefix .. kind .. ':' .. node end
+local own, own_entries, lost = key('node', id), key('entries', id), key('lost', id)
+
+local function read(field)
+  local text = redis.call('HGET', cluster, field)
+  return text and cjson.decode(text)
+end
+
+local function words(text)
+  local list = {}
+  for word in string.gmatch(text or '', '%S+') do list[#list + 1] = word end
+  return list
+end
+
+local function epoch_of(some_fence) return string.match(some_fence, '^[^/]*') end
+
+local head = read('head')
+-- A user who may not call PTTL always takes the slow path.
+local nodes_ttl = tonumber(redis.pcall('PTTL', nodes)) or -1
+local maybe_legacy = nodes_ttl <= ${LEGACY_NODE_LIFE_MS}
+
+-- At maxmemory, Redis refuses to allocate only until the script's first write. Deleting a missing key counts as one.
+local function ignore_maxmemory() redis.call('DEL', prefix .. 'none') end
+
+local members, ids, ids_changed = {}, nil, false
+
+local function member(node)
+  if members[node] == nil then members[node] = read('member:' .. node) end
+  return members[node]
+end
+
+local function member_ids()
+  ids = ids or words(redis.call('HGET', cluster, 'members'))
+  return ids
+end
+
+local function holds_up_names(entry) return entry and entry.awaited and not entry.nameless and 1 or 0 end
+
+-- Adds, replaces or (given false) removes a member.
+local function set_member(node, entry)
+  local previous = read('member:' .. node)
+  head.awaited = head.awaited + holds_up_names(entry) - holds_up_names(previous)
+  members[node] = entry
+  if entry then
+    redis.call('HSET', cluster, 'member:' .. node, cjson.encode(entry))
+  else
+    redis.call('HDEL', cluster, 'member:' .. node)
+  end
+  if previous and entry then return end
+  local others = {}
+  for _, other in ipairs(member_ids()) do
+    if other ~= node then others[#others + 1] = other end
+  end
+  if entry then others[#others + 1] = node end
+  ids, ids_changed = others, true
+end
+
+local function change_field(number) return 'change:' .. number % ${MAX_CHANGES} end
+
+local function announce(change)
+  head.changes, head.version = head.changes + 1, head.version + 1
+  redis.call('HSET', cluster, change_field(head.changes), cjson.encode(change))
+end
+
+-- Returns nil if the directory no longer has them all.
+local function changes_after(number)
+  if head.changes - number > ${MAX_CHANGES} then return nil end
+  local changes = {}
+  for n = number + 1, head.changes do changes[#changes + 1] = redis.call('HGET', cluster, change_field(n)) end
+  return changes
+end
+
+local function save()
+  if ids_changed then redis.call('HSET', cluster, 'members', table.concat(ids, ' ')) end
+  redis.call('HSET', cluster, 'head', cjson.encode(head))
+end
+
+local function is_current() return head and member(id) and member(id).fence == fence end
+
+-- Also requires the node's own keys, which Redis may have evicted.
+local function is_intact() return is_current() and redis.call('EXISTS', own, own_entries) == 2 end
+
+-- Whether the directory was empty so recently that nodes may not have noticed yet.
+local function is_new() return head.new and steady < ${DIRECTORY_SETTLE_MS} end
+
+-- Names and copies refer to their node by "ID/TENURE". The tenure survives a restart but not an expulsion.
+local function owner_of(entry) return entry.id .. '/' .. entry.tenure end
+
+local function living_member(owner)
+  local entry = member(string.match(owner, '^[^/]*'))
+  return entry and entry.tenure and owner_of(entry) == owner and entry
+end
+
+local function is_copy(field) return string.sub(field, 1, 5) == 'copy:' end
+
+local function other_holders(field, owner)
+  local others = {}
+  for _, holder in ipairs(words(redis.call('HGET', cluster, field))) do
+    if holder ~= owner then others[#others + 1] = holder end
+  end
+  return others
+end
+
+local function unindex(field, owner)
+  if is_copy(field) then
+    local others = other_holders(field, owner)
+    if #others > 0 then return redis.call('HSET', cluster, field, table.concat(others, ' ')) end
+  elseif string.match(redis.call('HGET', cluster, field) or '', '^%S*') ~= owner then
+    return
+  end
+  redis.call('HDEL', cluster, field)
+end
+
+local function remove_entry(entry, field)
+  unindex(field, owner_of(entry))
+  redis.call('HDEL', key('node', entry.id), field)
+  redis.call('SREM', key('entries', entry.id), field)
+end
+
+local function fields_of(entry)
+  local fields = {}
+  for _, field in ipairs(redis.call('SMEMBERS', key('entries', entry.id))) do
+    if field ~= '' then fields[#fields + 1] = field end
+  end
+  return fields
+end
+
+local function unindex_all(entry)
+  if not (entry and entry.tenure) then return end
+  for _, field in ipairs(fields_of(entry)) do unindex(field, owner_of(entry)) end
+end
+
+local function delete_keys(node)
+  redis.call('DEL', key('node', node), key('entries', node), key('lost', node), key('lease', node))
+end
+
+local function remove_member(entry, reason)
+  unindex_all(entry)
+  delete_keys(entry.id)
+  redis.call('SREM', nodes, entry.id)
+  set_member(entry.id, false)
+  announce({ id = entry.id, gone = reason })
+end
+
+local legacy, is_legacy_missing
+
+-- The legacy nodes whose hash exists. One whose hash is missing may be dead, or about to write it again.
+local function legacy_ids()
+  if legacy then return legacy end
+  legacy = {}
+  if not maybe_legacy then return legacy end
+  local is_found = {}
+  for _, node in ipairs(redis.call('SMEMBERS', nodes)) do
+    local hash = key('node', node)
+    if redis.call('HEXISTS', hash, 'indexed') == 0 and redis.call('HEXISTS', hash, 'record') == 1 then
+      legacy[#legacy + 1], is_found[node] = node, true
+    end
+  end
+  for _, node in ipairs(member_ids()) do
+    if member(node).legacy and not is_found[node] then is_legacy_missing = true end
+  end
+  return legacy
+end
+
+-- Returns the node, version and ref of a name, or nothing if no living node has it.
+local function holder_of(name)
+  for _, node in ipairs(legacy_ids()) do
+    local version, ref = string.match(redis.call('HGET', key('node', node), name) or '', '^(%d+) (.*)$')
+    if version then return node, tonumber(version), ref end
+  end
+  local owner, version, ref = string.match(redis.call('HGET', cluster, name) or '', '^(%S+) (%d+) (.*)$')
+  local holder = owner and living_member(owner)
+  if not holder then return end
+  -- A legacy node takes a name without updating the index.
+  for _, taken in ipairs(maybe_legacy and redis.call('LRANGE', key('lost', holder.id), 0, -1) or {}) do
+    if taken == version .. ' ' .. name then return end
+  end
+  return holder.id, tonumber(version), ref
+end
+`;

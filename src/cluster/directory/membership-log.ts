@@ -1,0 +1,57 @@
+import type { MembershipEvent } from "./members.ts";
+import type { ClusterNode, NodeState } from "./node.ts";
+import type { ContactEvent } from "./registration.ts";
+
+/** Writes one line of the server's log. */
+export type EventLog = (event: string, details?: Record<string, unknown>) => void;
+
+const STATE_EVENTS: Record<NodeState, string> = {
+  active: "node active",
+  draining: "node draining",
+  restarting: "node restarting",
+};
+
+/** Logs what happens to the other nodes, and to this node's contact with the directory. */
+export class MembershipLog {
+  readonly #write: EventLog;
+  /** The node that has just left because it restarted. The next event is its return. */
+  #restarted: string | undefined;
+  #isExpelled = false;
+
+  constructor(write: EventLog) {
+    this.#write = write;
+  }
+
+  membership(event: MembershipEvent): void {
+    const { node } = event;
+    if (event.type === "joined") {
+      this.#log(this.#restarted === node.id ? "node restarted" : "node joined", node);
+      this.#restarted = undefined;
+    } else if (event.type === "changed") {
+      if (node.state !== event.previous.state) this.#log(STATE_EVENTS[node.state], node);
+    } else if (event.reason === "restarted") {
+      this.#restarted = node.id;
+    } else if (event.reason === "left") {
+      this.#log("node left", node);
+    } else {
+      const reason = node.state === "restarting" ? "it did not return from its restart" : "its node timeout has passed";
+      this.#log("node died", node, { reason });
+    }
+  }
+
+  contact(event: ContactEvent): void {
+    if (event.type === "unreachable") this.#write("directory unreachable", { reason: event.cause.message });
+    else if (event.type === "reachable") this.#write("directory reachable again");
+    else if (event.type === "expelled") {
+      this.#isExpelled = true;
+      this.#write("expelled from the cluster", { reason: "this node was silent for longer than its node timeout" });
+    } else if (this.#isExpelled) {
+      this.#isExpelled = false;
+      this.#write("rejoined the cluster");
+    }
+  }
+
+  #log(event: string, { id, name }: ClusterNode, details?: object): void {
+    this.#write(event, { name, node: id, ...details });
+  }
+}

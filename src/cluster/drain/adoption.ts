@@ -1,0 +1,158 @@
+import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { FreedError, PlasmidError } from "../../base/errors.ts";
+import { ObjectRef } from "../../object/ref.ts";
+import { holderSteps } from "../../store/admin/holders.ts";
+import { formatNode } from "../../store/remote/origins.ts";
+import { MAX_REFS, REF_WORDS, REMOTE_WORDS } from "../objects/messages.ts";
+import { joinWords, refKey, wordsOfRef } from "../objects/ref-key.ts";
+import { ADOPTION_HOLD_MS, ADOPTION_SLICE_MS } from "../timeouts.ts";
+import {
+  type AdoptReply,
+  checkAdoptRequest,
+  checkMoves,
+  checkNames,
+  checkSurveyRequest,
+  type Survey,
+} from "./messages.ts";
+import type { NodeParts } from "./parts.ts";
+
+/** The objects that one node is handing over. They are retained until the nodes that need them have registered. */
+interface Hold {
+  readonly refs: Map<string, ObjectRef>;
+  readonly expiry: Timeout;
+}
+
+/** Answers a draining node: takes over its objects and names, and follows those that move elsewhere. */
+export class Adoption {
+  readonly #parts: NodeParts;
+  readonly #holds = new Map<string, Hold>();
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+  }
+
+  async survey(peer: string, body: unknown): Promise<Survey> {
+    const { store, node } = this.#parts;
+    const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
+    const steps = holderSteps(store.internals.segment);
+    let step = steps.next();
+    for (; !step.done; step = steps.next()) await nextTurn();
+    const { capacity, used, spillFolders } = store.stats();
+    const evictable = step.value[0]!.draft.bytes;
+    const { epoch } = node.recordOf(node.number)!;
+    const room = Math.max(0, capacity - used + evictable);
+    return { needs, room, spills: spillFolders > 0, isDraining: this.#isDraining, epoch };
+  }
+
+  /** Fetches objects and becomes their home. Replies before a slow transfer ends; the peer then repeats its request. */
+  async adopt(peer: string, body: unknown): Promise<AdoptReply> {
+    const { refs, pinMs } = checkAdoptRequest(body);
+    const slots = pinMs.map(() => 0);
+    const deadline = now() + ADOPTION_SLICE_MS;
+    try {
+      const indexes = new Map(this.#hold(peer, refs).map((ref, i) => [ref, i]));
+      while (indexes.size > 0 && now() < deadline) {
+        if (this.#isDraining) return { slots, refusal: "it is being drained too" };
+        const missing = [...indexes].filter(([ref, i]) => {
+          if (!this.#take(peer, ref, pinMs[i]!)) return true;
+          slots[i] = ref.slot;
+          return !indexes.delete(ref);
+        });
+        // Take each object as soon as it arrives. Until then it is a copy, which a full store drops instead of spilling.
+        if (missing.length > 0)
+          await this.#untilArrived(
+            missing.map(([ref]) => ref),
+            deadline,
+          );
+      }
+    } catch (error) {
+      if (!(error instanceof PlasmidError)) throw error;
+      // The peer finds out by itself that an object has ended, and asks again without it.
+      if (!(error instanceof FreedError)) return { slots, refusal: error.message };
+    }
+    return { slots };
+  }
+
+  /** Publishes a draining node's names, except those that have been bound to other objects meanwhile. */
+  async adoptNames(body: unknown): Promise<void> {
+    const { node, published } = this.#parts;
+    const adopt = async ({ name, text }: { name: string; text: string }) => {
+      const current = await node.lookUp(name);
+      if (current !== undefined && !ObjectRef.parse(current).equals(ObjectRef.parse(text))) return;
+      await node.publish(name, text, current !== undefined);
+      await published.keep(name);
+    };
+    await Promise.all(checkNames(body).map(adopt));
+  }
+
+  /** Follows moved objects. The new home gets this message last, and may then release them. */
+  async moved(peer: string, body: unknown): Promise<void> {
+    const moves = checkMoves(body);
+    await this.#parts.moved.follow(moves);
+    const held = this.#holds.get(peer)?.refs;
+    for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
+      held?.get(refKey(moves, at))?.[Symbol.dispose]();
+      held?.delete(refKey(moves, at));
+    }
+  }
+
+  stop(): void {
+    for (const { expiry } of this.#holds.values()) expiry.cancel();
+  }
+
+  get #isDraining(): boolean {
+    return this.#parts.peers.isDraining(this.#parts.node.number);
+  }
+
+  // Reads the store rather than what was reported to the peer, which lags behind and is empty after a restart.
+  async #needs(peer: string, living: ReadonlySet<string>): Promise<Uint32Array> {
+    const { store, peers } = this.#parts;
+    const others = new Set(peers.ids().filter(node => node !== peer && living.has(node)));
+    const needs: Uint32Array[] = [];
+    for (const batch of store.internals.node.retainedRemotes()) {
+      needs.push(...batch.filter(ref => !others.has(formatNode(ref[5]!, ref[6]!))));
+      await nextTurn();
+    }
+    return joinWords(needs.slice(0, MAX_REFS), REF_WORDS);
+  }
+
+  // Returns a local ref for each of `remotes`, and retains the objects for the peer.
+  #hold(peer: string, remotes: Uint32Array): ObjectRef[] {
+    const { refs, expiry } = this.#holds.get(peer) ?? { refs: new Map<string, ObjectRef>() };
+    expiry?.cancel();
+    this.#holds.set(peer, { refs, expiry: startTimeout(() => this.#release(peer), ADOPTION_HOLD_MS) });
+    return Array.from({ length: remotes.length / REMOTE_WORDS }, (_, i) => {
+      const remote = remotes.subarray(i * REMOTE_WORDS);
+      return refs.getOrInsertComputed(refKey(remote), () => this.#parts.moved.retain(remote));
+    });
+  }
+
+  #release(peer: string): void {
+    for (const ref of this.#holds.get(peer)?.refs.values() ?? []) ref[Symbol.dispose]();
+    this.#holds.delete(peer);
+  }
+
+  // Makes this node the object's home, if it has arrived. Repeating this for the same object is harmless.
+  #take(peer: string, ref: ObjectRef, pinMs: number): boolean {
+    const { store, moved } = this.#parts;
+    const { internals } = store;
+    const words = wordsOfRef(ref);
+    if (internals.node.isPromised(words)) return false;
+    if (!internals.node.rehome(words) && !(internals.originOf(ref)!.isHere && store.contains(ref))) return false;
+    moved.addAdopted(words, peer);
+    if (pinMs === Number.POSITIVE_INFINITY) {
+      if (!internals.server.objectInfo(ref)?.pinned.forGood) store.pin(ref);
+    } else if (pinMs > internals.exports.timeLeft(ref)) {
+      internals.exports.pin(ref, { ttlMs: pinMs });
+    }
+    return true;
+  }
+
+  /** Requests the objects, and waits for one of them. @throws (rejects) the reason why one cannot be fetched */
+  async #untilArrived(refs: ObjectRef[], deadline: number): Promise<void> {
+    const { store } = this.#parts;
+    const { ready } = await store.wait(refs, { count: 1, timeoutMs: Math.max(1, deadline - now()) });
+    // An object that was freed or lost also counts as ready. For those, another request throws.
+    for (const ref of ready) if (!store.contains(ref)) store.internals.node.prefetch(ref);
+  }
+}

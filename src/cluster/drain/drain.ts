@@ -1,0 +1,132 @@
+import { pause, race } from "../../base/race.ts";
+import { DRAIN_POLL_MS } from "../timeouts.ts";
+import { Adoption } from "./adoption.ts";
+import { HandOver, type Progress } from "./hand-over.ts";
+import type { NodeParts } from "./parts.ts";
+import { DrainFailure } from "./placement.ts";
+
+/** The tasks of a draining node. */
+export interface DrainedTasks {
+  /** Stops taking tasks from other nodes. */
+  drain(): void;
+  /** Takes tasks again. */
+  resume(): void;
+  /** How many tasks have yet to finish. */
+  readonly remaining: number;
+}
+
+export interface DrainStatus extends Progress {
+  /** "drained": the machine can be switched off. After "failed", as with "active", the node is in service. */
+  readonly state: "active" | "draining" | "drained" | "failed";
+  readonly remainingTasks: number;
+  /** While draining, what is outstanding. After a failure, its reason. */
+  readonly detail?: string;
+}
+
+const NO_PROGRESS: Progress = {
+  movedObjects: 0,
+  movedBytes: 0,
+  remainingObjects: 0,
+  remainingBytes: 0,
+  localObjects: 0,
+};
+
+/** Retires the local node. It runs in the server, so it does not depend on the client that has asked for it. */
+export class Drain {
+  /** Answers the drains of other nodes. */
+  readonly adoption: Adoption;
+  readonly #parts: NodeParts;
+  readonly #tasks: DrainedTasks;
+  readonly #log: (event: string, fields: Record<string, unknown>) => void;
+  #state: DrainStatus["state"] = "active";
+  #detail: string | undefined;
+  #progress = NO_PROGRESS;
+  #cancel = new AbortController();
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(parts: NodeParts, tasks: DrainedTasks, log: (event: string, fields: Record<string, unknown>) => void) {
+    this.adoption = new Adoption(parts);
+    this.#parts = parts;
+    this.#tasks = tasks;
+    this.#log = log;
+  }
+
+  get status(): DrainStatus {
+    const remainingTasks = this.isOutOfService ? this.#tasks.remaining : 0;
+    return { state: this.#state, ...this.#progress, remainingTasks, ...(this.#detail && { detail: this.#detail }) };
+  }
+
+  get isOutOfService(): boolean {
+    return this.#state === "draining" || this.#state === "drained";
+  }
+
+  /** Starts a drain, unless one is running. A drained node hands over whatever has been added since. */
+  start(): void {
+    if (this.#state === "draining") return;
+    if (this.#state !== "drained") {
+      this.#parts.node.announce({ state: "draining" });
+      this.#tasks.drain();
+    }
+    this.#enter("draining");
+    this.#cancel = new AbortController();
+    const handOver = new HandOver(this.#parts, this.#cancel.signal);
+    this.#progress = handOver.progress;
+    this.#running = Promise.all([this.#running, this.#run(handOver, this.#cancel.signal)]).then(() => {});
+  }
+
+  /** Puts the node back into service. Objects that have moved stay where they are. */
+  cancel(): void {
+    this.#cancel.abort();
+    if (this.isOutOfService) this.#resume("active");
+  }
+
+  /**
+   * Ends the drain with the server. Resolves to whether the node leaves for good. A drained node gets `ms` for a last
+   * check, and leaves even if that is unfinished, because its machine is about to be switched off.
+   */
+  async stop(ms: number): Promise<boolean> {
+    const wasDrained = this.#state === "drained";
+    if (wasDrained) {
+      this.start();
+      await race(this.#running, { timeoutMs: ms });
+    }
+    this.#cancel.abort();
+    this.adoption.stop();
+    await this.#running;
+    return wasDrained && this.isOutOfService;
+  }
+
+  async #run(handOver: HandOver, signal: AbortSignal): Promise<void> {
+    using _ = handOver;
+    while (!signal.aborted) {
+      try {
+        // Count the tasks first: a task that finishes during the round may leave a result that the round has missed.
+        const tasks = this.#tasks.remaining;
+        const outstanding = (await handOver.round()) ?? (tasks > 0 ? "running tasks" : undefined);
+        if (signal.aborted) return;
+        if (outstanding === undefined) return this.#enter("drained");
+        this.#detail = `waiting for ${outstanding}`;
+      } catch (error) {
+        if (signal.aborted) return;
+        if (error instanceof DrainFailure) return this.#resume("failed", error.message);
+        this.#detail = `retrying: ${(error as Error).message}`;
+      }
+      await pause(DRAIN_POLL_MS, signal);
+    }
+  }
+
+  #resume(state: "active" | "failed", reason?: string): void {
+    this.#parts.node.announce({ state: "active" });
+    this.#tasks.resume();
+    this.#enter(state, reason);
+  }
+
+  #enter(state: DrainStatus["state"], reason?: string): void {
+    this.#state = state;
+    this.#detail = reason;
+    const { movedObjects, movedBytes } = this.#progress;
+    this.#log(EVENTS[state], { ...(state === "drained" && { movedObjects, movedBytes }), ...(reason && { reason }) });
+  }
+}
+
+const EVENTS = { active: "drain cancelled", draining: "draining", drained: "drained", failed: "drain failed" } as const;

@@ -1,0 +1,292 @@
+import { race } from "../../base/race.ts";
+import { idText } from "../../object/ref.ts";
+import { REF_WORDS, REMOTE_WORDS, refsOf } from "../objects/messages.ts";
+import { remoteRef } from "../objects/moved-objects.ts";
+import { isOlderRelease, ObjectSearch } from "../objects/object-search.ts";
+import { ClusterProtocolError } from "../objects/protocol-error.ts";
+import { joinWords, wordsOfRef } from "../objects/ref-key.ts";
+import { Inventory, type Item } from "./inventory.ts";
+import { checkAdoptReply, checkSurvey, DrainPath, type Survey } from "./messages.ts";
+import type { NodeParts } from "./parts.ts";
+import { assign, bytesOf, DrainFailure, type Target } from "./placement.ts";
+
+/** Limits of one request to adopt objects. */
+const BATCH = 1024;
+const BATCH_BYTES = 16 << 20;
+
+/** Maximum names per request. Each takes the receiver two commands to the directory. */
+const NAME_BATCH = 256;
+
+/** Counts of a hand-over so far. */
+export interface Progress {
+  movedObjects: number;
+  movedBytes: number;
+  /** The objects known to be left. Containers and running tasks can add more. */
+  remainingObjects: number;
+  remainingBytes: number;
+  /** Objects that stay behind, because only a local name keeps them. */
+  localObjects: number;
+}
+
+/** An object that has a new home. */
+interface Placed {
+  readonly item: Item;
+  readonly target: Target;
+}
+
+/**
+ * Moves a draining node's objects to the other nodes. Each batch is first adopted and retained by its new home, then
+ * announced to all nodes, which register their refs there, and only then released by that home. This node keeps every
+ * original to the end, so either side can die at any point, and every step can be repeated.
+ */
+export class HandOver implements Disposable {
+  readonly progress: Progress = {
+    movedObjects: 0,
+    movedBytes: 0,
+    remainingObjects: 0,
+    remainingBytes: 0,
+    localObjects: 0,
+  };
+  readonly #parts: NodeParts;
+  readonly #signal: AbortSignal;
+  readonly #search: ObjectSearch;
+  readonly #placed = new Map<string, Placed>();
+  /** The tokens that retain the originals. */
+  readonly #tokens = new Map<string, number>();
+  readonly #refusals = new Map<string, Map<string, string>>();
+  /** The nodes that replied to the last survey. */
+  #surveys = new Map<string, Survey>();
+
+  constructor(parts: NodeParts, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#signal = signal;
+    this.#search = new ObjectSearch(parts.peers);
+  }
+
+  /**
+   * Hands over whatever can be now. Returns what is still outstanding, or undefined if there was nothing to do.
+   *
+   * @throws (rejects) DrainFailure; the signal's reason
+   */
+  async round(): Promise<string | undefined> {
+    const { node } = this.#parts;
+    const { silent, older } = await this.#survey();
+    const inventory = await Inventory.take(
+      this.#parts,
+      [...this.#surveys.values()].map(({ needs }) => needs),
+    );
+    this.#signal.throwIfAborted();
+    this.progress.localObjects = inventory.named.filter(
+      key => !inventory.items.has(key) && !this.#placed.has(key),
+    ).length;
+    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => node.nameOf(peer));
+    if (stuck.length > 0)
+      throw new DrainFailure(
+        `${stuck.join(", ")} must be upgraded first: an older release cannot follow the objects that it needs`,
+      );
+    const targets = [...this.#surveys].flatMap(([node, { isDraining, epoch, spills, room }]) =>
+      isDraining ? [] : [{ node, epoch, spills, room }],
+    );
+    const items = this.#due(inventory, silent);
+    const waiting = silent.length > 0 ? `node ${silent.map(peer => node.nameOf(peer)).join(", ")}` : undefined;
+    const moves = [...inventory.forwarded, ...(await this.#trace(inventory.absent))];
+    await this.#announce(moves);
+    try {
+      await this.#moveNames(inventory.foreignNames, targets);
+      for (let next = items; next.length > 0; ) next = await this.#move(next, targets);
+    } catch (error) {
+      // A node that is restarting may have the room that the others lack.
+      if (!(error instanceof DrainFailure) || waiting === undefined) throw error;
+    }
+    if (waiting !== undefined) return waiting;
+    if (items.length + moves.length + inventory.foreignNames.length > 0) return "the other nodes";
+    return inventory.unsealed.size > 0 ? `${inventory.unsealed.size} unfinished objects` : undefined;
+  }
+
+  [Symbol.dispose](): void {
+    for (const token of this.#tokens.values()) this.#parts.store.internals.node.release(token);
+    this.#tokens.clear();
+  }
+
+  // Returns the nodes that did not reply, and those that run an older release.
+  async #survey(): Promise<{ silent: string[]; older: string[] }> {
+    const peers = this.#parts.peers.ids();
+    const surveys = new Map<string, Survey>();
+    const [silent, older]: [string[], string[]] = [[], []];
+    const ask = async (peer: string) => {
+      try {
+        surveys.set(peer, checkSurvey(await this.#send(peer, DrainPath.SURVEY, peers)));
+      } catch (error) {
+        (isOlderRelease(error) ? older : silent).push(peer);
+      }
+    };
+    await Promise.all(peers.map(ask));
+    this.#surveys = surveys;
+    return { silent, older };
+  }
+
+  // Returns the objects to hand over, including those whose new home has died, restarted, or begun to drain.
+  #due({ items }: Inventory, silent: readonly string[]): Item[] {
+    for (const [key, { item, target }] of this.#placed) {
+      const survey = this.#surveys.get(target.node);
+      if (silent.includes(target.node) || (survey?.epoch === target.epoch && !survey.isDraining)) continue;
+      this.#placed.delete(key);
+      this.progress.movedObjects--;
+      this.progress.movedBytes -= item.bytes;
+      const { names } = items.getOrInsert(key, item);
+      names.push(...item.names.filter(name => !names.includes(name)));
+    }
+    return [...items.values()].filter(
+      ({ key, isNeeded, names }) => isNeeded || names.length > 0 || !this.#placed.has(key),
+    );
+  }
+
+  // Returns the new homes of objects that an earlier drain has moved.
+  async #trace(absent: readonly Uint32Array[]): Promise<Uint32Array[]> {
+    const found = await this.#search.findAll(absent);
+    return found.flatMap(({ home }, i) => (home === undefined ? [] : [remoteRef(absent[i]!, home)]));
+  }
+
+  // Hands objects over, and returns the local objects that they contain.
+  async #move(candidates: readonly Item[], targets: readonly Target[]): Promise<Item[]> {
+    const found = await this.#search.findAll(candidates.map(({ ref }) => wordsOfRef(ref)));
+    this.#signal.throwIfAborted();
+    for (const [i, { isFreed }] of found.entries()) if (isFreed) this.#parts.store.free(candidates[i]!.ref);
+    const isLive = candidates.map(item => this.#retain(item));
+    const items = candidates.filter((_, i) => isLive[i]);
+    const fresh = items.filter(({ key }) => !this.#placed.has(key));
+    this.progress.remainingObjects = fresh.length;
+    this.progress.remainingBytes = bytesOf(fresh);
+    const plan = assign(
+      items,
+      found.filter((_, i) => isLive[i]),
+      targets,
+      this.#refusals,
+    );
+    const moveAll = async ([target, assigned]: [Target, Item[]]) => {
+      for (const batch of batchesOf(assigned)) if (!(await this.#moveBatch(batch, target))) return;
+    };
+    // A node that fails is left to the next round, whose survey shows what has become of it.
+    for (const result of await Promise.allSettled([...plan].map(moveAll)))
+      if (result.status === "rejected") throw result.reason;
+    return await this.#contentsOf(fresh.filter(({ key, isContainer }) => isContainer && this.#placed.has(key)));
+  }
+
+  // Returns false if the object has ended.
+  #retain({ key, ref }: Item): boolean {
+    const access = this.#parts.store.internals.node;
+    if (!this.#parts.store.contains(ref)) return false;
+    const token = this.#tokens.get(key) ?? access.retain(ref);
+    if (token >= 0) this.#tokens.set(key, token);
+    return token >= 0;
+  }
+
+  // Returns false if the node refuses an object.
+  async #moveBatch(batch: readonly Item[], target: Target): Promise<boolean> {
+    const { store, node } = this.#parts;
+    for (let left = batch; left.length > 0; ) {
+      const refs = store.internals.node.remoteWords(left.map(({ ref }) => ref));
+      const request = { refs, pinMs: left.map(({ pinMs }) => pinMs) };
+      const { slots, refusal } = checkAdoptReply(await this.#send(target.node, DrainPath.ADOPT, request));
+      if (slots.length !== left.length) throw new ClusterProtocolError(`expected ${left.length} slots`);
+      await this.#commit(
+        left.flatMap((item, i) => (slots[i] === 0 ? [] : [{ item, slot: slots[i]! }])),
+        target,
+      );
+      left = left.filter(({ ref }, i) => slots[i] === 0 && store.contains(ref));
+      if (refusal === undefined) continue;
+      for (const { key } of left)
+        this.#refusals.getOrInsert(key, new Map()).set(target.node, `${node.nameOf(target.node)}: ${refusal}`);
+      return false;
+    }
+    return true;
+  }
+
+  // Points names and refs at the objects that a node has adopted.
+  async #commit(adopted: readonly { item: Item; slot: number }[], target: Target): Promise<void> {
+    const { node } = target;
+    for (const { item } of adopted) {
+      this.#parts.moved.addGiven(wordsOfRef(item.ref), node);
+      if (!this.#placed.has(item.key)) this.#count(item);
+    }
+    const names = adopted.flatMap(({ item, slot }) =>
+      item.names.map(name => ({ name, text: `plasmid:${idText(item.ref)}@${slot}/${node}` })),
+    );
+    // Record the placement first. If the node dies with a name that it has just taken, the name is published again.
+    for (const { item } of adopted) {
+      const earlier = this.#placed.get(item.key)?.item.names ?? [];
+      this.#placed.set(item.key, { item: { ...item, names: [...new Set([...earlier, ...item.names])] }, target });
+    }
+    await this.#moveNames(names, [target]);
+    const moves = adopted.map(({ item, slot }) => remoteRef(wordsOfRef(item.ref), { node, slot }));
+    await this.#announce(moves, node);
+  }
+
+  #count({ bytes }: Item): void {
+    this.progress.movedObjects++;
+    this.progress.movedBytes += bytes;
+    this.progress.remainingObjects--;
+    this.progress.remainingBytes -= bytes;
+  }
+
+  async #moveNames(names: readonly { name: string; text: string }[], [target]: readonly Target[]): Promise<void> {
+    if (names.length > 0 && target === undefined) throw new DrainFailure("no other node can take the published names");
+    const { node, published } = this.#parts;
+    for (let from = 0; from < names.length; from += NAME_BATCH) {
+      const batch = names.slice(from, from + NAME_BATCH);
+      const before = batch.map(({ name }) => published.texts.get(name));
+      await this.#send(target!.node, DrainPath.ADOPT_NAMES, batch);
+      // A local program may have published the name again meanwhile.
+      const unchanged = batch.filter(({ name }, i) => published.texts.get(name) === before[i]);
+      await Promise.all(unchanged.map(({ name }) => node.unpublish(name)));
+    }
+  }
+
+  // Notifies all nodes of new homes, and `last` after the others. The next survey finds a node that has missed it.
+  async #announce(moves: readonly Uint32Array[], last?: string): Promise<void> {
+    if (moves.length === 0) return;
+    const message = joinWords(moves, REMOTE_WORDS);
+    const others = [...this.#surveys.keys()].filter(node => node !== last);
+    await Promise.allSettled(others.map(node => this.#send(node, DrainPath.MOVED, message)));
+    if (last !== undefined) await this.#send(last, DrainPath.MOVED, message);
+  }
+
+  // The next survey would find these objects too, but then each level of nesting would take a round.
+  async #contentsOf(containers: readonly Item[]): Promise<Item[]> {
+    const inventory = new Inventory(this.#parts);
+    for (const batch of batchesOf(containers)) {
+      const { objects } = await this.#parts.reader.describe(
+        joinWords(
+          batch.map(({ ref }) => wordsOfRef(ref)),
+          REF_WORDS,
+        ),
+      );
+      for (const answer of objects) {
+        const refs = answer.state === "sealed" ? refsOf(this.#parts.node.number, answer.references) : [];
+        for (let at = 0; at < refs.length; at += REF_WORDS)
+          inventory.addNeeded(Uint32Array.from(refs.slice(at, at + REF_WORDS)));
+      }
+    }
+    return [...inventory.items.values()].filter(({ key }) => !this.#placed.has(key));
+  }
+
+  async #send(node: string, path: string, message: unknown): Promise<unknown> {
+    this.#signal.throwIfAborted();
+    return await race(this.#parts.peers.send(node, path, message), { signal: this.#signal });
+  }
+}
+
+function* batchesOf(items: readonly Item[]): Generator<Item[], void> {
+  let batch: Item[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    if (batch.length === BATCH || (batch.length > 0 && bytes + item.bytes > BATCH_BYTES)) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(item);
+    bytes += item.bytes;
+  }
+  if (batch.length > 0) yield batch;
+}

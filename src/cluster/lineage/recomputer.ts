@@ -1,0 +1,269 @@
+import { inNextTurn, startTimeout, type Timeout } from "../../base/clock.ts";
+import { FreedError } from "../../base/errors.ts";
+import { idText, ObjectRef, type Origin, parsedOriginOf } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
+import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
+import type { NodeService } from "../node-service.ts";
+import { RECOMPUTED_HOLD_MS } from "../timeouts.ts";
+import type { Entry, Refusal } from "./graph.ts";
+import { holdResult, usesOf, wordsOfIds } from "./ids.ts";
+import { type Answer, type Loss, Use, type Verdict } from "./messages.ts";
+import type { OwnerSearch } from "./owner-search.ts";
+import { callOf, type Recipe } from "./recipe.ts";
+import type { Records } from "./records.ts";
+
+/** Writes an event to the server's log. */
+export type EventLog = (event: string, details: Record<string, unknown>) => void;
+
+/** A recomputation, from its request to its results. */
+interface Run {
+  readonly ended: PromiseWithResolvers<void>;
+  /** The results that this node waits for. */
+  readonly awaited: Set<string>;
+  /** The nodes that have failed to deliver a result. */
+  readonly failed: Set<string>;
+}
+
+/** Runs this node's tasks again when their results are lost, after recovering their inputs in the same way. */
+export class Recomputer {
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #host: TaskHost;
+  readonly #records: Records;
+  readonly #search: OwnerSearch;
+  readonly #log: EventLog;
+  /** The host's number for the client that submits recomputations. */
+  readonly #client: number;
+  readonly #runs = new Map<Entry<Recipe>, Run>();
+  /** Results that another node, or another recomputation, is about to refer to. */
+  readonly #held = new Map<string, { readonly ref: ObjectRef; readonly timer: Timeout }>();
+  #isStopped = false;
+  /** The number of tasks submitted again. */
+  count = 0;
+
+  constructor(node: NodeService, store: Store, host: TaskHost, records: Records, search: OwnerSearch, log: EventLog) {
+    this.#node = node;
+    this.#store = store;
+    this.#host = host;
+    this.#records = records;
+    this.#search = search;
+    this.#log = log;
+    // A stopping host then leaves unfinished results pending, and the next server recomputes them.
+    this.#client = host.connect({ send: () => undefined, resubmits: true });
+  }
+
+  get isBusy(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  /** Starts no further recomputation. Requests for one wait for the next server. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Answers another node's request, and starts a recomputation if necessary. */
+  answer(loss: Loss): Answer {
+    const answer = this.#answer(loss);
+    if (answer instanceof Object && "at" in answer) this.#hold(loss.id);
+    return answer;
+  }
+
+  /**
+   * Like `answer`, for this node: waits for the verdict. Unless something else refers to the result, it only lasts
+   * until the next turn of the event loop.
+   */
+  async recover(loss: Loss): Promise<Verdict | null> {
+    for (let failed = loss.node; ; failed = "") {
+      const answer = this.#answer({ id: loss.id, node: failed });
+      if (answer !== "recomputing") return answer;
+      const run = this.#runs.get(this.#records.graph.entryOf(loss.id)!);
+      run?.awaited.add(loss.id);
+      await (run?.ended.promise ?? new Promise(() => undefined));
+    }
+  }
+
+  #answer({ id, node: failed }: Loss): Answer {
+    const { graph } = this.#records;
+    if (!graph.knows(id)) return null;
+    const entry = graph.entryOf(id);
+    const refuse = (refusal: Refusal) => ({ refusal, task: entry?.derivation.task ?? refusal.task });
+    const earlier = graph.earlierRefusalOf(id);
+    if (earlier !== undefined) return refuse(earlier);
+    const run = entry && this.#runs.get(entry);
+    run?.failed.add(failed);
+    const at = run === undefined ? this.#locate(id, failed) : undefined;
+    if (at !== undefined) return { at };
+    if (this.#isStopped && entry !== undefined) return "recomputing";
+    if (usesOf(this.#store, [id])[0] === Use.FREED) graph.markFreed(id);
+    const decision = graph.request(id, node => node === failed || this.#isGone(node));
+    if (decision.type === "unknown") return null;
+    if (decision.type === "refuse") return refuse(decision.refusal);
+    if (decision.type === "run") void this.#run(decision.entry, failed);
+    return "recomputing";
+  }
+
+  // Returns where a result is, or will be, according to this store.
+  #locate(id: string, failed: string): Origin | undefined {
+    using ref = holdResult(this.#store, id);
+    if (ref === undefined) return undefined;
+    const { node, slot, isHere } = this.#store.internals.originOf(ref)!;
+    if (isHere || !isPending(this.#store, ref)) return { node: this.#node.number, slot: ref.slot >>> 0 };
+    return node === failed || this.#isGone(node) ? undefined : { node, slot };
+  }
+
+  #isGone(node: string): boolean {
+    return node !== this.#node.number && this.#node.stateOf(node) === "gone";
+  }
+
+  #hold(id: string): void {
+    const held = this.#held.get(id);
+    const ref = held?.ref ?? holdResult(this.#store, id);
+    if (ref === undefined) return;
+    held?.timer.cancel();
+    const release = () => {
+      this.#held.delete(id);
+      this.#release([ref]);
+    };
+    this.#held.set(id, { ref, timer: startTimeout(release, RECOMPUTED_HOLD_MS).unref() });
+  }
+
+  #release(refs: readonly ObjectRef[]): void {
+    if (!this.#store.closed) this.#store.internals.server.release(refs);
+  }
+
+  async #run(entry: Entry<Recipe>, failed: string): Promise<void> {
+    const run: Run = { ended: Promise.withResolvers(), awaited: new Set(), failed: new Set([failed]) };
+    const { graph, journal } = this.#records;
+    const { derivation: recipe } = entry;
+    const inputs: ObjectRef[] = [];
+    this.#runs.set(entry, run);
+    journal.add(recipe);
+    try {
+      // Unwind the stack, because a chain of tasks may be long.
+      await undefined;
+      const refusals = await Promise.all(
+        recipe.inputs.map((_, index) =>
+          this.#store.internals.lock.retry(() => this.#recoverInput(recipe, index, inputs)),
+        ),
+      );
+      const refusal = refusals.find(found => found !== undefined);
+      if (refusal === undefined) await this.#submit(entry, run, inputs);
+      else graph.refuse(entry, refusal);
+    } catch (error) {
+      const { task } = recipe;
+      const isFreed = error instanceof FreedError;
+      graph.refuse(entry, isFreed ? { cause: "freedInput", task } : { cause: "failed", task, detail: String(error) });
+    }
+    this.#release(inputs.filter(() => true));
+    if (this.#isStopped) return;
+    this.#runs.delete(entry);
+    run.ended.resolve();
+  }
+
+  // Waits until an input exists on some node, and stores a ref to it in `inputs`.
+  async #recoverInput(recipe: Recipe, index: number, inputs: ObjectRef[]): Promise<Refusal | undefined> {
+    const [id, text] = [recipe.inputs[index]!, recipe.refs[index]!];
+    const own = await this.recover({ id, node: "" });
+    if (own !== null && "at" in own) {
+      inputs[index] = this.#store.internals.refs.hold(wordsOfIds([id]));
+      return undefined;
+    }
+    const { task } = recipe;
+    if (own !== null) return refusalFor(task, own.refusal);
+    const { refs, server } = this.#store.internals;
+    const ref = ObjectRef.parse(text);
+    const wasRetained = server.localRef(ref) !== undefined;
+    if (refs.tryBind(ref).handle === null) return { cause: "freedInput", task };
+    inputs[index] = ref;
+    const { node, isHere } = this.#store.internals.originOf(ref)!;
+    const isAvailable = isHere || !isPending(this.#store, ref) || (wasRetained && !this.#isGone(node));
+    return isAvailable ? undefined : await this.#findInput(task, ref, node);
+  }
+
+  // Searches for an input that this node has no lineage for: at its `home`, as a copy, or at the node that has.
+  async #findInput(task: string, ref: ObjectRef, home: string): Promise<Refusal | undefined> {
+    const holders = await this.#node.locate(String(ref)).catch(() => [home]);
+    const holder = holders.find(node => !this.#isGone(node));
+    if (holder === home) return undefined;
+    const outcome =
+      holder === undefined
+        ? await this.#search.find({ id: idText(ref), node: home })
+        : { at: { node: holder, slot: 0 } };
+    if (outcome === undefined || "silentOwner" in outcome)
+      return this.#isGone(home)
+        ? { cause: "lostInput", task, detail: this.#node.nameOf(home) }
+        : { cause: "freedInput", task };
+    if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
+    if (outcome.at.node !== this.#node.number) this.#store.internals.node.redirect(wordsOf(ref), outcome.at);
+    return undefined;
+  }
+
+  async #submit(entry: Entry<Recipe>, run: Run, inputs: readonly ObjectRef[]): Promise<void> {
+    const store = this.#store;
+    const { derivation: recipe } = entry;
+    const { inband, buffers, task } = recipe;
+    const list = { inband, buffers, references: inputs };
+    const { lock, writer } = store.internals;
+    const args = await lock.retry(() => writer.putEncoded(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS }));
+    const near = await lock.retry(() => this.#nearOf(recipe));
+    const homes = new Map<ObjectRef, Origin>();
+    const results: ObjectRef[] = [];
+    try {
+      if (this.#isStopped) return;
+      await lock.retry(() => {
+        for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(id, run, homes));
+        // The host releases the refs that it gets.
+        const given = results.map(ref => store.internals.refs.hold(Int32Array.from(wordsOf(ref))));
+        this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near }), this.#client);
+      });
+      this.#release(inputs);
+      this.count++;
+      this.#log("recomputing a lost result", { task: withoutFingerprints(task), losses: recipe.losses });
+      await this.#host.scheduler.ended(results[0]!);
+      this.#records.finish(entry, results);
+      for (const id of recipe.results) if (!run.awaited.has(id)) await lock.retry(() => this.#hold(id));
+    } finally {
+      // A result that this process still has to create would be lost for good when it exits.
+      for (const [ref, home] of homes)
+        lock.run(() => {
+          if (!store.closed && store.internals.originOf(ref)?.isHere) store.internals.node.redirect(wordsOf(ref), home);
+        });
+      freeArguments(store, args);
+      inNextTurn(() => this.#release([args, ...results, ...(near === undefined ? [] : [near])]));
+    }
+  }
+
+  // Returns a pending result for the task to fulfil, and records in `homes` where it was expected from. If the result
+  // still exists or was freed, it returns a substitute that nothing else refers to.
+  #takeOver(id: string, { failed }: Run, homes: Map<ObjectRef, Origin>): ObjectRef {
+    const { refs, node: access } = this.#store.internals;
+    const ref = holdResult(this.#store, id);
+    if (ref === undefined) {
+      const isFreed =
+        usesOf(this.#store, [id])[0] === Use.FREED || this.#records.graph.entryOf(id)?.freed?.includes(id);
+      return isFreed ? refs.promise() : refs.promise(wordsOfIds([id]));
+    }
+    const home = this.#store.internals.originOf(ref)!;
+    if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && access.redirect(wordsOf(ref))) {
+      homes.set(ref, home);
+      return ref;
+    }
+    this.#release([ref]);
+    return refs.promise();
+  }
+
+  #nearOf({ near }: Recipe): ObjectRef | undefined {
+    const ref = near === undefined ? undefined : ObjectRef.parse(near);
+    if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#node.number)) return undefined;
+    return this.#store.internals.refs.tryBind(ref).handle === null ? undefined : ref;
+  }
+}
+
+/** Turns the refusal for an input into that for the task which needs it. */
+function refusalFor(task: string, refusal: Refusal): Refusal {
+  return refusal.cause === "freed" ? { cause: "freedInput", task } : refusal;
+}

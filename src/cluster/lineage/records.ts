@@ -1,0 +1,185 @@
+import { startInterval, type Timeout } from "../../base/clock.ts";
+import { idText, ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { Job } from "../../tasks/core/job.ts";
+import type { CallObserver } from "../../tasks/host/task-host.ts";
+import { isResubmittable } from "../../tasks/protocol/messages.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { NodeService } from "../node-service.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
+import { LINEAGE_SWEEP_MS } from "../timeouts.ts";
+import { type Entry, LineageGraph, type Refusal } from "./graph.ts";
+import { usesOf } from "./ids.ts";
+import { Journal } from "./journal.ts";
+import { askForUses, Use } from "./messages.ts";
+import { directInputsOf, type Recipe, recipeOf } from "./recipe.ts";
+
+/** The share of the store that may be retained for recomputations. */
+const RETAINED_SHARE = 1 / 16;
+
+/** A sweep checks this many entries, plus `SWEEP_FACTOR` for each that is new, so that it keeps up with any load. */
+const MIN_SWEPT = 2048;
+const SWEEP_FACTOR = 2;
+
+export interface RecordSettings {
+  /** The path of the journal. */
+  readonly file: string;
+  readonly maxBytes: number;
+}
+
+/** Keeps a `LineageGraph` and its journal up to date: adds this node's calls, and drops those that nothing needs. */
+export class Records implements CallObserver {
+  readonly graph: LineageGraph<Recipe>;
+  readonly journal: Journal;
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #log: ErrorLog;
+  /** Refs to the inputs that the graph retains. */
+  readonly #retained = new Map<string, ObjectRef>();
+  /** The entries for which other nodes are being asked whether they refer to the results. */
+  readonly #asking = new Set<Entry<Recipe>>();
+  readonly #timer: Timeout;
+  #addedSinceSweep = 0;
+  #isStopped = false;
+
+  constructor(node: NodeService, store: Store, { file, maxBytes }: RecordSettings, log: ErrorLog) {
+    this.#node = node;
+    this.#store = store;
+    this.#log = log;
+    this.graph = new LineageGraph({
+      maxBytes,
+      maxRetainedBytes: store.stats().capacity * RETAINED_SHARE,
+      onDrop: recipe => this.journal.drop(recipe),
+      onRelease: id => {
+        this.#retained.get(id)?.[Symbol.dispose]();
+        this.#retained.delete(id);
+      },
+    });
+    this.journal = new Journal(file, node.number, this.graph, log);
+    for (const recipe of this.journal.read()) this.#add(recipe);
+    void this.journal.rewrite();
+    this.#timer = startInterval(() => this.#sweep(), LINEAGE_SWEEP_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer.cancel();
+    this.journal.close();
+  }
+
+  // The call is copied now, because its argument list may be spilled or freed by the time it ends.
+  onSubmit(call: TaskCall): void {
+    if (!isResubmittable(call.options) || this.#isStopped) return;
+    const { task } = call;
+    try {
+      const recipe = recipeOf(this.#node.messages, call, (bytes, refCount) => this.graph.accepts(bytes, refCount));
+      if (recipe === undefined) {
+        this.#exclude(call.results, { cause: "dropped", task });
+      } else {
+        this.#add(recipe);
+        this.journal.add(recipe);
+      }
+    } catch (error) {
+      // The host submits the call again when the lock is free.
+      if (this.#store.internals.lock.catches(error)) throw error;
+      this.#exclude(call.results, { cause: "failed", task, detail: String(error) });
+    }
+  }
+
+  onEnd({ call: { task, options, results }, state }: Job): void {
+    if (!isResubmittable(options)) {
+      this.#exclude(results, { cause: "notIdempotent", task });
+      return;
+    }
+    const entry = this.graph.entryOf(idText(results[0]!));
+    if (entry === undefined || entry.isRunning) return;
+    if (state === "cancelled") this.graph.drop(entry);
+    else this.finish(entry, results);
+  }
+
+  /** Records where a task has stored its results. Small ones may have come to this node with the report. */
+  finish(entry: Entry<Recipe>, results: readonly ObjectRef[]): void {
+    this.#store.internals.lock.run(() => {
+      const origins = results.values().map(result => this.#store.internals.originOf(result));
+      this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#node.number);
+    });
+  }
+
+  onActorCall(method: string, result: ObjectRef): void {
+    this.#exclude([result], { cause: "actor", task: method });
+  }
+
+  #exclude(results: readonly ObjectRef[], refusal: Refusal): void {
+    for (const result of results) this.graph.exclude(idText(result), refusal);
+  }
+
+  #add(recipe: Recipe): void {
+    this.graph.add(recipe);
+    this.#addedSinceSweep++;
+    for (const index of directInputsOf(recipe))
+      this.#store.internals.lock.run(() => this.#retain(recipe.inputs[index]!, recipe.refs[index]!));
+  }
+
+  // Keeps a local input that cannot be recomputed from being evicted. A container would keep unknown amounts alive.
+  #retain(id: string, text: string): void {
+    if (!this.graph.wantsRetained(id)) return;
+    const { refs, server } = this.#store.internals;
+    const ref = refs.tryHold(Int32Array.from(wordsOf(ObjectRef.parse(text))));
+    const info = ref && server.objectInfo(ref);
+    const isPlain = (info?.state === "sealed" || info?.state === "spilled") && info.references === 0;
+    if (isPlain && this.graph.retain(id, info.bytes)) this.#retained.set(id, ref!);
+    else ref?.[Symbol.dispose]();
+  }
+
+  #sweep(): void {
+    if (this.#store.internals.lock.error !== undefined) return;
+    const entries = this.graph.nextToCheck(MIN_SWEPT + SWEEP_FACTOR * this.#addedSinceSweep);
+    this.#addedSinceSweep = 0;
+    try {
+      const due = entries.filter(entry => !this.#asking.has(entry));
+      const unused = this.#unreferenced(due, usesOf(this.#store, resultsOf(due)));
+      for (const [node, group] of Map.groupBy(unused, entry => entry.node)) void this.#askOthers(node, group);
+    } catch (error) {
+      if (!this.#store.internals.lock.catches(error)) this.#log("checking lineage failed", error);
+    }
+    this.journal.update();
+  }
+
+  // Other nodes refer to a result directly at the node that stores it, so only that node knows about them.
+  async #askOthers(home: string | undefined, entries: readonly Entry<Recipe>[]): Promise<void> {
+    const { number, peerIds } = this.#node;
+    const nodes = home === number ? [] : home !== undefined && peerIds.includes(home) ? [home] : peerIds;
+
+    let unused = entries;
+    for (const entry of entries) this.#asking.add(entry);
+    try {
+      for (const node of nodes)
+        unused = this.#unreferenced(unused, await askForUses(this.#node, node, resultsOf(unused)));
+      // Skip the results that have been recomputed meanwhile.
+      for (const entry of unused) if (entry.node === home && !this.#isStopped) this.graph.markUnreferenced(entry);
+    } catch {
+      // A later sweep asks again.
+    } finally {
+      for (const entry of entries) this.#asking.delete(entry);
+    }
+  }
+
+  // Returns the entries without a referenced result, given the `Use` of all their results.
+  #unreferenced(entries: readonly Entry<Recipe>[], uses: Uint8Array): Entry<Recipe>[] {
+    let at = 0;
+    return entries.filter(({ derivation }) => {
+      let isReferenced = false;
+      for (const id of derivation.results) {
+        const use = uses[at++];
+        if (use === Use.FREED) this.graph.markFreed(id);
+        isReferenced ||= use === Use.REFERENCED;
+      }
+      return !isReferenced;
+    });
+  }
+}
+
+function resultsOf(entries: readonly Entry<Recipe>[]): string[] {
+  return entries.flatMap(({ derivation }) => derivation.results);
+}

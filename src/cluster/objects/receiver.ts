@@ -1,0 +1,177 @@
+import { Budget } from "../../base/budget.ts";
+import { now, sleep } from "../../base/clock.ts";
+import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import { isFull } from "../../native/failure.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { ArrivingObject } from "../../store/node/arriving-object.ts";
+import type { NodeAccess } from "../../store/node/node-access.ts";
+import { FETCH_BEHIND_TASKS_MS, FETCH_SPACE_SLICE_MS, SILENT_NODE_RETRY_MS } from "../timeouts.ts";
+import type { ObjectAnswer } from "./messages.ts";
+import type { Peers } from "./peers.ts";
+import { Refetches } from "./refetches.ts";
+import { idOf, type PendingFetch, type Sources } from "./sources.ts";
+import type { Traffic } from "./traffic.ts";
+
+/** Fraction of the store's capacity that objects still being downloaded may occupy. */
+const FETCH_SHARE = 0.5;
+
+/** Objects of at least this size are downloaded from a random holder, to spread the load. */
+const SPREAD_BYTES = 4 << 20;
+
+export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
+
+/** How a transfer can end. */
+export interface Outcomes {
+  stored(wanted: PendingFetch, bytes: number): void;
+  failed(wanted: PendingFetch, error: unknown): void;
+  /** The object must be requested again. */
+  retry(wanted: PendingFetch): void;
+}
+
+/** Stores the objects that other nodes have described: waits for space, and downloads their payloads. */
+export class Receiver {
+  readonly #access: NodeAccess;
+  readonly #peers: Peers;
+  readonly #sources: Sources;
+  readonly #traffic: Traffic;
+  readonly #capacity: () => number;
+  readonly #signal: AbortSignal;
+  readonly #outcomes: Outcomes;
+  readonly #transfers: Budget;
+  readonly #refetches = new Refetches();
+
+  /** Whether running tasks may still release space. Until then, a wait for space does not time out. */
+  expectsSpace: () => boolean = () => false;
+
+  constructor(
+    access: NodeAccess,
+    peers: Peers,
+    sources: Sources,
+    traffic: Traffic,
+    capacity: () => number,
+    signal: AbortSignal,
+    outcomes: Outcomes,
+  ) {
+    this.#access = access;
+    this.#peers = peers;
+    this.#sources = sources;
+    this.#traffic = traffic;
+    this.#capacity = capacity;
+    this.#signal = signal;
+    this.#outcomes = outcomes;
+    this.#transfers = new Budget(capacity() * FETCH_SHARE);
+  }
+
+  /** Total size of the objects that are being received. */
+  get bytesRunning(): number {
+    return this.#transfers.used;
+  }
+
+  /** Allocates and fills an object. In a full store it retries in short waits, so that small objects can go first. */
+  async receive(wanted: PendingFetch, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
+    const { inband, buffers } = answer;
+    const bytes = buffers.reduce((sum, length) => sum + length, inband);
+    const holdMs = this.#refetches.holdMsOf(idOf(wanted));
+    const start = now();
+    let end = start + timeouts.fetchSpaceMs;
+    for (;;) {
+      if (now() - start < FETCH_BEHIND_TASKS_MS && this.expectsSpace()) end = now() + timeouts.fetchSpaceMs;
+      // Prefetches (priority 1 or lower) never wait for store space.
+      const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
+      const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#signal };
+      try {
+        return await this.#transfers.run(bytes, wanted.priority, async () => {
+          const object = await this.#access.receive(wanted.words, { inband, buffers, references }, options);
+          await this.#complete(object, wanted, answer, bytes, source, holdMs);
+        });
+      } catch (error) {
+        // The object is no longer wanted, or is already here.
+        if (!this.#access.isPromised(wanted.words)) return;
+        // Retry later. Either an earlier fetch of this object is unfinished and may still fail, or an object that it
+        // contains has disappeared since the reply.
+        if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
+          return this.#outcomes.retry(wanted);
+        if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
+      }
+    }
+  }
+
+  async #complete(
+    object: ArrivingObject,
+    wanted: PendingFetch,
+    answer: Sealed,
+    bytes: number,
+    source: string,
+    holdMs: number,
+  ): Promise<void> {
+    try {
+      if (answer.payload === undefined) {
+        if (!(await this.#fill(object, wanted, bytes, answer.format ?? 1, source))) {
+          object.abort();
+          return this.#outcomes.retry(wanted);
+        }
+      } else {
+        object.fill(answer.payload);
+        this.#traffic.addReceived(source, bytes);
+      }
+    } catch (error) {
+      // Record the failure before discarding the draft, or its waiters would immediately request the object again.
+      this.#outcomes.failed(wanted, error);
+      object.abort();
+      return;
+    }
+    try {
+      await this.#access.lock.retry(() => object.seal(holdMs), { signal: this.#signal });
+    } catch {
+      // The object, or an object that it contains, is gone. Any process still waiting will request it again.
+      object.abort();
+      return;
+    }
+    this.#refetches.onArrival(idOf(wanted), holdMs);
+    this.#outcomes.stored(wanted, bytes);
+  }
+
+  // Downloads the payload, switching to another node if one fails. If all of them fail, it tries them again. Returns
+  // false if the fetch must start over, so that its draft takes no space while the object is awaited or searched for.
+  async #fill(
+    object: ArrivingObject,
+    wanted: PendingFetch,
+    bytes: number,
+    format: number,
+    source: string,
+  ): Promise<boolean> {
+    const signal = this.#signal;
+    const id = idOf(wanted);
+    const destinations = object.destinations();
+    let from = 0;
+    // A popular object soon has copies on other nodes, so pick a source at random.
+    const sources = [source, ...(bytes >= SPREAD_BYTES ? await this.#peers.holders(id) : [])];
+    let next = sources[Math.floor(Math.random() * sources.length)];
+    for (;;) {
+      const before = from;
+      const tried = new Set<string>();
+      while (next !== undefined) {
+        tried.add(next);
+        const slot = next === wanted.home ? wanted.remote[0]! : 0;
+        const reached = await this.#peers.download(next, { slot, id, format, destinations, from, bytes }, signal);
+        this.#traffic.addReceived(next, reached - from);
+        if (reached === bytes) return true;
+        if (reached > from) wanted.silentSince = undefined;
+        from = reached;
+        next = [wanted.home, ...(await this.#peers.holders(id))].find(other => !tried.has(other));
+      }
+      if (!this.#peers.isServing(wanted.home)) return false;
+      this.#sources.checkSilence(wanted);
+      if (from === before) await sleep(SILENT_NODE_RETRY_MS);
+      const answer = await this.#sources.describeOne(wanted.home, wanted);
+      // The node is not silent, but cannot read its store for now.
+      if (answer?.state === "unsealed") wanted.silentSince = undefined;
+      if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
+      if (answer?.state === "lost" && tried.size === 1) return false;
+      // The home has a copy in an earlier format, so it cannot continue this download.
+      if (answer?.state === "sealed" && (answer.format ?? 1) < format) return false;
+      next = wanted.home;
+    }
+  }
+}

@@ -1,0 +1,144 @@
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import { Failure } from "../../tasks/protocol/failure.ts";
+import type { ActorAddress } from "../../tasks/protocol/messages.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import { rejectResults } from "../../tasks/protocol/reject-results.ts";
+import type { NodeService } from "../node-service.ts";
+import { refKey } from "../objects/ref-key.ts";
+import { collectResults } from "./results.ts";
+import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
+
+interface Call {
+  readonly number: number;
+  readonly node: string;
+  readonly method: string;
+  readonly args: ObjectRef;
+  readonly result: ObjectRef;
+  readonly end: PromiseWithResolvers<void>;
+  isSent: boolean;
+  /** Number of times the call was cancelled. */
+  cancels: number;
+  /** A cancellation still has to be sent: either the call itself was not sent yet, or the last attempt failed. */
+  isCancelDue: boolean;
+}
+
+/** Calls actors on other nodes. An actor has a fixed place, so its calls need no queue and go there directly. */
+export class ActorCalls {
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #host: TaskHost;
+  /** A random id that changes when the server restarts. */
+  readonly #epoch = crypto.randomUUID();
+  readonly #calls = new Map<number, Call>();
+  readonly #byResult = new Map<string, Call>();
+  /** The calls that are not sent yet, by node. */
+  readonly #unsent = new Map<string, SentActorCall[]>();
+  #lastNumber = 0;
+
+  constructor(node: NodeService, store: Store, host: TaskHost) {
+    this.#node = node;
+    this.#store = store;
+    this.#host = host;
+  }
+
+  call(address: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+    const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
+    // Formatting a ref takes the store's lock and can fail, so it comes first.
+    const sent = { number, actor: address.number, method, args: String(args), result: String(result) };
+    const call = { number, node, method, args, result, end, isSent: false, cancels: 0, isCancelDue: false };
+    this.#calls.set(number, call);
+    this.#byResult.set(refKey(wordsOf(result)), call);
+    if (!this.#unsent.has(node)) queueMicrotask(() => void this.#send(node));
+    this.#unsent.getOrInsert(node, []).push(sent);
+  }
+
+  /** Cancels the call that produces `result`, if there is one. */
+  cancel(result: ObjectRef): void {
+    const call = this.#byResult.get(refKey(wordsOf(result)));
+    if (call === undefined) return;
+    call.cancels++;
+    call.isCancelDue = true;
+    this.#sendCancel(call);
+  }
+
+  /** Resolves when the call that produces `result` finishes. Undefined if there is no such call. */
+  ended(result: ObjectRef): Promise<void> | undefined {
+    return this.#calls.size === 0 ? undefined : this.#byResult.get(refKey(wordsOf(result)))?.end.promise;
+  }
+
+  /** Handles a peer's report of finished calls. */
+  finish(node: string, { epoch, parts }: CallsOf<DoneCall>): void {
+    if (epoch === this.#epoch) for (const done of parts) this.#finish(node, done);
+  }
+
+  /** Detects calls whose node has left or restarted, or whose completion message was lost. */
+  async update(): Promise<void> {
+    const numbers = new Map<string, number[]>();
+    for (const call of this.#calls.values()) {
+      const { number, node, isSent } = call;
+      if (!isSent) continue;
+      const state = this.#node.stateOf(node);
+      if (state === "gone" || state === "restarting") this.#lose(number, "has left");
+      else numbers.getOrInsert(node, []).push(number);
+      this.#sendCancel(call);
+    }
+    const poll = async ([node, parts]: [string, number[]]) => {
+      const states = checkStates(await this.#node.request(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+      for (const [i, state] of states.entries()) {
+        if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
+        else if (state !== "running") this.#finish(node, state);
+      }
+    };
+    // A peer that does not reply is polled again next time.
+    await Promise.allSettled([...numbers].map(poll));
+  }
+
+  // Sends one message at a time, to keep the calls in order.
+  async #send(node: string): Promise<void> {
+    const unsent = this.#unsent.get(node)!;
+    while (unsent.length > 0) {
+      const parts = unsent.splice(0);
+      try {
+        await this.#node.request(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
+        for (const call of parts.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
+          call.isSent = true;
+          this.#sendCancel(call);
+        }
+      } catch (error) {
+        for (const { number } of parts) this.#lose(number, `does not answer: ${error}`);
+      }
+    }
+    this.#unsent.delete(node);
+  }
+
+  #sendCancel(call: Call): void {
+    if (!call.isSent || !call.isCancelDue) return;
+    call.isCancelDue = false;
+    const message = { epoch: this.#epoch, parts: Array(call.cancels).fill(call.number) };
+    this.#node.request(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
+  }
+
+  #finish(node: string, { number, slots }: DoneCall): void {
+    const call = this.#calls.get(number);
+    if (call?.node !== node) return;
+    collectResults(this.#store, [call.result], node, slots);
+    this.#end(call);
+  }
+
+  #lose(number: number, what: string): void {
+    const call = this.#calls.get(number);
+    if (call === undefined) return;
+    const message = `the actor of call "${call.method}" is gone: node ${this.#node.nameOf(call.node)} ${what}`;
+    rejectResults(this.#store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
+    this.#end(call);
+  }
+
+  #end({ number, args, result, end }: Call): void {
+    this.#calls.delete(number);
+    this.#byResult.delete(refKey(wordsOf(result)));
+    for (const ref of [args, result]) this.#host.release(ref);
+    end.resolve();
+  }
+}

@@ -1,0 +1,162 @@
+import { inNextTurn, now, startTimeout } from "../../base/clock.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
+import { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import { cancelledCall, failureOf } from "../../tasks/protocol/failure.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import { rejectResults } from "../../tasks/protocol/reject-results.ts";
+import type { NodeService } from "../node-service.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
+import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
+import { type HeldResults, promiseResult } from "./results.ts";
+import { type CallState, type CallsOf, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
+
+interface IncomingCall {
+  /** Undefined once the call has been reported. */
+  result: ObjectRef | undefined;
+  /** Undefined until the call has finished. */
+  end: DoneCall | undefined;
+  /** Aborts the wait for the arguments. Undefined once the call is handed to the actor. */
+  arrival: AbortController | undefined;
+  cancels: number;
+}
+
+/** The calls from one run of another node's server. */
+interface Caller {
+  readonly node: string;
+  readonly epoch: string;
+  readonly calls: Map<number, IncomingCall>;
+  /** The finished calls for the next report. */
+  readonly outbox: DoneCall[];
+  /** Settles when the most recent call has been handed to its actor. */
+  lastCall: Promise<void>;
+  /** Until this time, the node is not considered gone: it may have just joined and not be listed yet. */
+  newUntil: number;
+}
+
+/** Passes the calls of other nodes to this node's actors. */
+export class ActorService {
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #host: TaskHost;
+  readonly #held: HeldResults;
+  readonly #log: ErrorLog;
+  readonly #callers = new Map<string, Caller>();
+  /** The reports that are not acknowledged yet. */
+  readonly reports = new WaitGroup();
+
+  constructor(node: NodeService, store: Store, host: TaskHost, held: HeldResults, log: ErrorLog) {
+    this.#node = node;
+    this.#store = store;
+    this.#host = host;
+    this.#held = held;
+    this.#log = log;
+  }
+
+  /** A peer's calls run in order, even if their arguments arrive out of order. Duplicates are ignored. */
+  call(node: string, { epoch, parts }: CallsOf<SentActorCall>): void {
+    if (this.#callers.get(node)?.epoch !== epoch) {
+      this.#remove(node);
+      const newUntil = now() + this.#node.nodeTimeoutMs;
+      this.#callers.set(node, { node, epoch, calls: new Map(), outbox: [], lastCall: Promise.resolve(), newUntil });
+    }
+    const caller = this.#callers.get(node)!;
+    for (const call of parts) if (!caller.calls.has(call.number)) this.#call(caller, call);
+  }
+
+  states(node: string, { epoch, parts }: CallsOf<number>): CallState[] {
+    const caller = this.#callers.get(node);
+    return parts.map(number => {
+      const call = caller?.epoch === epoch ? caller.calls.get(number) : undefined;
+      if (call === undefined) return "unknown";
+      if (call.end === undefined) return "running";
+      this.#onReported(caller!, [call.end]);
+      return call.end;
+    });
+  }
+
+  cancel(node: string, { epoch, parts }: CallsOf<number>): void {
+    const caller = this.#callers.get(node);
+    for (const [number, { length }] of Map.groupBy(caller?.epoch === epoch ? parts : [], number => number)) {
+      const call = caller!.calls.get(number);
+      for (; call !== undefined && call.end === undefined && call.cancels < length; call.cancels++) {
+        if (call.arrival !== undefined) call.arrival.abort();
+        else this.#host.cancel(call.result!);
+      }
+    }
+  }
+
+  /** Forgets the calls of nodes that have left. */
+  update(): void {
+    for (const [node, caller] of this.#callers) {
+      if (this.#node.stateOf(node) !== "gone") caller.newUntil = 0;
+      else if (now() >= caller.newUntil) this.#remove(node);
+    }
+  }
+
+  #remove(node: string): void {
+    for (const { arrival } of this.#callers.get(node)?.calls.values() ?? []) arrival?.abort();
+    this.#callers.delete(node);
+  }
+
+  #call(caller: Caller, sent: SentActorCall): void {
+    const arrival = new AbortController();
+    const entry: IncomingCall = { result: undefined, end: undefined, arrival, cancels: 0 };
+    caller.calls.set(sent.number, entry);
+    this.#store.internals.lock.run(() => this.#start(caller, entry, arrival, sent));
+  }
+
+  #start(caller: Caller, entry: IncomingCall, arrival: AbortController, sent: SentActorCall): void {
+    const { number, actor, method, args, result } = sent;
+    const { lock, refs } = this.#store.internals;
+    const promised = promiseResult(this.#store, ObjectRef.parse(result));
+    entry.result = promised;
+    const given = this.#store.parse(args);
+    const arrived = this.#store.wait([given], { signal: arrival.signal });
+    // Suppress the unhandled rejection. `call` awaits this promise later, after the preceding calls.
+    arrived.catch(() => undefined);
+    const call = async () => {
+      await arrived;
+      const own = await lock.retry(() => refs.promise(wordsOf(promised)));
+      arrival.signal.throwIfAborted();
+      entry.arrival = undefined;
+      this.#host.callActor({ number: actor }, method, given, own);
+    };
+    const fail = (error: unknown) => {
+      const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });
+      rejectResults(this.#store, [promised], failure);
+    };
+    caller.lastCall = caller.lastCall.then(call).catch(fail);
+    this.#store.wait([promised]).then(
+      () => {
+        entry.end = { number, slots: [promised.slot >>> 0] };
+        if (caller.outbox.push(entry.end) > 1) return;
+        this.reports.add();
+        inNextTurn(() => void this.#report(caller).finally(() => this.reports.done()));
+      },
+      error => this.#log("waiting for an actor call failed", error),
+    );
+  }
+
+  async #report(caller: Caller): Promise<void> {
+    const parts = caller.outbox.splice(0);
+    try {
+      await this.#node.request(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
+      this.#onReported(caller, parts);
+    } catch {
+      // The peer also polls the states of its calls, and learns of the results that way.
+    }
+  }
+
+  #onReported({ node, calls }: Caller, parts: readonly DoneCall[]): void {
+    for (const call of parts.map(({ number }) => calls.get(number))) {
+      if (call?.result === undefined) continue;
+      this.#held.hold([call.result], node);
+      call.result = undefined;
+    }
+    startTimeout(() => {
+      for (const { number } of parts) calls.delete(number);
+    }, CALL_DEDUPLICATION_MS).unref();
+  }
+}

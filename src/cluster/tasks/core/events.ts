@@ -1,0 +1,182 @@
+/** The inputs and outputs of the task queue's state machine, and the messages that two of them exchange. */
+
+import type { Amounts } from "../../../tasks/core/budgets.ts";
+import type { JobFailure, Event as SchedulerEvent } from "../../../tasks/core/events.ts";
+import type { Job } from "../../../tasks/core/job.ts";
+import type { JobOptions, Printed } from "../../../tasks/protocol/messages.ts";
+import type { TaskCall } from "../../../tasks/protocol/task-call.ts";
+
+export type Requirements = Pick<JobOptions, "cpus" | "resources">;
+
+/** Another node, as the cluster directory describes it. */
+export interface Member {
+  readonly id: string;
+  readonly name: string;
+  /** Changes when the node's server restarts. */
+  readonly epoch: string;
+  /** False while it stops, drains or restarts. */
+  readonly isActive: boolean;
+  readonly workers: number;
+  readonly resources: Amounts;
+  /** Why it cannot run any task of this node. */
+  readonly problem?: string | undefined;
+  /** It runs another release, so its workers and resources are unknown. */
+  readonly isForeign?: boolean;
+}
+
+/** A stream entry. It says that tasks wait in one of the owner's lanes. A claim decides which of them are granted. */
+export interface Offer extends Requirements {
+  readonly owner: string;
+  readonly id: number;
+  readonly lane: string;
+  /** The highest priority in the lane. */
+  readonly priority: number;
+}
+
+/** One attempt of a task. The state machine reads only these fields of the call, and the host adds what it needs. */
+export interface Grant {
+  /** The owner's number for the job. */
+  readonly number: number;
+  /** The owner's number for the client that submitted the job. */
+  readonly client: number;
+  readonly priority: number;
+  readonly call: Pick<TaskCall, "options" | "stream">;
+}
+
+/**
+ * Why a runner gives a task back.
+ *
+ * - `unstarted`: the runner is stopping or has too many, or the task was cancelled.
+ * - `refused`: it cannot load the task's module.
+ * - `interrupted`: it stopped while the task was running.
+ * - `unfetched`: it cannot fetch the task's arguments.
+ * - `lost`: the same, for a retry of a task that has already started there.
+ */
+export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched" | "lost";
+
+export type Message =
+  | { type: "ping" | "pong" }
+  // From the runner. A claim with a `room` of 0 only reports that the runner is busy, and is not answered.
+  | { type: "claim"; lane: string; offer: number; room: number }
+  /** A generator has started, so the owner can fetch its values. */
+  | { type: "streaming"; number: number }
+  /** `results` is opaque to the state machine. */
+  | { type: "done"; number: number; hasFailed: boolean; results: unknown }
+  | { type: "return"; numbers: number[]; reason: ReturnReason; detail: string }
+  | { type: "print"; client: number; lines: Printed }
+  // From the owner.
+  | { type: "grant"; grants: readonly Grant[] }
+  | { type: "cancel"; number: number }
+  /** The owner expects no report. With `isKept`, the task goes on and its results are fetched like any object. */
+  | { type: "forget"; number: number; isKept: boolean }
+  | { type: "disconnect"; client: number };
+
+/** Messages from one end of a session to the other. Without `to`, it is empty and opens the session. */
+export interface Batch {
+  readonly from: string;
+  readonly to: string | undefined;
+  readonly sequence: number;
+  readonly messages: readonly Message[];
+}
+
+/** A client of another node, whose tasks run or have run here. */
+export interface GuestClient {
+  readonly owner: string;
+  readonly number: number;
+  guestCount: number;
+  /** It has disconnected, or its session has ended. */
+  hasEnded: boolean;
+}
+
+/** A task that another node has granted to this one. */
+export interface Guest {
+  readonly grant: Grant;
+  readonly client: GuestClient;
+  readonly since: number;
+  /** Assigned only by `moveGuest`. */
+  state: GuestState;
+  job: Job | undefined;
+}
+
+/**
+ * - `arriving`: its argument list or its bundle is on the way, or it waits for an earlier guest.
+ * - `scheduled`: the local scheduler has it.
+ * - `detached`: like `scheduled`, but its owner has stopped and expects no report.
+ */
+export const GUEST_TRANSITIONS = {
+  arriving: ["scheduled", "gone"],
+  scheduled: ["detached", "gone"],
+  detached: ["gone"],
+  gone: [],
+} as const;
+
+export type GuestState = keyof typeof GUEST_TRANSITIONS;
+
+export type Event =
+  /** Posts and claims offers, and sends messages. Send it after each batch of events, here or in the scheduler. */
+  | { type: "dispatch" }
+  | { type: "tick" }
+  /** While it drains, the node takes no tasks, and returns those that it has not started. */
+  | { type: "drain"; isDraining: boolean }
+  // From the cluster directory.
+  | { type: "member"; member: Member }
+  | { type: "left"; node: string }
+  /** Answers "list", after the events for all changes of membership up to its `time`. */
+  | { type: "listed"; time: number }
+  /** `isUp`: Redis can be reached. `problem`: why this node cannot exchange tasks until an operator steps in. */
+  | { type: "health"; isUp: boolean; problem: string | undefined }
+  /** Answers "read". `offers` is empty if the read has failed or timed out. */
+  | { type: "offers"; stream: string; offers: readonly Offer[] }
+  // From other nodes. After "received", the host replies with `sessionIdFor`.
+  | { type: "received"; node: string; batch: Batch }
+  /** Answers "send". `reply` is undefined if the request has failed. */
+  | { type: "sent"; node: string; batch: Batch; reply: string | undefined }
+  // About this node's jobs, which are "away" in the scheduler. `node` holds the arguments; if unknown, "located" follows.
+  | { type: "submit"; job: Job; node: string | undefined }
+  | { type: "located"; job: Job; node: string }
+  /** The scheduler's effect "withdraw". */
+  | { type: "cancel"; job: Job }
+  /** The scheduler has ended the job by itself, because it is closing. See the message "forget". */
+  | { type: "closed"; job: Job; isKept: boolean }
+  | { type: "disconnect"; client: number }
+  // About guests.
+  | { type: "prepared"; guest: Guest }
+  | { type: "scheduled"; guest: Guest; job: Job }
+  | { type: "finished"; guest: Guest; hasFailed: boolean; results: unknown }
+  | { type: "rejected"; guest: Guest; reason: ReturnReason; detail: string }
+  | { type: "recalled" }
+  | { type: "printed"; client: GuestClient; lines: Printed };
+
+export type Effect =
+  /** An event for the local scheduler, which must get it before it dispatches again. */
+  | { type: "schedule"; event: SchedulerEvent }
+  /** Replaces the timer for the next "tick". */
+  | { type: "setTick"; ms: number }
+  // For Redis. A post may fail silently, because offers expire and are posted again.
+  | { type: "post" | "retract"; stream: string; offer: Offer }
+  /** A blocking read. Each entry goes to one of the nodes that read the stream. */
+  | { type: "read"; stream: string }
+  /** Refreshes the list of members now, instead of at the next renewal. */
+  | { type: "list"; time: number }
+  | { type: "send"; node: string; batch: Batch }
+  // About this node's jobs.
+  /** A generator has started on `node`, where its values appear from now on. */
+  | { type: "streaming"; job: Job; node: string }
+  /** Stores the results, or records that they are on `node`. Without `results`, they are not ready yet. */
+  | { type: "collect"; job: Job; node: string; results: unknown }
+  /** The scheduler's event "lost". If the job is still away afterwards, submit it again. */
+  | { type: "lose"; job: Job; failure: JobFailure }
+  | { type: "print"; client: number; lines: Printed }
+  // About guests.
+  /** Checks the module and obtains the argument list. Answered by "prepared", "finished" or "rejected". */
+  | { type: "prepare"; guest: Guest }
+  /** Submits the guest to the scheduler. Answered at once by "scheduled", and later by "finished" or "rejected". */
+  | { type: "start"; guest: Guest }
+  /** The scheduler's event "recall". Answered at once by "recalled". */
+  | { type: "recall"; jobs: readonly Job[] }
+  /** Makes sure that this attempt stores no result, because another one may follow. */
+  | { type: "discard"; guest: Guest; hasStarted: boolean }
+  /** The owner of a generator is being told that it has started. */
+  | { type: "announced"; guest: Guest }
+  /** Stops the named actors that the client's tasks have created here. */
+  | { type: "disconnect"; client: GuestClient };

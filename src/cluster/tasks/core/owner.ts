@@ -1,0 +1,169 @@
+/** The owner's side: grants each attempt of its tasks once, and handles the reports. */
+
+import type { Job } from "../../../tasks/core/job.ts";
+import { MODULE_REFUSAL_TTL_MS } from "../../timeouts.ts";
+import type { Message } from "./events.ts";
+import { overflowJobs, retract } from "./offers.ts";
+import { MAX_CLAIM } from "./room.ts";
+import { canTake, giveToScheduler, reroute, route } from "./routing.ts";
+import { send } from "./sessions.ts";
+import { nodeStream, type Session, type State, type Task } from "./state.ts";
+
+/** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
+const MAX_FAILED_FETCHES = 3;
+
+type MessageOf<Type extends Message["type"]> = Extract<Message, { type: Type }>;
+
+function newTask(state: State, job: Job, preferred: string): Task {
+  const wasReady = job.state === "ready";
+  return { job, state: "new", since: state.now, preferred, wasReady, lane: undefined, session: undefined };
+}
+
+export function submit(state: State, job: Job, node: string | undefined): void {
+  if (job.state !== "away" || state.tasks.has(job)) return;
+  const task = newTask(state, job, node ?? state.config.node);
+  if (node !== undefined && !state.locating.has(job.owner)) {
+    route(state, task);
+    return;
+  }
+  state.transition(task, "locating");
+  if (node !== undefined) locate(state, job, node);
+}
+
+export function locate(state: State, job: Job, node: string): void {
+  const task = state.tasks.get(job);
+  if (task?.state !== "locating") return;
+  task.preferred = node;
+  for (const released of state.locating.complete(job.owner, task, state.now)) route(state, released);
+}
+
+export function cancel(state: State, job: Job): void {
+  const task = state.tasks.get(job) ?? newTask(state, job, state.config.node);
+  if (task.session === undefined) giveToScheduler(state, task);
+  else send(state, task.session, { type: "cancel", number: job.number });
+}
+
+/** Drops a job that the scheduler has ended. With `isKept`, a node that has it goes on. */
+export function close(state: State, job: Job, isKept: boolean): void {
+  const task = state.tasks.get(job);
+  if (task === undefined) return;
+  const { session } = task;
+  state.transition(task, "gone");
+  if (session === undefined) return;
+  send(state, session, { type: "forget", number: job.number, isKept });
+  if (isKept) state.effects.push({ type: "collect", job, node: session.node, results: undefined });
+}
+
+export function disconnect(state: State, client: number): void {
+  for (const session of state.sessions.values())
+    if (session.servedClients.delete(client)) send(state, session, { type: "disconnect", client });
+}
+
+export function onClaim(state: State, session: Session, { lane: name, offer, room }: MessageOf<"claim">): void {
+  const lane = name === state.overflow.name ? state.overflow : state.lanes.get(name);
+  const member = state.members.get(session.node);
+  const waiting = lane === state.overflow ? overflowJobs(state) : lane?.jobs.plainJobs();
+  const jobs: Job[] = [];
+  // A grant that cannot be delivered would count as a lost attempt, so the first one is empty and tests the way.
+  const count = session.isConfirmed ? Math.min(room, MAX_CLAIM) : 0;
+  for (const job of waiting?.take(2 * MAX_CLAIM) ?? []) {
+    if (jobs.length === count) break;
+    if (canTake(state, member, job)) jobs.push(job);
+  }
+  for (const job of jobs) grant(state, session, job);
+  // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
+  const isKept = jobs.length === room && lane?.offers.get(offer)?.stream === nodeStream(session.node);
+  if (lane !== undefined && !isKept) retract(state, lane, offer);
+  if (lane !== undefined && (session.isConfirmed || room === 0)) {
+    lane.busySince = Math.min(lane.busySince, state.now);
+    // Clients take turns.
+    if (jobs.length > 0) lane.jobs.levels[0]!.rotate(jobs[0]!.owner);
+  }
+  const grants = jobs.map(({ number, owner: client, priority, call }) => ({ number, client, priority, call }));
+  if (room > 0) send(state, session, { type: "grant", grants });
+}
+
+function grant(state: State, session: Session, job: Job): void {
+  const task = state.tasks.get(job) ?? newTask(state, job, state.config.node);
+  if (task.state === "new") state.effects.push({ type: "schedule", event: { type: "sendAway", job } });
+  state.transition(task, "granted", session);
+  session.servedClients.add(job.owner);
+}
+
+export function onStreaming(state: State, { granted, node }: Session, number: number): void {
+  const job = granted.get(number)?.job;
+  if (job?.call.stream) state.effects.push({ type: "streaming", job, node });
+}
+
+export function onDone(state: State, { granted, node }: Session, done: MessageOf<"done">): void {
+  const task = granted.get(done.number);
+  if (task === undefined) return;
+  const { job } = task;
+  state.transition(task, "gone");
+  state.effects.push(
+    { type: "collect", job, node, results: done.results },
+    { type: "schedule", event: { type: "finishedAway", job, hasFailed: done.hasFailed } },
+  );
+}
+
+export function onReturn(state: State, session: Session, { numbers, reason, detail }: MessageOf<"return">): void {
+  const name = state.nameOf(session.node);
+  for (const number of numbers.toReversed()) {
+    const task = session.granted.get(number);
+    if (task === undefined) continue;
+    const { module, options } = task.job.call;
+    if (reason === "refused") {
+      const refusal = { why: detail, until: state.now + MODULE_REFUSAL_TTL_MS };
+      state.refusals.getOrInsert(module, new Map()).set(session.node, refusal);
+      state.transition(task, "parked");
+    } else if (reason === "unfetched") {
+      onUnfetched(state, task, `node ${name} could not fetch the arguments of task "${task.job.call.task}": ${detail}`);
+    } else if (reason === "lost") {
+      lose(state, task, `node ${name} could not fetch the arguments (${detail})`);
+    } else if (reason === "interrupted" && !options.idempotent) {
+      lose(state, task, `node ${name} was stopped`);
+    } else {
+      route(state, task, true);
+    }
+  }
+  if (reason === "refused") reroute(state);
+}
+
+// The task has not started, so it needs no retry. It runs here if it can, where its worker reports a lost argument.
+function onUnfetched(state: State, task: Task, message: string): void {
+  const count = (state.failedFetches.get(task.job) ?? 0) + 1;
+  state.failedFetches.set(task.job, count);
+  task.preferred = state.config.node;
+  if (count < MAX_FAILED_FETCHES) route(state, task, true);
+  else giveToScheduler(state, task, { kind: "node", message, pid: 0 });
+}
+
+/** Gives up an attempt that may have started. The scheduler decides whether there is another one. */
+export function lose(state: State, task: Task, why: string): void {
+  const { job } = task;
+  state.transition(task, "gone");
+  const failure = { kind: "died", message: `${why} while it ran task "${job.call.task}"`, pid: 0 } as const;
+  state.effects.push({ type: "lose", job, failure });
+}
+
+/** Ends the tasks on a silent node that are cancelled or past their timeout, which that node would otherwise enforce. */
+export function expireGrants(state: State, session: Session): void {
+  for (const task of session.granted.values()) {
+    const { number, call } = task.job;
+    const { timeoutMs = Number.POSITIVE_INFINITY } = call.options;
+    if (task.job.state === "away" && session.silentMs! < timeoutMs) continue;
+    send(state, session, { type: "forget", number, isKept: false });
+    const why = `node ${state.nameOf(session.node)} has not answered for longer than its timeout of ${timeoutMs} ms`;
+    const failure = { kind: "cancelled", message: `task "${call.task}" was cancelled: ${why}`, pid: 0 } as const;
+    // The node has probably died, so an idempotent task gets another attempt.
+    state.transition(task, "gone");
+    state.effects.push({ type: "lose", job: task.job, failure });
+  }
+}
+
+export function expireRefusals({ refusals, now }: State): void {
+  for (const [module, byNode] of refusals) {
+    for (const [node, { until }] of byNode) if (until <= now) byNode.delete(node);
+    if (byNode.size === 0) refusals.delete(module);
+  }
+}

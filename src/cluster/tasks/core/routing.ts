@@ -1,0 +1,141 @@
+/** Decides where a task waits: in the local scheduler, in a lane, or parked until a node is available. */
+
+import type { JobFailure } from "../../../tasks/core/events.ts";
+import { isPlain, type Job } from "../../../tasks/core/job.ts";
+import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
+import type { Member, Requirements } from "./events.ts";
+import { isSilent } from "./sessions.ts";
+import { Lane, type State, type Task } from "./state.ts";
+
+/** An error message explains at most this many nodes. */
+const MAX_EXPLAINED_NODES = 3;
+
+/** Whether a node has enough workers and resources in total. */
+export function fits(node: Pick<Member, "workers" | "resources">, { cpus = 1, resources }: Requirements): boolean {
+  // Even a task that takes no slot needs a worker.
+  if (Math.max(1, cpus) > node.workers) return false;
+  return resources === undefined || Object.entries(resources).every(([name, n]) => n <= (node.resources[name] ?? 0));
+}
+
+/** Whether a node reads its streams and answers. */
+export function isAvailable(state: State, { id, isActive, problem }: Member): boolean {
+  return isActive && problem === undefined && state.isOnline && !isSilent(state, id);
+}
+
+/** Whether a node may be granted the job now. */
+export function canTake(state: State, member: Member | undefined, job: Job): member is Member {
+  return member !== undefined && isAvailable(state, member) && isCapable(state, member, job);
+}
+
+function isCapable(state: State, member: Member, job: Job): boolean {
+  return fits(member, job.call.options) && obstacleOf(state, member, job) === undefined;
+}
+
+// Why waiting for a node is pointless, whatever its resources.
+function obstacleOf(state: State, { id, problem, isActive }: Member, { call }: Job): string | undefined {
+  // This node lacks the source of a module that it runs from another node's bundle.
+  if (call.file !== undefined) return "the task's module is a bundle from another node, which cannot be passed on";
+  if (state.problem !== undefined) return `this node exchanges no tasks, because ${state.problem}`;
+  if (isActive && isSilent(state, id, state.config.lostMs)) return "it and this node cannot reach each other";
+  return problem ?? state.refusals.get(call.module)?.get(id)?.why;
+}
+
+/** Moves a task to where it should wait now. `isFirst` queues it at the front. */
+export function route(state: State, task: Task, isFirst = false): void {
+  const { job } = task;
+  const { options, near } = job.call;
+  const preferred = state.members.get(task.preferred);
+  const canRunHere = fits({ workers: state.scheduler.config.slots, resources: state.resources }, options);
+  if (job.state !== "away") {
+    giveToScheduler(state, task);
+  } else if (canTake(state, preferred, job)) {
+    const isMovable = near === undefined && isPlain(job.call);
+    state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable), isFirst);
+  } else if (canRunHere) {
+    giveToScheduler(state, task);
+  } else {
+    const nodes = nodesFor(state, job);
+    if (nodes.length > 0) state.transition(task, "offered", laneFor(state, job, nodes, false), isFirst);
+    else park(state, task);
+  }
+}
+
+/** The nodes that may be granted the job now. */
+export function nodesFor(state: State, job: Job): string[] {
+  return [...state.members.values()].filter(member => canTake(state, member, job)).map(({ id }) => id);
+}
+
+/** Routes all waiting tasks again in their order, after the choice of nodes has changed. */
+export function reroute(state: State): void {
+  for (const lane of state.lanes.values())
+    for (const job of [...lane.jobs.jobs()]) state.transition(state.tasks.get(job)!, "parked");
+  routeParked(state);
+}
+
+export function routeParked(state: State): void {
+  const tasks = [...state.parked].sort((a, b) => a.job.number - b.job.number);
+  for (const task of tasks) if (!task.wasReady) route(state, task);
+  // Each of these goes to the front of the scheduler's queue.
+  for (const task of tasks.reverse()) if (task.wasReady) route(state, task);
+}
+
+/** Lets the local scheduler run the task, or end it if it is cancelled or has a `failure`. */
+export function giveToScheduler(state: State, task: Task, failure?: JobFailure): void {
+  state.transition(task, "gone");
+  const { job, wasReady: isFirst } = task;
+  state.effects.push({ type: "schedule", event: { type: "returned", job, isFirst, failure } });
+}
+
+function laneFor(state: State, job: Job, nodes: readonly string[], isMovable: boolean): Lane {
+  const { cpus, resources } = job.call.options;
+  const needs = isPlain(job.call) ? isMovable : JSON.stringify([cpus, resources]);
+  const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${needs}`;
+  const known = state.lanes.get(name);
+  if (known !== undefined) return known;
+  const requirements = { ...(cpus !== undefined && { cpus }), ...(resources !== undefined && { resources }) };
+  return state.lanes.getOrInsert(name, new Lane(name, requirements, nodes, isMovable));
+}
+
+// Lets a task wait for a node that should come back, or fails it if there is none or it has waited too long.
+function park(state: State, task: Task): void {
+  const { job } = task;
+  const awaited = state.members.values().find(member => isCapable(state, member, job));
+  if (awaited === undefined && (state.problem !== undefined || isListComplete(state, task))) {
+    giveToScheduler(state, task, { kind: "task", message: noNodeFor(state, job), pid: 0 });
+    return;
+  }
+  state.transition(task, "parked");
+  const { timeoutMs = Number.POSITIVE_INFINITY } = job.call.options;
+  const limitMs = Math.min(timeoutMs, PARKED_TASK_TIMEOUT_MS);
+  if (state.now - task.since < limitMs) return;
+  const what = state.isUp && awaited !== undefined ? `node ${awaited.name}` : "the cluster directory";
+  const message = `task "${job.call.task}" needs ${needsOf(job)}, and waited ${limitMs} ms for ${what} to come back`;
+  giveToScheduler(state, task, { kind: limitMs === timeoutMs ? "cancelled" : "node", message, pid: 0 });
+}
+
+// Whether every node that had joined when the task was submitted is a member. Asks for a newer list if necessary.
+function isListComplete(state: State, { since }: Task): boolean {
+  if (!state.isUp || state.now < state.settledAt) return false;
+  if (state.listedAt >= since) return true;
+  if (!state.isListing) state.effects.push({ type: "list", time: state.now });
+  state.isListing = true;
+  return false;
+}
+
+function noNodeFor(state: State, job: Job): string {
+  const { options } = job.call;
+  const needs = `Task "${job.call.task}" needs ${needsOf(job)}`;
+  const reasons = [...state.members.values()]
+    .filter(({ isForeign, workers, resources }) => isForeign || fits({ workers: workers || 1, resources }, options))
+    .slice(0, MAX_EXPLAINED_NODES)
+    .map(member => `Node ${member.name} cannot run it: ${obstacleOf(state, member, job)}.`);
+  if (reasons.length > 0) return `${reasons.join(" ")} ${needs}, which no other live node has.`;
+  const advice = "Check `plasmid nodes`: a node drops off that list when it stops or cannot reach the directory.";
+  return `${needs}, which no live node has. ${advice}`;
+}
+
+function needsOf({ call }: Job): string {
+  const { cpus = 1, resources = {} } = call.options;
+  const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
+  return [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
+}

@@ -1,0 +1,258 @@
+/** The runner's side: reads offers, claims as many tasks as it has room for, and reports on them. */
+
+import { TOLERANCE } from "../../../tasks/core/budgets.ts";
+import { isFinal, type Job } from "../../../tasks/core/job.ts";
+import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import {
+  type Grant,
+  GUEST_TRANSITIONS,
+  type Guest,
+  type GuestClient,
+  type GuestState,
+  type Offer,
+  type ReturnReason,
+} from "./events.ts";
+import { retract } from "./offers.ts";
+import { freeAmount, freeSlots, isIdle, roomFor } from "./room.ts";
+import { send, sessionWith } from "./sessions.ts";
+import { ANY_STREAM, type HeldOffer, nodeStream, resourceStream, type Session, type State } from "./state.ts";
+
+export function onOffers(state: State, stream: string, offers: readonly Offer[]): void {
+  state.reading.delete(stream);
+  for (const offer of offers) {
+    if (offer.owner === state.config.node) {
+      retract(state, state.overflow, offer.id);
+      continue;
+    }
+    const key = keyOf(offer);
+    // The offer replaces one that has expired at its owner, and keeps that one's place in the order.
+    const since = state.held.get(key)?.since ?? state.now;
+    state.held.set(key, { stream, offer, since, expiresAt: state.now + 2 * OFFER_TTL_MS, isReported: false });
+  }
+}
+
+function keyOf({ owner, lane }: Offer): string {
+  return `${owner} ${lane}`;
+}
+
+/** Claims the offers that this node has room for, and reads more. */
+export function pull(state: State): void {
+  if (state.isDraining || !state.isOnline) {
+    state.held.clear();
+    return;
+  }
+  state.idleSince = freeSlots(state) > 0 ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
+  if (state.held.size > 0) claim(state);
+  // A node always reads its own stream, to tell the owners when it is busy.
+  read(state, nodeStream(state.config.node));
+  for (const name in state.resources)
+    if (freeAmount(state, name) > 2 * TOLERANCE * state.resources[name]!) read(state, resourceStream(name));
+  if (isIdle(state)) read(state, ANY_STREAM);
+  else if (state.idleSince <= state.now && !state.reading.has(ANY_STREAM)) state.wakeIn(OFFER_DELAY_MS);
+}
+
+function claim(state: State): void {
+  const rank = ({ lane }: Offer) => Number(lane === state.overflow.name);
+  const sorted = [...state.held].sort(
+    ([, { offer: a }], [, { offer: b }]) => b.priority - a.priority || rank(a) - rank(b),
+  );
+  for (const [key, held] of sorted) {
+    const { owner, lane, id } = held.offer;
+    // An owner that is not listed has just joined, or has died.
+    const isKnown = state.members.has(owner);
+    const room = isKnown ? roomFor(state, held) : 0;
+    if (room > 0 || state.now >= held.expiresAt) state.held.delete(key);
+    // The room that an unanswered claim reserves may not be used.
+    const isWaiting = state.sessions.get(owner)?.claims.some(({ since }) => since > state.now - OFFER_TTL_MS);
+    if (room === 0 && (held.isReported || !isKnown || isWaiting)) continue;
+    held.isReported = true;
+    const session = sessionWith(state, owner);
+    send(state, session, { type: "claim", lane, offer: id, room });
+    if (room === 0) continue;
+    session.claims.push({ held, room, since: state.now });
+    state.claiming.add(session);
+    state.isHelping = lane === state.overflow.name;
+  }
+  if (state.held.size > 0) state.wakeIn(OFFER_DELAY_MS);
+}
+
+function read(state: State, stream: string): void {
+  if (state.reading.has(stream)) return;
+  const isShared = stream !== nodeStream(state.config.node);
+  // The next offer could replace a held one, whose owner would then wait for it to expire.
+  const isHolding = (held: HeldOffer) => held.stream === stream && state.members.has(held.offer.owner);
+  if (isShared && state.held.values().some(isHolding)) return;
+  state.reading.add(stream);
+  state.effects.push({ type: "read", stream });
+}
+
+export function onGrant(state: State, session: Session, grants: readonly Grant[]): void {
+  const claim = session.claims.shift();
+  const isFilled = claim?.room === grants.length;
+  state.lastGrantSize = isFilled ? grants.length : 0;
+  // The lane probably has more, so the next claim does not wait for an offer through Redis.
+  if (isFilled) state.held.getOrInsert(keyOf(claim.held.offer), { ...claim.held, since: state.now });
+  if (session.claims.length === 0) state.claiming.delete(session);
+  if (state.isDraining) {
+    const numbers = grants.map(({ number }) => number);
+    sendReturn(state, session, numbers, "unstarted", "");
+    return;
+  }
+  for (const grant of grants) {
+    const client =
+      session.clients.get(grant.client) ??
+      session.clients.getOrInsert(grant.client, {
+        owner: session.node,
+        number: grant.client,
+        guestCount: 0,
+        hasEnded: false,
+      });
+    const guest: Guest = { grant, client, since: state.now, state: "arriving", job: undefined };
+    client.guestCount++;
+    session.guests.set(grant.number, guest);
+    state.guests.add(guest);
+    state.preparing.add(guest);
+    if (grant.call.stream) state.unannounced.add(guest);
+    state.guestResources.charge(grant, 1);
+    state.arriving.add(client, guest, state.now + state.config.orderMs);
+    state.effects.push({ type: "prepare", guest });
+  }
+}
+
+/**
+ * The only way to change a guest's state.
+ *
+ * @throws Error if the table of transitions forbids the change, which is a bug in the state machine
+ */
+function moveGuest(state: State, guest: Guest, to: GuestState): void {
+  const { client, grant, state: from } = guest;
+  if (!(GUEST_TRANSITIONS[from] as readonly GuestState[]).includes(to))
+    throw new Error(`The task queue cannot move a guest from ${from} to ${to}. Please report this.`);
+  guest.state = to;
+  if (from === "arriving") state.arriving.delete(client, guest);
+  if (to === "scheduled") return;
+  state.unannounced.delete(guest);
+  if (from !== "detached") state.sessions.get(client.owner)!.guests.delete(grant.number);
+  if (to === "detached") return;
+  state.guests.delete(guest);
+  state.preparing.delete(guest);
+  state.guestResources.charge(grant, -1);
+  if (--client.guestCount === 0 && client.hasEnded) state.effects.push({ type: "disconnect", client });
+}
+
+export function onPrepared(state: State, guest: Guest): void {
+  if (guest.state === "arriving") start(state, state.arriving.complete(guest.client, guest, state.now));
+}
+
+export function start(state: State, guests: readonly Guest[]): void {
+  for (const guest of guests) {
+    moveGuest(state, guest, "scheduled");
+    state.effects.push({ type: "start", guest });
+  }
+}
+
+/** Tells the owners of generators that have started. Until then, a generator may still be returned. */
+export function announceStreams(state: State): void {
+  for (const guest of state.unannounced) {
+    if (!hasStarted(guest.job)) continue;
+    state.unannounced.delete(guest);
+    send(state, sessionOf(state, guest), { type: "streaming", number: guest.grant.number });
+    state.effects.push({ type: "announced", guest });
+  }
+}
+
+export function onFinished(state: State, guest: Guest, hasFailed: boolean, results: unknown): void {
+  if (guest.state === "gone") return;
+  if (guest.state !== "detached")
+    send(state, sessionOf(state, guest), { type: "done", number: guest.grant.number, hasFailed, results });
+  moveGuest(state, guest, "gone");
+}
+
+export function onRejected(state: State, guest: Guest, reason: ReturnReason, detail: string): void {
+  giveBack(state, [guest], reason === "lost" && !hasStarted(guest.job) ? "unfetched" : reason, detail);
+}
+
+/** Returns guests of one owner, in the order in which they were granted. */
+function giveBack(state: State, guests: readonly Guest[], reason: ReturnReason, detail = ""): void {
+  const numbers = guests.filter(isAttached).map(({ grant }) => grant.number);
+  if (numbers.length > 0) sendReturn(state, sessionOf(state, guests[0]!), numbers, reason, detail);
+  for (const guest of guests) if (guest.state !== "gone") drop(state, guest);
+}
+
+// Consecutive returns share a message, so that the owner can restore their order.
+function sendReturn(state: State, session: Session, numbers: number[], reason: ReturnReason, detail: string): void {
+  const last = session.outbox.at(-1);
+  if (last?.type === "return" && last.reason === reason && last.detail === detail) last.numbers.push(...numbers);
+  else send(state, session, { type: "return", numbers, reason, detail });
+}
+
+/** Takes guests back from workers, where they may be queued behind a task that outlasts the node. */
+export function recall(state: State): void {
+  const attached = [...state.guests].filter(isAttached);
+  // A guest that is being retried has started before, so it cannot be returned.
+  state.effects.push({ type: "recall", jobs: attached.flatMap(({ job }) => (job?.retries === 0 ? job : [])) });
+}
+
+/** Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain. */
+export function giveBackSurplus(state: State): void {
+  if (!state.isDraining && state.guests.size <= state.slots) return;
+  const isStale = ({ job, since }: Guest) => job?.state === "ready" && state.now - since >= PREFETCH_HOLD_MS;
+  for (const { guests, claims } of state.sessions.values()) {
+    // The answer to a claim would overtake the returned tasks.
+    if (claims.length > 0 && !state.isDraining) continue;
+    const all = [...guests.values()];
+    // Later guests go too, or they would overtake.
+    const first = state.isDraining ? 0 : all.findIndex((guest, i) => i >= state.slots && isStale(guest));
+    const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
+    if (surplus.length > 0) state.lastGrantSize = 0;
+    giveBack(state, surplus, "unstarted");
+  }
+}
+
+export function onCancel(state: State, guest: Guest): void {
+  const { job } = guest;
+  if (job === undefined) giveBack(state, [guest], "unstarted");
+  else state.effects.push({ type: "schedule", event: { type: "cancel", job, isEnforced: false } });
+}
+
+export function onForget(state: State, guest: Guest, isKept: boolean): void {
+  if (!isKept) {
+    drop(state, guest);
+    return;
+  }
+  // The worker waits for an argument list that has not arrived yet.
+  if (guest.state === "arriving") start(state, [guest]);
+  moveGuest(state, guest, "detached");
+}
+
+export function endClient(state: State, session: Session, client: GuestClient): void {
+  session.clients.delete(client.number);
+  client.hasEnded = true;
+  if (client.guestCount === 0) state.effects.push({ type: "disconnect", client });
+}
+
+/** Stops a guest without storing a result. */
+export function drop(state: State, guest: Guest): void {
+  const { job } = guest;
+  const { effects } = state;
+  effects.push({ type: "discard", guest, hasStarted: hasStarted(job) });
+  if (job !== undefined && !isFinal(job.state))
+    effects.push({
+      type: "schedule",
+      event: hasStarted(job) ? { type: "cancel", job, isEnforced: true } : { type: "release", job },
+    });
+  moveGuest(state, guest, "gone");
+}
+
+// Whether the job's function may have been called.
+function hasStarted(job: Job | undefined): boolean {
+  return job !== undefined && (job.worker !== 0 || job.retries > 0 || isFinal(job.state));
+}
+
+function isAttached({ state }: Guest): boolean {
+  return state === "arriving" || state === "scheduled";
+}
+
+function sessionOf(state: State, { client }: Guest): Session {
+  return state.sessions.get(client.owner)!;
+}

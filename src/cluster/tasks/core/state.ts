@@ -1,0 +1,244 @@
+import { type Amounts, Resources } from "../../../tasks/core/budgets.ts";
+import type { Job } from "../../../tasks/core/job.ts";
+import { JobQueue } from "../../../tasks/core/job-queue.ts";
+import type { State as Scheduler } from "../../../tasks/core/state.ts";
+import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
+import { Lines } from "./lines.ts";
+
+export interface Config {
+  readonly node: string;
+  /** Identifies this run of the server, as in `Member`. */
+  readonly epoch: string;
+  /** How long a task may hold up later ones to keep their order, in milliseconds. */
+  readonly orderMs: number;
+  /** A node that has not answered for this many milliseconds gets no more tasks. */
+  readonly silentMs: number;
+  /** After this many milliseconds without an answer, it counts as dead even if the directory lists it. */
+  readonly lostMs: number;
+  /** How long nodes may take to register again after Redis has returned, in milliseconds. */
+  readonly settleMs: number;
+}
+
+/** The stream of tasks that any idle node may take. */
+export const ANY_STREAM = "any";
+export const nodeStream = (node: string): string => `node:${node}`;
+export const resourceStream = (name: string): string => `resource:${name}`;
+
+/**
+ * The states of a task that this node owns, each with the states that may follow it.
+ *
+ * - `locating`: the node with its arguments is not known yet, or it waits for an earlier task of its client.
+ * - `offered`: it waits in a lane until a node claims it.
+ * - `parked`: it needs another node, and none that could run it is available now.
+ * - `granted`: another node has it.
+ * - `gone`: it has ended, or is back in the local scheduler.
+ */
+export const TRANSITIONS = {
+  new: ["locating", "offered", "parked", "granted", "gone"],
+  locating: ["offered", "parked", "gone"],
+  offered: ["parked", "granted", "gone"],
+  parked: ["parked", "offered", "gone"],
+  granted: ["offered", "parked", "gone"],
+  gone: [],
+} as const;
+
+export type TaskState = keyof typeof TRANSITIONS;
+
+/** The owner's record of a job that is away. */
+export interface Task {
+  readonly job: Job;
+  /** Assigned only by `State.transition`. */
+  state: TaskState;
+  /** When it entered its state. */
+  since: number;
+  /** The node that holds its arguments. */
+  preferred: string;
+  /** It was taken from the scheduler's queue, and returns to the front of it. */
+  readonly wasReady: boolean;
+  lane: Lane | undefined;
+  session: Session | undefined;
+}
+
+/** The tasks that have the same requirements and may run on the same nodes. */
+export class Lane {
+  readonly jobs = new JobQueue(() => true);
+  /** The open offers by ID. */
+  readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
+  /** When a claim first left tasks behind. */
+  busySince = Number.POSITIVE_INFINITY;
+
+  /** With `isMovable`, its node is only preferred, and others may help out once that node is busy. */
+  constructor(
+    readonly name: string,
+    readonly requirements: Requirements,
+    public nodes: readonly string[],
+    readonly isMovable: boolean,
+  ) {}
+}
+
+/** An offer that this node has read, and will claim when it has room. */
+export interface HeldOffer {
+  readonly stream: string;
+  offer: Offer;
+  readonly since: number;
+  expiresAt: number;
+  /** The owner knows that this node is busy. */
+  isReported: boolean;
+}
+
+/** An ordered, exactly-once exchange of messages with another node, and all that depends on it. */
+export class Session {
+  /** The ID of the other end, once it is known. */
+  peerId: string | undefined;
+  /** The other end has acknowledged a batch, so it can be reached. */
+  isConfirmed = false;
+  readonly outbox: Message[] = [];
+  /** The batch that is not acknowledged yet. */
+  batch: Batch | undefined;
+  /** When the batch is sent again. Infinite while a request is in flight. */
+  sendAt = 0;
+  failures = 0;
+  sentCount = 0;
+  receivedCount = 0;
+  /** How long a ping has been unanswered, in heartbeats so that a pause of this process does not count. */
+  silentMs: number | undefined;
+  /** The tasks granted to the other node, by job number. */
+  readonly granted = new Map<number, Task>();
+  /** The local clients whose tasks it has been granted. */
+  readonly servedClients = new Set<number>();
+  /** The tasks that the other node has granted, and their clients, by its numbers. */
+  readonly guests = new Map<number, Guest>();
+  readonly clients = new Map<number, GuestClient>();
+  /** The unanswered claims, oldest first. */
+  readonly claims: { readonly held: HeldOffer; readonly room: number; readonly since: number }[] = [];
+
+  constructor(
+    readonly node: string,
+    readonly id: string,
+  ) {}
+}
+
+/** Everything that a node knows about the cluster's task queue. */
+export class State {
+  readonly members = new Map<string, Member>();
+  readonly sessions = new Map<string, Session>();
+  /** The sessions that have something to send or wait for an answer. */
+  readonly sending = new Set<Session>();
+  /** Nodes that left during a session. If one returns, it must learn that the session has ended. */
+  readonly departed = new Set<string>();
+  isUp = true;
+  /** Until then, the list of members may be incomplete. */
+  settledAt = 0;
+  /** The list of members is at least this recent. */
+  listedAt = Number.NEGATIVE_INFINITY;
+  /** Whether a "list" effect is unanswered. */
+  isListing = false;
+  problem: string | undefined;
+  isDraining = false;
+  /** The last ID of a session or an offer. */
+  lastId = 0;
+
+  // As an owner.
+  readonly tasks = new Map<Job, Task>();
+  /** The tasks that are being located, by client. */
+  readonly locating = new Lines<number, Task>();
+  readonly parked = new Set<Task>();
+  readonly lanes = new Map<string, Lane>();
+  /** Stands for the tasks that wait for a busy node, this one included, and that any other could run. */
+  readonly overflow = new Lane("", {}, [], false);
+  /** Since when the scheduler has had queued jobs. */
+  backlogSince = Number.POSITIVE_INFINITY;
+  /** When the overflow is next examined. */
+  overflowAt = 0;
+  /** Why nodes have refused a module, by module and node. */
+  readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
+  /** How often other nodes have failed to fetch a job's arguments. */
+  readonly failedFetches = new WeakMap<Job, number>();
+
+  // As a runner.
+  /** The streams with a read in progress. */
+  readonly reading = new Set<string>();
+  /** By owner and lane. */
+  readonly held = new Map<string, HeldOffer>();
+  /** The sessions with unanswered claims. */
+  readonly claiming = new Set<Session>();
+  readonly guests = new Set<Guest>();
+  readonly arriving = new Lines<GuestClient, Guest>();
+  /** The recent guests that may still be waiting for their arguments, and will soon need a slot. */
+  readonly preparing = new Set<Guest>();
+  /** The generators among the guests that have not started. */
+  readonly unannounced = new Set<Guest>();
+  readonly guestResources: Resources;
+  /** The size of the last grant if it filled its claim, and otherwise 0. */
+  lastGrantSize = 0;
+  /** Since when a slot has been free. */
+  idleSince = Number.POSITIVE_INFINITY;
+  /** The last claim was for the overflow of another node. */
+  isHelping = false;
+
+  /** The time and the effects of the current event. */
+  now = 0;
+  effects: Effect[] = [];
+  tickAt = Number.POSITIVE_INFINITY;
+  heartbeatAt = 0;
+
+  /** The state machine only reads `scheduler`, and changes it through the effect "schedule". */
+  constructor(
+    readonly config: Config,
+    readonly scheduler: Scheduler,
+  ) {
+    this.guestResources = new Resources(scheduler.config.resources);
+  }
+
+  /** The number of tasks that may compute here at once, or 0 while no worker can be started. */
+  get slots(): number {
+    return Number.isFinite(this.scheduler.spawnAt) ? this.scheduler.config.slots : 0;
+  }
+
+  get resources(): Amounts {
+    return this.scheduler.config.resources;
+  }
+
+  /** Whether this node can use the streams now. */
+  get isOnline(): boolean {
+    return this.isUp && this.problem === undefined;
+  }
+
+  nameOf(node: string): string {
+    return this.members.get(node)?.name ?? node;
+  }
+
+  /** Requests a "tick" within `ms`. */
+  wakeIn(ms: number): void {
+    if (this.now + ms >= this.tickAt) return;
+    this.tickAt = this.now + ms;
+    this.effects.push({ type: "setTick", ms });
+  }
+
+  /**
+   * The only way to change a task's state. `place` is the lane for "offered", and the session for "granted".
+   *
+   * @throws Error if the table of transitions forbids the change, which is a bug in the state machine
+   */
+  transition(task: Task, to: TaskState, place?: Lane | Session, isFirst = false): void {
+    const { job, state: from } = task;
+    if (!(TRANSITIONS[from] as readonly TaskState[]).includes(to))
+      throw new Error(`The task queue cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
+    if (from === to) return;
+    if (from === "new") this.tasks.set(job, task);
+    if (from === "locating") this.locating.delete(job.owner, task);
+    if (from === "parked") this.parked.delete(task);
+    task.lane?.jobs.remove(job);
+    task.session?.granted.delete(job.number);
+    task.state = to;
+    task.since = this.now;
+    task.lane = place instanceof Lane ? place : undefined;
+    task.session = place instanceof Session ? place : undefined;
+    job.node = task.session?.node;
+    task.lane?.jobs.add(job, isFirst);
+    task.session?.granted.set(job.number, task);
+    if (to === "locating") this.locating.add(job.owner, task, this.now + this.config.orderMs);
+    if (to === "parked") this.parked.add(task);
+    if (to === "gone") this.tasks.delete(job);
+  }
+}

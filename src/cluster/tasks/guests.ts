@@ -1,0 +1,272 @@
+import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { Code } from "../../native/code.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import { withoutValues } from "../../tasks/client/stream.ts";
+import { isFinal, type Job } from "../../tasks/core/job.ts";
+import type { ModuleRules } from "../../tasks/host/module-rules.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import { workerProgramFile } from "../../tasks/process/child.ts";
+import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
+import { refOf, wordsOf } from "../../tasks/protocol/ref-words.ts";
+import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
+import type { NodeService } from "../node-service.ts";
+import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
+import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./core/events.ts";
+import { type BundleFile, type ModuleTexts, packageDirectoryOf } from "./module-texts.ts";
+import { type HeldResults, promiseResult, readInline, writeInline } from "./results.ts";
+import { checkBundleReply, type SentCall, type SentResults, TaskPath } from "./task-messages.ts";
+
+/** The parts of a node's server that run tasks. */
+export interface TaskParts {
+  readonly node: NodeService;
+  readonly store: Store;
+  readonly host: TaskHost;
+  readonly rules: ModuleRules;
+  readonly texts: ModuleTexts;
+}
+
+/** This node cannot load a task's module. */
+class Refusal extends Error {}
+
+/** What a guest holds in the store. */
+interface Holdings {
+  readonly guest: Guest;
+  readonly call: TaskCall;
+  /** Unlike those of the call, these include an owning ref to a generator's first cell until it is announced. */
+  readonly results: ObjectRef[];
+  /** Aborts the wait for the argument list. */
+  arrival: AbortController | undefined;
+}
+
+/** Performs the effects that concern the tasks of other nodes. */
+export class Guests {
+  readonly #parts: TaskParts;
+  readonly #held: HeldResults;
+  readonly #emit: (event: Event) => void;
+  readonly #holdings = new Map<Guest, Holdings>();
+  readonly #byCall = new Map<TaskCall, Holdings>();
+  /** The local host's number for each client. */
+  readonly #clients = new Map<GuestClient, number>();
+  /** The results behind each report that is not acknowledged yet. */
+  readonly #reported = new WeakMap<SentResults, readonly ObjectRef[]>();
+  /** The module that was checked last in this turn. The calls of a grant usually share it. */
+  #checked: { readonly sent: SentCall; readonly bundle: BundleFile | undefined } | undefined;
+
+  constructor(parts: TaskParts, held: HeldResults, emit: (event: Event) => void) {
+    this.#parts = parts;
+    this.#held = held;
+    this.#emit = emit;
+  }
+
+  perform(effect: Extract<Effect, { guest: Guest }>): void {
+    const { guest } = effect;
+    const { lock } = this.#parts.store.internals;
+    if (effect.type === "prepare") lock.run(() => this.#prepare(guest));
+    else if (effect.type === "discard") lock.run(() => this.#discard(guest, effect.hasStarted));
+    const holdings = this.#holdings.get(guest);
+    if (holdings === undefined) return;
+    if (effect.type === "start") this.#start(holdings);
+    else if (effect.type === "announced") this.#held.hold(holdings.results.splice(1), guest.client.owner);
+  }
+
+  disconnect(client: GuestClient): void {
+    const owner = this.#clients.get(client);
+    this.#clients.delete(client);
+    if (owner !== undefined) this.#parts.host.disconnect(owner);
+  }
+
+  /** Lets go of reported results. If their owner has stored all values, the copies here are no longer needed. */
+  onAcknowledged(owner: string, sent: SentResults, isStored: boolean): void {
+    const results = this.#reported.get(sent) ?? [];
+    if (!isStored || sent.some(value => typeof value === "number")) this.#held.hold(results, owner);
+    else for (const result of results) this.#parts.host.release(result);
+  }
+
+  #prepare(guest: Guest): void {
+    try {
+      const sent = guest.grant.call as SentCall;
+      const bundle = this.#bundleFor(guest.client.owner, sent);
+      const { store } = this.#parts;
+      // These keep the arguments alive until the list that refers to them has arrived.
+      const needs = sent.needs?.map(text => store.parse(text));
+      const holdings = this.#hold(guest, sent, needs, bundle);
+      const { args, results } = holdings.call;
+      if (!results.some(result => isPending(store, result))) {
+        // An earlier attempt has finished here, but its owner never got the report.
+        this.#finish(holdings, false);
+      } else if (typeof sent.args !== "string" && writeInline(store, args, sent.args) && bundle === undefined) {
+        this.#emit({ type: "prepared", guest });
+      } else {
+        holdings.arrival = new AbortController();
+        Promise.all([this.#awaitList(args, sent, holdings.arrival.signal), bundle?.arrived])
+          .then(
+            () => this.#emit({ type: "prepared", guest }),
+            error => guest.state === "arriving" && this.#reject(guest, error),
+          )
+          .finally(() => needs?.forEach(ref => void this.#parts.host.release(ref)));
+      }
+    } catch (error) {
+      if (this.#parts.store.internals.lock.catches(error)) throw error;
+      this.#reject(guest, error);
+    }
+  }
+
+  #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, bundle: BundleFile | undefined): Holdings {
+    const { store } = this.#parts;
+    const { refs } = store.internals;
+    const { module, task, code, each, stream, options, sizes } = sent;
+    const { priority } = guest.grant;
+    const results = sent.results.map(words => promiseResult(store, refOf(words)));
+    const call: TaskCall = {
+      module,
+      task,
+      code: code || undefined,
+      each: each || undefined,
+      isGuest: true,
+      consumes: needs !== undefined,
+      needs: needs?.map(ref => refs.borrow(wordsOf(ref))),
+      args: typeof sent.args === "string" ? store.parse(sent.args) : refs.promise(),
+      results: stream ? withoutValues(store, results) : results,
+      options: priority === (options.priority ?? 0) ? options : { ...options, priority },
+      ...(sizes !== undefined && { sizes }),
+      ...(bundle !== undefined && { file: bundle.path }),
+    };
+    const holdings = { guest, call, results, arrival: undefined };
+    this.#holdings.set(guest, holdings);
+    return holdings;
+  }
+
+  async #awaitList(args: ObjectRef, sent: SentCall, signal: AbortSignal): Promise<void> {
+    const { store } = this.#parts;
+    if (typeof sent.args !== "string") {
+      if (!isPending(store, args)) return;
+      const layout = { inband: sent.args.length, buffers: [], references: [] };
+      const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS };
+      const { node, lock } = store.internals;
+      const object = await lock.retry(() => node.receive(Uint32Array.from(wordsOf(args)), layout, options), { signal });
+      object.fill(sent.args);
+      await lock.retry(() => object.seal());
+      return;
+    }
+    await store.wait([args], { signal });
+    if (store.contains(args)) return;
+    const reason = await store.get(args, { signal }).catch((error: unknown) => error);
+    // Throw only if the argument list is lost or its node is unreachable. The worker reports any other error.
+    if (isCutOff(reason)) throw reason;
+  }
+
+  // Returns the bundle to import, or undefined if the local module matches. @throws Refusal
+  #bundleFor(owner: string, sent: SentCall): BundleFile | undefined {
+    const last = this.#checked?.sent;
+    if (last?.module !== sent.module || last.version !== sent.version || last.code !== sent.code) {
+      this.#checked = { sent, bundle: this.#hasModule(sent) ? undefined : this.#fetchBundle(owner, sent) };
+      queueMicrotask(() => (this.#checked = undefined));
+    }
+    return this.#checked!.bundle;
+  }
+
+  #hasModule(sent: SentCall): boolean {
+    const { rules, texts, host } = this.#parts;
+    try {
+      rules.check(sent);
+    } catch {
+      return false;
+    }
+    if (sent.code) return true;
+    if (texts.versionOf(sent.module) !== sent.version) return false;
+    host.checkForEdits(sent.module);
+    return true;
+  }
+
+  #fetchBundle(owner: string, { module, version }: SentCall): BundleFile {
+    const { node, rules, texts, host } = this.#parts;
+    if (!rules.allowsCode) throw new Refusal("it lacks this version of the code, and was started without --allow-code");
+    const fetch = async () => {
+      const { isBuilt, text } = checkBundleReply(await node.request(owner, TaskPath.BUNDLE, { module, version }));
+      if (!isBuilt) throw new Refusal(text);
+      return text;
+    };
+    return (
+      texts.fileOf(module, version) ??
+      texts.saveBundle(module, version, fetch, packageDirectoryOf(workerProgramFile(host.program)))
+    );
+  }
+
+  #reject(guest: Guest, error: unknown): void {
+    const reason: ReturnReason = error instanceof Refusal ? "refused" : "lost";
+    this.#emit({ type: "rejected", guest, reason, detail: (error as Error).message });
+  }
+
+  #start(holdings: Holdings): void {
+    const { guest, call } = holdings;
+    this.#byCall.set(call, holdings);
+    const job = this.#parts.host.scheduler.addGuest(call, this.#ownerFor(guest.client));
+    this.#emit({ type: "scheduled", guest, job });
+  }
+
+  #ownerFor(client: GuestClient): number {
+    return this.#clients.getOrInsertComputed(client, () =>
+      this.#parts.host.connect({
+        send: message => "printed" in message && this.#emit({ type: "printed", client, lines: message }),
+        onEnd: job => this.#onEnd(job),
+        onFetchError: ({ call }, error) => {
+          const guest = this.#byCall.get(call)?.guest;
+          if (guest !== undefined && isCutOff(error)) this.#reject(guest, error);
+        },
+      }),
+    );
+  }
+
+  #onEnd({ call, state, hasLeftResults }: Job): void {
+    const holdings = this.#byCall.get(call);
+    if (holdings === undefined) for (const result of call.isGuest ? call.results : []) this.#parts.host.release(result);
+    else if (hasLeftResults) this.#emit({ type: "rejected", guest: holdings.guest, reason: "interrupted", detail: "" });
+    else this.#finish(holdings, state !== "done");
+  }
+
+  #finish(holdings: Holdings, hasFailed: boolean): void {
+    const { guest, call, results } = holdings;
+    this.#forget(holdings);
+    let usedBytes = 0;
+    const sent = call.results.map(result => {
+      const bytes = guest.grant.call.stream ? undefined : readInline(this.#parts.store, result, usedBytes);
+      usedBytes += bytes?.length ?? 0;
+      return bytes ?? result.slot >>> 0;
+    });
+    if (guest.state === "detached") this.#held.hold(results, guest.client.owner, DETACHED_RESULT_HOLD_MS);
+    else this.#reported.set(sent, results);
+    this.#emit({ type: "finished", guest, hasFailed, results: sent });
+  }
+
+  // No failure is stored, because readers here would see it instead of the next attempt's result.
+  #discard(guest: Guest, hasStarted: boolean): void {
+    const holdings = this.#holdings.get(guest);
+    if (holdings === undefined) return;
+    const { call, results, arrival } = holdings;
+    const access = this.#parts.store.internals.node;
+    arrival?.abort();
+    for (const [i, words] of call.results.map(wordsOf).entries()) {
+      const [slot] = (guest.grant.call as SentCall).results[i]!;
+      if (!hasStarted) access.redirect(words, { node: guest.client.owner, slot });
+      else if (access.isPromised(words)) access.fail(words, Code.LOST);
+    }
+    this.#forget(holdings);
+    // A running job keeps the lost entries. Without them, what it stores would reach the next attempt's results by ID.
+    const isRunning = hasStarted && !isFinal(guest.job!.state);
+    if (!isRunning) for (const result of results) this.#parts.host.release(result);
+  }
+
+  #forget({ guest, call }: Holdings): void {
+    this.#holdings.delete(guest);
+    this.#byCall.delete(call);
+    // A list that came in the grant is a private copy. Any other is freed by the owner, which needs it for a retry.
+    if (typeof (guest.grant.call as SentCall).args !== "string") freeArguments(this.#parts.store, call.args);
+    this.#parts.host.release(call.args);
+  }
+}
+
+function isCutOff(error: unknown): boolean {
+  return error instanceof ObjectLostError || error instanceof NodeUnavailableError;
+}

@@ -1,0 +1,97 @@
+/** The results of calls that run on one node for another. */
+
+import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import type { NodeService } from "../node-service.ts";
+import { RESULT_FETCH_WINDOW_MS, RESULT_HOLD_MS, RESULT_HOLD_POLL_MS } from "../timeouts.ts";
+import type { SentResults } from "./task-messages.ts";
+
+/** An argument list up to this size travels in the grant, and results up to this size together in the report. */
+const INLINE_BYTES = 4096;
+
+const scratch = new Uint8Array(INLINE_BYTES);
+const WORDS = new Uint32Array(5);
+const LENGTH = new Int32Array(1);
+
+/** Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. */
+export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
+  const length = store.internals.node.copy(wordsOf(ref), 0, scratch, usedBytes);
+  return length < 0 ? undefined : scratch.slice(usedBytes, usedBytes + length);
+}
+
+/** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */
+export function writeInline(store: Store, ref: ObjectRef, bytes: Uint8Array): boolean {
+  WORDS.set(wordsOf(ref));
+  LENGTH[0] = bytes.length;
+  return store.internals.node.fill(WORDS, LENGTH, bytes)[0] === 0;
+}
+
+/** Creates a pending result under the ID that the calling node chose. It may already have waiters here. */
+export function promiseResult(store: Store, { a, b, c, d }: ObjectRef): ObjectRef {
+  const { internals } = store;
+  const result = internals.refs.promise([0, a, b, c, d]);
+  if (internals.originOf(result)?.node !== internals.node.number) internals.node.redirect(wordsOf(result));
+  return result;
+}
+
+/**
+ * The caller's side: stores results, or records that they are on `node`. Returns false if a value that was sent cannot
+ * be stored. Like the others, it is then fetched on demand.
+ */
+export function collectResults(store: Store, results: readonly ObjectRef[], node: string, sent: SentResults): boolean {
+  let isStored = true;
+  // The first result comes last, because it signals that the task is done.
+  for (let i = results.length - 1; i >= 0; i--) {
+    const value = sent[i] ?? 0;
+    if (typeof value !== "number" && writeInline(store, results[i]!, value)) continue;
+    if (typeof value !== "number") isStored = false;
+    store.internals.node.redirect(wordsOf(results[i]!), { node, slot: typeof value === "number" ? value : 0 });
+  }
+  return isStored;
+}
+
+/** The other side: keeps results alive until the calling node has registered its own references. */
+export class HeldResults {
+  readonly #node: NodeService;
+  readonly #host: TaskHost;
+  readonly #held = new Map<ObjectRef, { readonly caller: string; leftMs: number }>();
+  #timer: Timeout | undefined;
+  #heldAt = Number.NEGATIVE_INFINITY;
+
+  constructor(node: NodeService, host: TaskHost) {
+    this.#node = node;
+    this.#host = host;
+  }
+
+  /** Takes over the refs, and releases them after `ms` at the latest. The time stops while `caller` is away or locked. */
+  hold(results: readonly ObjectRef[], caller: string, ms = RESULT_HOLD_MS): void {
+    this.#heldAt = now();
+    for (const result of results) this.#held.set(result, { caller, leftMs: ms });
+    this.#timer ??= startTimeout(() => this.#release(), RESULT_HOLD_POLL_MS).unref();
+  }
+
+  /**
+   * Gives the calling nodes until the time `end` at most to reference and request the latest results. Those that remain
+   * are pinned for the next server, because the refs to them end with this process.
+   */
+  async close(end: number): Promise<void> {
+    const waitMs = () => (this.#held.size > 0 ? RESULT_HOLD_MS : RESULT_FETCH_WINDOW_MS);
+    while (now() < Math.min(end, this.#heldAt + waitMs())) await sleep(RESULT_HOLD_POLL_MS / 4);
+    this.#timer?.cancel();
+    this.#node.pinForNextServer([...this.#held.keys()]);
+  }
+
+  #release(): void {
+    for (const [result, held] of this.#held) {
+      const isPaused = this.#node.stateOf(held.caller) === "restarting" || this.#node.locked.has(held.caller);
+      if (!isPaused) held.leftMs -= RESULT_HOLD_POLL_MS;
+      if (held.leftMs > 0 && !this.#node.isNeeded(result)) continue;
+      this.#held.delete(result);
+      this.#host.release(result);
+    }
+    this.#timer = this.#held.size > 0 ? startTimeout(() => this.#release(), RESULT_HOLD_POLL_MS).unref() : undefined;
+  }
+}

@@ -1,0 +1,173 @@
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import type { Handlers } from "../../rpc/dispatch.ts";
+import * as is from "../../rpc/schema.ts";
+import type { Store } from "../../store/store.ts";
+import type { Amounts } from "../../tasks/core/budgets.ts";
+import { bytesHere } from "../../tasks/protocol/arguments.ts";
+import type { ClusterNode } from "../directory/node.ts";
+import { queueName } from "../link/protocol.ts";
+import type { NodeService } from "../node-service.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
+import { SELF_CHECK_RETRY_MS } from "../timeouts.ts";
+import type { Member } from "./core/events.ts";
+import { TaskPath, type TaskRequests } from "./task-messages.ts";
+
+/** The version of offers and of the messages in `core/events.ts`. Tasks stay among the nodes of one version. */
+const QUEUE_VERSION = 1;
+
+/** How many peers are asked in one round whether they can reach this node. */
+const MAX_PROBES = 3;
+
+/** The field `tasks` of a node's record in the directory. */
+export type TaskRecord = is.Shape<typeof isTaskRecord>;
+const isTaskRecord = is.object({
+  version: is.oneOf(QUEUE_VERSION),
+  /** Part of the streams' keys. It is derived from the secret, so a node with another one cannot swallow offers. */
+  queue: is.string,
+  /** When the server started, in milliseconds since the Unix epoch. */
+  since: is.count,
+  workers: is.count,
+  resources: is.record(is.number),
+  /** The node is stopping or draining. */
+  isPaused: is.optional(is.boolean),
+  /** Why the node takes no tasks. */
+  problem: is.optional(is.string),
+});
+
+/** A node's first record. It must be there when the node registers, or peers would take it for an older release. */
+export function taskRecordOf(secret: string, workers: number, resources: Amounts): TaskRecord {
+  return { version: QUEUE_VERSION, queue: queueName(secret, QUEUE_VERSION), since: Date.now(), workers, resources };
+}
+
+export type CommonPath = (typeof TaskPath)["PROBE" | "BYTES" | "IDLE" | "RUN" | "ENDED"];
+
+/** What every node does for the task queue, even without workers: it announces itself and checks its configuration. */
+export class TaskNode {
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #log: ErrorLog;
+  readonly #stopListening: () => void;
+  #record: TaskRecord;
+  #changes: Pick<TaskRecord, "isPaused" | "problem"> = {};
+  #timer: Timeout | undefined;
+  #isReachable = false;
+  #isStopped = false;
+  /** Why other nodes cannot work with this one. */
+  problem: string | undefined;
+  onProblem: () => void = () => undefined;
+
+  constructor(node: NodeService, store: Store, log: ErrorLog) {
+    this.#node = node;
+    this.#store = store;
+    this.#log = log;
+    this.#record = node.recordOf(node.number)!.tasks as TaskRecord;
+    this.#stopListening = node.onMembership(({ type }) => type !== "changed" && this.#checkIn(0));
+    this.#checkIn(0);
+  }
+
+  get queue(): string {
+    return this.#record.queue;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopListening();
+    this.#timer?.cancel();
+  }
+
+  /** Publishes whether this node takes tasks, if that has changed. */
+  announce(changes = this.#changes): void {
+    this.#changes = changes;
+    const record = { ...this.#record, ...changes, problem: this.problem ?? changes.problem };
+    if (Bun.deepEquals(record, this.#record)) return;
+    this.#record = record;
+    this.#node.announce({ tasks: record });
+  }
+
+  memberOf({ id, name, epoch, state, tasks }: ClusterNode): Member {
+    const node = { id, name, epoch, isActive: state === "active" };
+    if (!isTaskRecord(tasks))
+      return { ...node, workers: 0, resources: {}, problem: "it runs another release", isForeign: true };
+    const { workers, resources, isPaused, queue } = tasks;
+    const announced = workers === 0 ? "it was started without --workers" : tasks.problem;
+    const problem = queue === this.queue ? announced : "it has another secret";
+    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem };
+  }
+
+  readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string], unknown> = {
+    [TaskPath.PROBE]: (callsBack, peer) => (callsBack ? this.#callBack(peer) : null),
+    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.refs.parse(ref))),
+    // With these replies, a node of an earlier release keeps its tasks.
+    [TaskPath.IDLE]: message => (message === "load" ? { workers: 0, free: 0, idle: 0 } : 0),
+    [TaskPath.RUN]: ({ parts }) => parts.map(() => "lacking"),
+    [TaskPath.ENDED]: () => null,
+  };
+
+  #checkIn(ms: number): void {
+    if (!this.#isStopped) this.#timer ??= startTimeout(() => void this.#check(), ms).unref();
+  }
+
+  async #check(): Promise<void> {
+    const problem = this.#secretProblem() ?? (this.#isReachable ? undefined : await this.#addressProblem());
+    this.#timer = undefined;
+    if (this.#isStopped) return;
+    if (problem !== undefined || (!this.#isReachable && this.#node.peerIds.length > 0))
+      this.#checkIn(SELF_CHECK_RETRY_MS);
+    if (problem === this.problem) return;
+    if (problem === undefined) this.#log("node is usable again", "other nodes can now work with it");
+    else this.#log("node is misconfigured", problem);
+    this.problem = problem;
+    this.announce();
+    this.onProblem();
+  }
+
+  #peers(): (ClusterNode & { tasks: TaskRecord })[] {
+    const peers = this.#node.peerIds.map(id => this.#node.recordOf(id)!);
+    return peers.filter((peer): peer is ClusterNode & { tasks: TaskRecord } => isTaskRecord(peer.tasks));
+  }
+
+  // The cluster's secret is the one that most nodes have. In a tie, it is that of the server that started first.
+  #secretProblem(): string | undefined {
+    const records = [this.#record, ...this.#peers().map(({ tasks }) => tasks)].sort((a, b) => a.since - b.since);
+    const [majority] = [...Map.groupBy(records, ({ queue }) => queue).values()].sort((a, b) => b.length - a.length);
+    if (majority![0]!.queue === this.queue) return undefined;
+    return `its secret differs from that of ${majority!.length} other node(s): give all nodes the same "node SECRET" line in --token-file`;
+  }
+
+  // Asks a few peers to call back. Calling itself proves less, since a NAT may forward only connections from outside.
+  async #addressProblem(): Promise<string | undefined> {
+    const { number } = this.#node;
+    const peers = this.#peers().filter(({ state, tasks }) => state === "active" && tasks.queue === this.queue);
+    const first = Math.floor(Math.random() * peers.length);
+    const asked = [...peers.slice(first), ...peers.slice(0, first)].slice(0, MAX_PROBES);
+    const replies: unknown[] = [];
+    for (const { id } of asked) {
+      const reply = await this.#node.request(id, TaskPath.PROBE, true).catch(() => undefined);
+      this.#isReachable = reply === true;
+      if (this.#isReachable || this.#isStopped) return undefined;
+      replies.push(reply);
+    }
+    const isCutOff = asked.length > 0 && !replies.some(reply => reply !== undefined);
+    if (isCutOff) replies.push(await this.#dial(number));
+    const failure = replies.find(is.string);
+    return failure && `other nodes cannot reach its address (${failure}): check --advertise, --listen and the firewall`;
+  }
+
+  // Like `#dial`, but returns null unless the failure concerns the peer's current server. It may just have restarted.
+  async #callBack(peer: string): Promise<true | string | null> {
+    const dialed = this.#node.recordOf(peer);
+    if (dialed === undefined) return null;
+    const outcome = await this.#dial(peer);
+    if (outcome === true) return true;
+    await this.#node.listSince(now());
+    return this.#node.isDirectoryAvailable && this.#node.recordOf(peer)?.epoch === dialed.epoch ? outcome : null;
+  }
+
+  // Returns true if the node answers, and otherwise why it does not.
+  #dial(node: string): Promise<true | string> {
+    return this.#node.request(node, TaskPath.PROBE, false).then(
+      () => true,
+      (error: Error) => error.message,
+    );
+  }
+}

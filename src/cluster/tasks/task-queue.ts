@@ -1,0 +1,276 @@
+import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Job } from "../../tasks/core/job.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { MembershipEvent } from "../directory/members.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
+import { MIN_SESSION_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
+import type { Batch, Effect, Event, Message } from "./core/events.ts";
+import { handle, isQuiet } from "./core/machine.ts";
+import { sessionIdFor } from "./core/sessions.ts";
+import { State } from "./core/state.ts";
+import { Guests, type TaskParts } from "./guests.ts";
+import { collectResults, type HeldResults, readInline } from "./results.ts";
+import { Streams } from "./streams.ts";
+import { type BatchReply, checkBatchReply, type SentCall, type SentResults, TaskPath } from "./task-messages.ts";
+import type { TaskNode } from "./task-node.ts";
+
+const DISPATCH: Event = { type: "dispatch" };
+
+export interface QueueParts extends TaskParts {
+  readonly taskNode: TaskNode;
+  readonly held: HeldResults;
+  readonly log: ErrorLog;
+}
+
+/** Drives the state machine in `core`: feeds it events, and performs its effects. */
+export class TaskQueue {
+  readonly #parts: QueueParts;
+  readonly #state: State;
+  readonly #streams: Streams;
+  readonly #guests: Guests;
+  readonly #stopListening: () => void;
+  /** The effects being performed. Events that they cause append theirs, so that all stay in order. */
+  #effects: Effect[] | undefined;
+  #tick: Timeout | undefined;
+  #isDispatchDue = false;
+  #isClosed = false;
+  /** Whether all values in the batch being received have been stored. */
+  #isStored = true;
+  /** The results that the batch has left on the other node. */
+  readonly #remoteResults: ObjectRef[] = [];
+  /** The number of workers that other nodes have for this one's tasks. */
+  otherWorkers = 0;
+
+  constructor(parts: QueueParts) {
+    const { node, host, taskNode, held, log } = parts;
+    this.#parts = parts;
+    const config = {
+      node: node.number,
+      epoch: node.recordOf(node.number)!.epoch,
+      orderMs: timeouts.taskOrderMs,
+      silentMs: timeouts.fetchSilenceMs,
+      lostMs: Math.max(MIN_SESSION_LOSS_MS, 2 * node.nodeTimeoutMs, 2 * timeouts.fetchSilenceMs),
+      settleMs: node.nodeTimeoutMs,
+    };
+    this.#state = new State(config, host.scheduler.state);
+    this.#guests = new Guests(parts, held, this.emit);
+    this.#streams = new Streams(node, {
+      secret: node.secret,
+      queue: taskNode.queue,
+      log,
+      onChange: () => this.update(),
+    });
+    taskNode.onProblem = () => this.update();
+    host.scheduler.queue = { withdraw: job => this.emit({ type: "cancel", job }), onDispatch: this.#dispatchSoon };
+    this.#stopListening = node.onMembership(event => this.#onMembership(event));
+    for (const id of node.peerIds) this.#onMembership({ type: "joined", node: node.recordOf(id)! });
+    this.#dispatchSoon();
+  }
+
+  /** See `isQuiet` in the state machine. */
+  get isQuiet(): boolean {
+    return isQuiet(this.#state);
+  }
+
+  has(job: Job): boolean {
+    return this.#state.tasks.has(job);
+  }
+
+  isLocating(client: number): boolean {
+    return this.#state.locating.has(client);
+  }
+
+  readonly emit = (event: Event): void => {
+    this.#dispatchSoon();
+    this.#handle(event);
+  };
+
+  async receive(node: string, batch: Batch): Promise<BatchReply> {
+    const next = (this.#state.sessions.get(node)?.receivedCount ?? 0) + 1;
+    // What became of the values in a duplicate is no longer known.
+    this.#isStored = batch.sequence === next;
+    this.emit({ type: "received", node, batch });
+    const reply = { session: sessionIdFor(this.#state, node), isStored: this.#isStored };
+    // The other node holds its results only briefly after this reply.
+    if (this.#remoteResults.length > 0) await this.#parts.node.reportNeeded(this.#remoteResults.splice(0));
+    return reply;
+  }
+
+  /** Checks whether this node can exchange tasks, and tells the state machine and the other nodes of a change. */
+  update(): void {
+    const { node, taskNode, log } = this.#parts;
+    const state = this.#state;
+    if (this.#isClosed) return;
+    if (!node.isDirectoryAvailable) this.#streams.fail();
+    const { isUp, missingCommands } = this.#streams;
+    const acl = `the directory's ACL lacks commands for the task queue: add ${missingCommands.join(" ")} with ACL SETUSER`;
+    const problem = taskNode.problem ?? (missingCommands.length > 0 ? acl : undefined);
+    if (problem === acl && state.problem !== acl) log("tasks stay on this node", acl);
+    if (isUp !== state.isUp || problem !== state.problem) this.emit({ type: "health", isUp, problem });
+    const ownProblem = problem ?? (state.slots === 0 ? "its workers fail to start" : undefined);
+    taskNode.announce({ isPaused: state.isDraining, problem: ownProblem });
+  }
+
+  /** Delivers the last messages, until the time `end` at the latest, and leaves the streams. */
+  async close(end: number): Promise<void> {
+    do await sleep(PEER_RETRY_MS / 10);
+    while (!this.isQuiet && now() < end);
+    this.#isClosed = true;
+    // A report may have arrived even if its reply has not.
+    for (const { node, batch } of this.#state.sending) this.#holdResults(node, batch?.messages ?? [], false);
+    this.#tick?.cancel();
+    this.#stopListening();
+    await this.#streams.close();
+  }
+
+  #onMembership(event: MembershipEvent): void {
+    const { id } = event.node;
+    const { members } = this.#state;
+    if (event.type === "left") {
+      // The new server joins at once. Without the node in between, the tasks that wait for it would fail.
+      if (event.reason === "restarted") return;
+      if (members.get(id)?.workers) this.#streams.remove(id);
+      this.emit({ type: "left", node: id });
+    } else {
+      const member = this.#parts.taskNode.memberOf(event.node);
+      if (Bun.deepEquals(member, members.get(id))) return;
+      this.emit({ type: "member", member });
+    }
+    this.otherWorkers = members.values().reduce((sum, { workers, problem }) => sum + (problem ? 0 : workers), 0);
+  }
+
+  // Waits for the end of the turn, so that what happens in it shares messages.
+  readonly #dispatchSoon = (): void => {
+    if (this.#isDispatchDue) return;
+    this.#isDispatchDue = true;
+    inNextTurn(() => {
+      this.#isDispatchDue = false;
+      this.#handle(DISPATCH);
+    });
+  };
+
+  #handle(event: Event): void {
+    if (this.#isClosed) return;
+    const effects = handle(this.#state, event, now());
+    if (this.#effects !== undefined) {
+      for (const effect of effects) this.#effects.push(effect);
+      return;
+    }
+    this.#effects = effects;
+    try {
+      for (const effect of effects) this.#perform(effect);
+    } finally {
+      this.#effects = undefined;
+    }
+  }
+
+  #perform(effect: Effect): void {
+    const { host, store, node } = this.#parts;
+    switch (effect.type) {
+      case "schedule":
+        host.scheduler.emit(effect.event);
+        break;
+      case "recall":
+        host.scheduler.emit(effect);
+        this.emit({ type: "recalled" });
+        break;
+      case "setTick":
+        this.#tick?.cancel();
+        this.#tick = startTimeout(() => this.emit({ type: "tick" }), effect.ms).unref();
+        break;
+      case "post":
+      case "retract":
+        void this.#streams[effect.type](effect.stream, effect.offer);
+        break;
+      case "read":
+        void this.#streams.read(effect.stream).then(offers => this.emit({ ...effect, type: "offers", offers }));
+        break;
+      case "list":
+        void node.listSince(effect.time).then(() => {
+          // The wait also ends when the directory fails, and the state machine must learn that first.
+          this.update();
+          this.emit({ ...effect, type: "listed" });
+        });
+        break;
+      case "send":
+        void this.#send(effect.node, effect.batch);
+        break;
+      case "streaming":
+        store.internals.lock.run(() =>
+          store.internals.node.redirect(wordsOf(effect.job.call.results[1]!), { node: effect.node, slot: 0 }),
+        );
+        break;
+      case "collect":
+        this.#collect(effect.job.call, effect.node, effect.results as SentResults | undefined);
+        break;
+      case "lose":
+        if (host.scheduler.retryLost(effect.job, effect.failure))
+          this.emit({ type: "submit", job: effect.job, node: node.number });
+        break;
+      case "print":
+        host.print(effect.client, effect.lines);
+        break;
+      case "disconnect":
+        this.#guests.disconnect(effect.client);
+        break;
+      default:
+        this.#guests.perform(effect);
+    }
+  }
+
+  #collect({ results }: TaskCall, node: string, sent: SentResults = []): void {
+    let isStored = false;
+    this.#parts.store.internals.lock.run(() => {
+      isStored = collectResults(this.#parts.store, results, node, sent);
+    });
+    this.#isStored &&= isStored;
+    for (const [i, value] of sent.entries())
+      if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
+  }
+
+  async #send(node: string, batch: Batch): Promise<void> {
+    let reply: BatchReply | undefined;
+    try {
+      const { lock } = this.#parts.store.internals;
+      const messages = await lock.retry(() => batch.messages.map(message => this.#encode(message)));
+      reply = checkBatchReply(await this.#parts.node.request(node, TaskPath.BATCH, { ...batch, messages }));
+    } catch {
+      // The state machine sends the batch again, and acts on a lasting silence.
+    }
+    if (reply !== undefined && !this.#isClosed) this.#holdResults(node, batch.messages, reply.isStored);
+    this.emit({ type: "sent", node, batch, reply: reply?.session });
+  }
+
+  #holdResults(node: string, messages: readonly Message[], isStored: boolean): void {
+    for (const message of messages)
+      if (message.type === "done") this.#guests.onAcknowledged(node, message.results as SentResults, isStored);
+  }
+
+  #encode(message: Message): Message {
+    if (message.type !== "grant") return message;
+    return {
+      ...message,
+      grants: message.grants.map(grant => ({ ...grant, call: this.#sentCall(grant.call as TaskCall) })),
+    };
+  }
+
+  #sentCall(call: TaskCall): SentCall {
+    const { module, task, code = false, each = false, stream = false, args, results, needs, sizes, options } = call;
+    return {
+      module,
+      version: code ? "" : this.#parts.texts.versionOf(module),
+      task,
+      code,
+      each,
+      stream,
+      args: readInline(this.#parts.store, args) ?? String(args),
+      results: results.map(wordsOf),
+      needs: needs?.map(String),
+      sizes: sizes && [...sizes],
+      options,
+    };
+  }
+}
