@@ -2,8 +2,18 @@
 #   bun run binary
 #   (umask 077; printf 'write %s\nnode %s\n' $(openssl rand -hex 16) $(openssl rand -hex 32) > deploy/tokens)
 #   docker compose -f deploy/compose.yaml up --build
-# The containers run as the user 1000, who must own that file. A program shares the store of a node if it runs as the same
-# user with the same volume in /dev/shm.
+# The containers run as user 1000, who must own that file.
+#
+# The stores are in the host's /dev/shm, so they survive a restart or an upgrade of the containers. (Docker empties a tmpfs
+# volume when its last container stops.) To free their memory, remove /dev/shm/plasmid-first and /dev/shm/plasmid-second.
+# An application shares a node's store if it has the same user, /dev/shm mount and PLASMID_DIRECTORY.
+x-environment: &environment
+  PLASMID_CAPACITY: 1GiB
+  PLASMID_CLUSTER: redis://directory/0
+  PLASMID_INSECURE: "true" # the network of these containers is private
+  PLASMID_LISTEN: 0.0.0.0:7420
+  PLASMID_TOKEN_FILE: /etc/plasmid/tokens
+
 x-node: &node
   image: plasmid
   build:
@@ -13,12 +23,11 @@ x-node: &node
     directory:
       condition: service_healthy
   restart: on-failure
-  environment:
-    PLASMID_CAPACITY: 1GiB
-    PLASMID_LISTEN: 0.0.0.0:7420
-    PLASMID_INSECURE: "true" # the network of these containers is private
-    PLASMID_TOKEN_FILE: /etc/plasmid/tokens
-    PLASMID_CLUSTER: redis://directory/0
+  # Longer than --shutdown-timeout, so that a node has time to announce its restart.
+  stop_grace_period: 15s
+  volumes:
+    - /dev/shm:/dev/shm
+    - ./tokens:/etc/plasmid/tokens:ro
 
 name: plasmid
 
@@ -35,24 +44,15 @@ services:
       retries: 15
 
   first:
-    volumes:
-      - first:/dev/shm
-      - ./tokens:/etc/plasmid/tokens:ro
+    environment:
+      <<: *environment
+      PLASMID_DIRECTORY: /dev/shm/plasmid-first
     command: ["features", "--advertise", "first:7420", "--node-name", "first"]
     <<: *node
 
   second:
-    volumes:
-      - second:/dev/shm
-      - ./tokens:/etc/plasmid/tokens:ro
+    environment:
+      <<: *environment
+      PLASMID_DIRECTORY: /dev/shm/plasmid-second
     command: ["features", "--advertise", "second:7420", "--node-name", "second"]
     <<: *node
-
-volumes:
-  first: &memory
-    driver: local
-    driver_opts:
-      type: tmpfs
-      device: tmpfs
-      o: size=2g,mode=1777
-  second: *memory

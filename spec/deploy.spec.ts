@@ -1,12 +1,13 @@
-/** The files of `deploy/`. spec/server/metrics.spec.ts tests the dashboard. */
+/** The files of `deploy/`. spec/deploy/ runs them, and spec/server/metrics.spec.ts tests the dashboard. */
 import { expect, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { YAML } from "bun";
 import { DCLinter } from "dclint";
 import { validate } from "dockerfile-utils";
 import { program } from "../src/cli/program.ts";
+import { expand, type Manifest, manifestsOf, podsOf } from "./deploy/kubernetes.ts";
 
 const textOf = (file: string) => readFileSync(join(import.meta.dir, "..", "deploy", file), "utf8");
 
@@ -31,14 +32,15 @@ test("the unit file leaves the workers to the server", () => {
   expect(textOf("plasmid.service").split("\n")).toContainValues(["KillMode=mixed", "OOMPolicy=continue"]);
 });
 
-test("the Dockerfile and the unit file use existing commands and options", async () => {
+test("the Dockerfile, the unit file and the StatefulSet use existing commands and options", async () => {
   const dockerfile = [...textOf("Dockerfile").matchAll(/ \["\/usr\/local\/bin\/plasmid", (.*)\]$/gm)];
   const lines = [
     /^ExecStart=\S+ (.*)$/m.exec(textOf("plasmid.service"))![1]!.split(" "),
     ...dockerfile.map(match => JSON.parse(`[${match[1]}]`) as string[]),
+    podsOf("cluster.yaml")[0]!.containers[0]!.lifecycle!.preStop!.exec!.command!.slice(1),
   ];
-  expect(lines.map(([name]) => name)).toEqual(["serve", "ping", "serve"]);
-  const { commands } = await program(["serve", "ping"]);
+  expect(lines.map(([name]) => name)).toEqual(["serve", "ping", "serve", "drain"]);
+  const { commands } = await program(["serve", "ping", "drain"]);
   for (const [name, ...words] of lines) {
     expect(commands.find(command => command.name() === name)!.parseOptions(words).unknown).toEqual([]);
   }
@@ -82,4 +84,66 @@ test("the server accepts the options of the nodes in the Compose file", () => {
 test("the server accepts the example configuration of a node", () => {
   const options = clusterOptions(["--config", join(import.meta.dir, "..", "deploy", "node.toml")]);
   expect(options).toMatchObject({ stores: ["features"], listen: "10.0.0.1:7420" });
+});
+
+/** Validates a manifest against Kubernetes' OpenAPI schema, and returns the problems. */
+async function schemaProblems(manifest: Manifest): Promise<string[]> {
+  const { apiVersion, kind } = manifest;
+  // bun-ignore TS100064
+  const { [kind]: Model } = await import(`kubernetes-models/${apiVersion}/${kind}`);
+  // The validator permits unknown fields, but never reads them. So report each field that it has not read.
+  const unread = new Set<string>();
+  const watched = (value: unknown, path: string): unknown => {
+    if (typeof value !== "object" || value === null) return value;
+    if (Array.isArray(value)) return value.map((item, i) => watched(item, `${path}[${i}]`));
+    const fields = Object.entries(value).map(([key, field]) => {
+      unread.add(`${path}.${key}`);
+      return [key, watched(field, `${path}.${key}`)];
+    });
+    return new Proxy(Object.fromEntries(fields), {
+      get(target, key: string) {
+        unread.delete(`${path}.${String(key)}`);
+        return target[key];
+      },
+    });
+  };
+  try {
+    Model.prototype.validate.call(watched(manifest, kind));
+  } catch (error) {
+    return [(error as Error).message];
+  }
+  return [...unread].map(path => `unknown field ${path}`);
+}
+
+test.each(readdirSync(join(import.meta.dir, "..", "deploy", "kubernetes")))(
+  "%s matches Kubernetes' schema",
+  async file => {
+    for (const manifest of manifestsOf(file)) expect(await schemaProblems(manifest)).toEqual([]);
+  },
+);
+
+test("the schema check finds wrong types and misspelled fields", async () => {
+  const problemsAfter = (from: string, to: string) =>
+    schemaProblems(YAML.parse(textOf("kubernetes/sidecar.yaml").replace(from, to)) as Manifest);
+  expect(await problemsAfter("replicas: 1", "replicas: one")).toEqual([expect.stringContaining("replicas")]);
+  expect(await problemsAfter("fsGroup", "fsgroup")).toEqual([
+    "unknown field Deployment.spec.template.spec.securityContext.fsgroup",
+  ]);
+});
+
+test("the server accepts the options of the Kubernetes manifests", () => {
+  const values = { "status.podIP": "10.244.1.7", "metadata.name": "plasmid-0", "directory-password": "secret" };
+  const containers = [podsOf("sidecar.yaml")[0]!.initContainers![0]!, podsOf("cluster.yaml")[0]!.containers[0]!];
+  const options = containers
+    .map(container => expand(container, values))
+    .map(({ args, env }) => clusterOptions(args, env));
+  expect(options).toEqual([
+    { stores: ["main"], listen: "0.0.0.0:7420" },
+    {
+      stores: ["features"],
+      listen: "0.0.0.0:7420",
+      cluster: "redis://default:***@plasmid-directory/0",
+      advertise: "10.244.1.7:7420",
+    },
+  ]);
 });

@@ -77,3 +77,16 @@ test("the CLI and its commands print their help, and the CLI prints its version"
   }
   expect(plasmid("--version").out).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
+
+test("inspect names format 2, and shows shaped objects and repeated strings like any others", () => {
+  using folder = temporaryFolder("inspect");
+  const file = join(folder.path, "rows.plasmid");
+  writeFileSync(file, encode(Array.from({ length: 40 }, (_, id) => ({ id, kind: "a repeated string" }))));
+  const lines = plasmid("inspect", "--items", "40", file).out.trimEnd().split("\n");
+  expect([lines[0], ...lines.slice(-3)]).toEqual([
+    `${file}: ${Bun.file(file).size} bytes, format 2`,
+    "  [39] object, 2 properties: 5 bytes",
+    "    .id number 39: 1 byte",
+    '    .kind string, repeated "a repeated string": 3 bytes',
+  ]);
+});

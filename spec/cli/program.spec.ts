@@ -90,7 +90,7 @@ test("advice in CLI and HTTP errors never names a function of the JavaScript API
 test("the completion scripts contain the commands and options", async () => {
   for (const shell of ["bash", "zsh"]) {
     const script = await output(["completion", shell]);
-    expect(script).toContain("complete -o filenames -F _plasmid plasmid");
+    expect(script).toContain("complete -o default -F _plasmid plasmid");
     expect(script).toMatch(/ top\) options="--cluster .*--live .*--help"/);
   }
   expect(await output(["completion", "fish"])).toContain("-n '__fish_seen_subcommand_from top' -l live -d");

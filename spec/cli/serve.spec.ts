@@ -17,7 +17,7 @@ afterEach(async () => {
   }
 });
 
-/** Starts a server, and returns its log up to the line that reports readiness. */
+/** Starts a server, and returns the line of its log that reports readiness, and what follows it. */
 async function serve(
   args: readonly string[],
 ): Promise<{ server: Subprocess; ready: string; rest: () => Promise<string> }> {
@@ -25,17 +25,19 @@ async function serve(
   servers.push(server);
   const reader = server.stderr.pipeThrough(new TextDecoderStream()).getReader();
   let log = "";
-  while (!log.includes("\n")) {
+  const readyLine = /^.*\bready\b.*\n/m;
+  while (!readyLine.test(log)) {
     const { done, value } = await reader.read();
     if (done) throw new Error(`the server ended: ${log}`);
     log += value;
   }
+  const { 0: ready, index } = readyLine.exec(log)!;
   const rest = async () => {
-    let text = "";
+    let text = log.slice(index + ready.length);
     for (let part = await reader.read(); !part.done; part = await reader.read()) text += part.value;
     return text;
   };
-  return { server, ready: log, rest };
+  return { server, ready, rest };
 }
 
 for (const signal of ["SIGTERM", "SIGINT"] as const) {

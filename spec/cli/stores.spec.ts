@@ -70,7 +70,7 @@ test("fsck reports damage and repairs it", async () => {
   store.put("kept", { name: "kept", pin: true });
   expect(await plasmid("fsck", store.name)).toEqual({
     code: 0,
-    out: `${store.name}: clean; 1 objects, 2 clients\n`,
+    out: `${store.name}: clean; 1 object, 2 clients\n`,
     err: "",
   });
   // The superblock keeps a count of evictable objects. The test finds it by its value, which is unique after these puts.

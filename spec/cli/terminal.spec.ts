@@ -1,46 +1,14 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
 import { damaged, MARK } from "../forms/damaged-collection.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { onTerminal } from "./on-terminal.ts";
 import { output } from "./plasmid.ts";
 
 cleanUpAfterEach();
-
-/** Runs the program on a terminal. Returns its exit code and its output there. */
-async function onTerminal(
-  args: readonly string[],
-  { variables = {}, until }: { variables?: Record<string, string>; until?: (shown: string) => boolean } = {},
-): Promise<{ code: number; shown: string }> {
-  let shown = "";
-  let isTyped = false;
-  const decoder = new TextDecoder();
-  const ended = Promise.withResolvers<void>();
-  // These variables turn styles off.
-  const usual = { TERM: "xterm", CI: undefined, NO_COLOR: undefined, NODE_DISABLE_COLORS: undefined };
-  const child = Bun.spawn([process.execPath, join(root, "src/cli/main.ts"), ...args], {
-    env: { ...process.env, ...usual, PLASMID_DIRECTORY: directory, ...variables },
-    terminal: {
-      cols: 100,
-      rows: 30,
-      data(terminal, bytes) {
-        shown += decoder.decode(bytes, { stream: true });
-        // This is Ctrl-C, as a person types it.
-        if (isTyped || !until?.(shown)) return;
-        isTyped = true;
-        terminal.write("\u0003");
-      },
-      exit: () => ended.resolve(),
-    },
-  });
-  const code = await child.exited;
-  child.terminal?.close();
-  await ended.promise;
-  return { code, shown };
-}
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: styles begin with one
 const STYLES = /\u001b\[\d+m/;

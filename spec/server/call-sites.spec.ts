@@ -101,12 +101,12 @@ test("a reused slot never reports the previous object's call site, and call site
   const ref = store.put(1);
   expect([...store.objects()].map(({ site }) => site)).toEqual([(await siteOf(server, ref))!]);
   const later = ref.toString().replace(/:\w+/, `:${"0".repeat(32)}`);
-  expect(await finishInTurns(siteSteps(process.pid, "main", later))).toBeUndefined();
+  expect(await finishInTurns(siteSteps({ pid: process.pid }, "main", later))).toBeUndefined();
 });
 
 test("the file is bounded, keeps the end of a long site, and a damaged record is not used", async () => {
   const ref = `plasmid:${"1".repeat(32)}@4000000000`;
-  const read = () => finishInTurns(siteSteps(process.pid, "main", ref));
+  const read = () => finishInTurns(siteSteps({ pid: process.pid }, "main", ref));
   publishSite("main", ref, "x".repeat(247));
   expect(await read()).toBe("x".repeat(247));
   publishSite("main", ref, `${"é".repeat(500)}/end.ts:1:2`);

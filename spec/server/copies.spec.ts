@@ -91,7 +91,7 @@ test("four listings run concurrently, and a listing stops when its client discon
   using list = spyOn(Housekeeping.prototype, "list");
   await server.fetch(OBJECTS);
   const housekeeping = list.mock.contexts[0] as Housekeeping;
-  const listing = { store: "main", list: "", memory: undefined };
+  const listing = { store: "main", list: "", of: "objects", memory: undefined } as const;
   const stopping = AbortSignal.abort();
   const ends = await Promise.allSettled(Array.from({ length: 6 }, () => housekeeping.list(listing, stopping, NEVER)));
   expect(ends.filter(({ status }) => status === "fulfilled")).toHaveLength(4);

@@ -56,6 +56,35 @@ test("every route refuses requests from other origins and for other host names",
   }
 });
 
+test("probes and Prometheus may use any IP address as Host, but only for their routes", async () => {
+  const { server, ask } = await start();
+  await using _ = server;
+  const authorization = `Bearer ${WRITE}`;
+  for (const host of ["10.244.1.7:7420", "10.244.1.7", "[fd00:10:244::7]:7420"]) {
+    const answered: string[] = [];
+    for (const { method, path } of ROUTES) {
+      const { status } = await ask(path.replace("{store}", "main"), { authorization, host }, method);
+      if (status !== 421) answered.push(`${path} ${status}`);
+    }
+    expect(answered).toEqual(["/healthz 200", "/readyz 200", "/metrics 200"]);
+    expect((await ask("/readyz?verbose", { host })).status).toBe(200);
+    expect((await ask("/metrics", { host })).status).toBe(401);
+  }
+  expect((await ask("/healthz", { host: "10.244.1.7.example" })).status).toBe(421);
+});
+
+test("a browser's same-origin request passes even if a proxy has rewritten its Host", async () => {
+  const { server, ask } = await start();
+  await using _ = server;
+  const origin = "https://proxy.example";
+  const statusOf = async (site: string, more = {}) =>
+    (await ask("/", { origin, "sec-fetch-site": site, ...more })).status;
+  expect([await statusOf("same-origin"), await statusOf("same-site"), await statusOf("cross-site")]).toEqual([
+    200, 403, 403,
+  ]);
+  expect(await statusOf("same-origin", { host: "proxy.example" })).toBe(421);
+});
+
 test("a client that sends one byte each second is disconnected", async () => {
   const { server, url } = await start();
   await using _ = server;

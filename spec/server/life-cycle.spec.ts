@@ -195,7 +195,7 @@ test("a failed start keeps a new store that a program already uses", async () =>
   const stores = new ServedStores(
     resolveSettings(collectSettings(line, undefined, {})),
     new Log("text"),
-    new LockWatch(async () => {}),
+    new LockWatch(new Log("text")),
   );
   stores.get("filled").put(1, { name: "one", pin: true });
   const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};

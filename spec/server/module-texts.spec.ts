@@ -24,3 +24,20 @@ test("the version of a module is cached for a second, even if the scan of its fi
   now += 1;
   expect(texts.versionOf(module)).not.toBe(first);
 });
+
+test("files are parsed again only after one has changed, or a missing import has been created", () => {
+  using folder = temporaryFolder("versions");
+  const [module, part] = [join(folder.path, "module.ts"), join(folder.path, "part.ts")];
+  writeFileSync(module, 'import "./part.ts"; export const load = () => import("./later.ts");');
+  writeFileSync(part, "export const value = 1;");
+  let now = 0;
+  using _clock = useClock({ ...realClock, now: () => (now += 5000) });
+  using parse = spyOn(Bun.Transpiler.prototype, "scanImports");
+  const texts = new ModuleTexts();
+  expect([texts.countEdits(module), texts.countEdits(module), parse.mock.calls.length]).toEqual([0, 0, 2]);
+  writeFileSync(part, "export const value = 22;");
+  expect([texts.countEdits(module), parse.mock.calls.length]).toEqual([1, 4]);
+  const before = texts.versionOf(module);
+  writeFileSync(join(folder.path, "later.ts"), "export const value = 3;");
+  expect(texts.versionOf(module)).not.toBe(before);
+});

@@ -1,6 +1,11 @@
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { createConfig, lintFromString } from "@redocly/openapi-core";
+import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
+import { Pool } from "../../src/tasks/index.ts";
+import { until } from "../support/until.ts";
+import { add } from "../tasks/defined.ts";
 import { TestServer } from "./client.ts";
 import { OPERATIONS, operationOf } from "./described.ts";
 
@@ -28,6 +33,9 @@ const REQUESTS = [
   `GET ${STORE}/holders`,
   `GET ${STORE}/processes`,
   `GET ${STORE}/heap?parts=8`,
+  `GET ${STORE}/history?since=0`,
+  "GET /v1/caches",
+  "GET /v1/stores/cache%2Fpages/entries?search=a&limit=5&sort=name",
   `GET ${STORE}/events`,
   `PUT ${STORE}/objects/a%2Fb?pin`,
   `GET ${STORE}/objects/a%2Fb`,
@@ -47,10 +55,21 @@ const REQUESTS = [
   `POST ${STORE}/tasks`,
   `GET ${STORE}/tasks`,
   `GET ${STORE}/tasks/trace`,
+  `GET ${STORE}/tasks/recent`,
+  `GET ${STORE}/tasks/recent/1`,
 ];
 
 test("every operation of the OpenAPI document answers as described", async () => {
-  await using server = await TestServer.start({ workers: "1" });
+  await using server = await TestServer.start({
+    stores: ["main", "cache/pages"],
+    workers: "1",
+    modules: [join(root, "spec", "tasks")],
+  });
+  {
+    await using pool = await Pool.connect("main", { directory: server.directory });
+    await pool.get(add.submit(1, 2));
+    await until(async () => (await server.fetch(`${STORE}/tasks/recent/1`)).ok);
+  }
   {
     // Objects that are put over HTTP stay in memory until the server has collected its refs.
     using store = Store.open("main", { directory: server.directory });

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { root } from "../../scripts/paths.ts";
+import { Cache } from "../../src/cache/index.ts";
 import { Store } from "../../src/index.ts";
 import type { HeapMap } from "../../src/store/admin/heap-map.ts";
 import { type ConnectedPool, Pool } from "../../src/tasks/index.ts";
@@ -13,6 +14,7 @@ import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { Counter, fail, gated } from "../tasks/defined.ts";
 import { TestServer } from "./client.ts";
+import { chatty } from "./monitored-tasks.ts";
 
 const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
   .map(name => Bun.which(name))
@@ -197,7 +199,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       "token-file": tokens,
       "node-name": "<b>first</b>",
       workers: "1",
-      modules: [join(root, "spec", "tasks")],
+      modules: [join(root, "spec", "tasks"), import.meta.dir],
       ...(directory !== undefined && { cluster: directory.url }),
     });
     if (directory !== undefined) {
@@ -211,6 +213,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       stdio: ["ignore", "pipe", "inherit"],
     });
     await load.stdout.getReader().read();
+    Cache.open("<i>users</i>", { directory: server.directory, capacity: "4MiB" }).close();
     browser = await chromium.launch({ executablePath: EXECUTABLE!, args: ["--no-sandbox", "--disable-gpu"] });
   }, 60_000);
 
@@ -231,9 +234,13 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     faults: string[];
   }
 
-  async function open(options: BrowserContextOptions, token?: string, hash = ""): Promise<Opened> {
+  async function open(
+    options: BrowserContextOptions,
+    token?: string,
+    hash = "",
+    origin = server.addresses[1]!,
+  ): Promise<Opened> {
     const context = await browser.newContext({ viewport: { width: 1100, height: 860 }, ...options });
-    const origin = server.addresses[1]!;
     if (token !== undefined) await context.addInitScript(`sessionStorage.setItem("plasmid-token", "${token}")`);
     const page = await context.newPage();
     const faults: string[] = [];
@@ -339,6 +346,69 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByRole("button", { name: "Save the trace" }).click();
     const trace = JSON.parse(readFileSync(await (await saved).path(), "utf8"));
     expect(trace.map(({ name }: { name: string }) => name)).toEqual(["gated", "fail"]);
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("shows the error and the log of a task as text, and labels the timeline", async () => {
+    await pool!
+      .get(chatty.submit(["<b>one</b>", "<img src=x onerror=alert(1)>"], "<i>broken</i>", 200))
+      .catch(() => {});
+    await using opened = await open({}, READ, "#/main/tasks?state=failed&name=chat");
+    const { page, faults } = opened;
+    await page.getByRole("cell", { name: "RangeError: <i>broken</i>", exact: true }).waitFor();
+    expect(await page.locator(".recent tbody tr").count()).toBe(1);
+    await page.getByLabel("Span").selectOption("last second");
+    const texts = await page.locator(".timeline > text").allTextContents();
+    expect(texts).toContainEqual(expect.stringMatching(/^pid \d+$/));
+    expect(texts.filter(text => /^\d\d:\d\d:\d\d/.test(text)).length).toBeGreaterThan(1);
+    await page.locator(".bar.failed text", { hasText: "chatty" }).click();
+    await page.locator("pre", { hasText: "monitored-tasks.ts" }).waitFor();
+    await page.locator("pre .failure", { hasText: "<img src=x onerror=alert(1)>" }).waitFor();
+    await page.getByText("<b>one</b>").waitFor();
+    expect(await seriousFaults(page)).toEqual([]);
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("shows caches, and the entries and the past of a served one", async () => {
+    const tokens = join(folder.path, "tokens");
+    await using served = await TestServer.start({
+      stores: ["main", "cache/<b>pages</b>"],
+      listen: "127.0.0.1:0",
+      "token-file": tokens,
+    });
+    const { directory } = served;
+    using pages = Cache.open("<b>pages</b>", { directory });
+    using _ = Cache.open("other", { directory, capacity: "4MiB" });
+    for (const key of ["<img src=x onerror=alert(1)>", "b", "b", "b", "b"])
+      await pages.namespace("<i>de</i>").getOrSet(key, () => "<u>value</u>");
+    await using opened = await open({ colorScheme: "dark" }, READ, "#/main/caches", served.addresses[1]);
+    const { page, faults } = opened;
+    // Extend the server's history into the past, which the test cannot wait for.
+    await page.route("**/history?since=0", async route => {
+      const history = await (await route.fetch()).json();
+      const { current } = history;
+      const past = Array.from({ length: 700 }, (_, i) => ({
+        ...current,
+        time: current.time - (700 - i) * 5000,
+        cache: { ...current.cache, hits: (i - 700) * 15, misses: (i - 700) * 5 },
+      }));
+      await route.fulfill({ json: { ...history, samples: past } });
+    });
+    await page.getByRole("row", { name: "<b>pages</b> 60% 2 " }).waitFor();
+    await page.getByRole("link", { name: "other" }).click();
+    await page.locator("code", { hasText: "cache/other" }).waitFor();
+    await page.goBack();
+    await page.getByRole("link", { name: "<b>pages</b>" }).click();
+    await page.getByText("2 entries").waitFor();
+    const chart = page.locator(".chart", { hasText: "Share of lookups" });
+    await chart.locator(".u-over").hover({ position: { x: 100, y: 50 } });
+    await chart.getByText("75%").waitFor();
+    await page.getByLabel("Key contains").fill("onerror");
+    await page.getByText("1 entry").waitFor();
+    await page.getByRole("cell", { name: "<i>de</i>" }).waitFor();
+    expect(await seriousFaults(page)).toEqual([]);
+    await page.getByRole("link", { name: "<img src=x onerror=alert(1)>" }).click();
+    await page.getByText("<u>value</u>").waitFor();
     expect(faults).toEqual([]);
   }, 60_000);
 
@@ -498,6 +568,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         "object?name=tables/cities": "td:text('Quito')",
         "object?name=catalog": "b:text('<i>sku-0</i>')",
         "object?name=models/current": ".tree",
+        caches: "a:text('<i>users</i>')",
         processes: "td:text('page-load')",
         events: "td:text('seal')",
         tasks: "td:text('visits')",

@@ -31,6 +31,7 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   ping: async () => (await import("./commands/ping.ts")).ping,
   nodes: async () => (await import("./commands/nodes.ts")).nodes,
   locate: async () => (await import("./commands/locate.ts")).locate,
+  drain: async () => (await import("./commands/drain.ts")).drain,
   tasks: async () => (await import("./commands/tasks.ts")).tasks,
   actors: async () => (await import("./commands/actors.ts")).actors,
   completion: async () => (await import("./commands/completion.ts")).completion,

@@ -11,4 +11,5 @@ if (typeof Bun === "undefined") {
   }
   process.exit(1);
 }
-await import("./main.ts");
+// biome-ignore lint/correctness/useImportExtensions: in the tarball, this is the pre-bundled code.
+await import("./main.js");

@@ -1,9 +1,11 @@
+import type { Drain } from "../cluster/drain/drain.ts";
 import type { NodeService } from "../cluster/node-service.ts";
 import type { Bodies } from "./bodies.ts";
 import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";
 import type { Call, Route } from "./http/router.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
+import type { LockWatch } from "./lock-watch.ts";
 import type { ServedStores } from "./served-stores.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import type { ServedTasks } from "./tasks/served-tasks.ts";
@@ -16,10 +18,13 @@ export interface ServerContext {
   readonly bodies: Bodies;
   readonly feeds: EventFeeds;
   readonly housekeeping: Housekeeping;
+  readonly locks: LockWatch;
   readonly startedMs: number;
   readonly tasks: ServedTasks;
   /** The cluster node, once the server has joined a cluster. */
   node: NodeService | undefined;
+  /** Set together with `node`. */
+  drain: Drain | undefined;
   /** Aborted when the server begins to stop. */
   readonly stopping: AbortSignal;
 }

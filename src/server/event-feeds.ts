@@ -98,10 +98,11 @@ class Feed {
   #start(): void {
     if (this.#subscription !== undefined) return;
     const subscription = this.#store.subscribe();
+    const count = eventCount(this.#store);
     this.#subscription = subscription;
     this.#subscribedAt = String(Date.now());
     // Events since the previous subscription were not recorded. Skip a number, so that returning readers see a gap.
-    this.#last = Math.max(this.#last + 1, eventCount(this.#store));
+    this.#last = Math.max(this.#last + 1, count);
     this.#startNumber = this.#last;
     void this.#follow(subscription);
   }
@@ -115,7 +116,7 @@ class Feed {
         for (const notify of this.#readers) notify();
       }
     } catch {
-      // The store was destroyed or the lock timed out. The next reader subscribes again.
+      // The store was destroyed. The next reader subscribes again.
     }
     if (this.#subscription === subscription) this.stop();
   }

@@ -8,15 +8,25 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** A request for a page of objects: `list` is the query string, `memory` an optional buffer for a large result. */
-export interface Listing {
+/** A request for a page of a store's objects or cache entries. `list` is the query string. */
+interface PageRequest {
   store: string;
   list: string;
-  memory: SharedArrayBuffer | undefined;
+  of: "objects" | "entries";
 }
 
-/** Work offloaded from an HTTP request: evicting an object by name or ref, listing objects, or probing the lock. */
-export type HousekeepingRequest = { store: string; evict: string } | Listing | { store: string; probe: true };
+/** A request for the list of caches. `caches` names the served stores. */
+interface CachesRequest {
+  caches: string[];
+}
+
+export type ListRequest = PageRequest | CachesRequest;
+
+/** `memory` is an optional buffer for a large result. */
+export type Listing<Request = ListRequest> = Request & { memory: SharedArrayBuffer | undefined };
+
+/** Work offloaded from a request: evicting an object by name or ref, converting one to format 1, or a listing. */
+export type HousekeepingRequest = { store: string; evict: string } | { store: string; convert: string } | Listing;
 
 /** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
@@ -24,15 +34,16 @@ export interface Commands {
   sweep: { sweep: Sweep };
   thresholds: { thresholds: SpillThresholds };
   evict: { id: number; store: string; evict: string };
-  list: { id: number } & Listing;
-  probe: { id: number; store: string; probe: true };
+  convert: { id: number; store: string; convert: string };
+  list: { id: number } & Listing<PageRequest>;
+  caches: { id: number } & Listing<CachesRequest>;
   /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }
 
 export type Command = Message<Commands>;
 
-/** An object listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
+/** A message, or a listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
 export type Body = Uint8Array | number;
 
 /** Messages from the housekeeping thread to the server. */

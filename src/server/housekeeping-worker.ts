@@ -1,17 +1,20 @@
-/** The housekeeping thread. It also evicts single objects and lists objects, because both can be slow. */
+/** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
 
 import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
+import { toFormat1 } from "../codec/convert.ts";
+import type { EncodedValue } from "../object/item.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
-import { Store } from "../store/store.ts";
+import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
 import type { Commands, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
-import { listObjects } from "./list-objects.ts";
+import { listCaches } from "./list-caches.ts";
+import { listEntries, listObjects } from "./list-objects.ts";
 import { HOUSEKEEPING_RETRY_MS } from "./timeouts.ts";
 
 declare const self: Worker;
@@ -56,31 +59,48 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
     report({ id, body: Buffer.from(memory).write(json) });
     return;
   }
-  const body = new TextEncoder().encode(json);
+  reportBytes(id, new TextEncoder().encode(json));
+}
+
+function reportBytes(id: number, body: Uint8Array<ArrayBuffer>): void {
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-/** Runs a request's work on its store, and reports the result. `work` returns a page of objects as JSON, or nothing. */
+/** JSON, bytes or nothing. */
+type Result = Promise<string | Uint8Array<ArrayBuffer> | undefined> | undefined;
+
+/** Runs a request's work, and reports the result. */
 async function run(
-  request: { id: number; store: string; memory?: SharedArrayBuffer },
-  work: (store: Store, signal: AbortSignal) => Promise<string> | undefined,
+  request: { id: number; memory?: SharedArrayBuffer },
+  work: (signal: AbortSignal) => Result,
 ): Promise<void> {
   const { id } = request;
   const cancelled = new AbortController();
   running.set(id, cancelled);
   try {
-    // Fail if the served store was destroyed. Otherwise `Store.open` could open an unrelated store with the same name.
-    housekeepers.get(request.store)?.requireStore();
-    using store = Store.open(request.store, { directory, mustExist: true });
-    const page = work(store, cancelled.signal);
-    if (page === undefined) report({ id });
-    else reportPage(id, await page, request.memory);
+    const result = await work(cancelled.signal);
+    if (result === undefined) report({ id });
+    else if (typeof result === "string") reportPage(id, result, request.memory);
+    else reportBytes(id, result);
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);
     report({ id, error: { status, code, message } });
   } finally {
     running.delete(id);
   }
+}
+
+/** Like `run`, with the request's store open. */
+function runOnStore(
+  request: { id: number; store: string },
+  work: (store: Store, signal: AbortSignal) => Result,
+): Promise<void> {
+  return run(request, async signal => {
+    // Fail if the served store was destroyed. Otherwise this could open an unrelated store with the same name.
+    housekeepers.get(request.store)?.requireStore();
+    using store = openMessages(request.store, { directory, mustExist: true });
+    return await work(store, signal);
+  });
 }
 
 const dispatch = dispatcher<Commands>({
@@ -92,10 +112,18 @@ const dispatch = dispatcher<Commands>({
   thresholds: ({ thresholds }) => {
     for (const housekeeper of housekeepers.values()) housekeeper.setThresholds(thresholds);
   },
-  list: request => run(request, (store, signal) => listObjects(store, new URLSearchParams(request.list), signal)),
+  list: request => {
+    const list = request.of === "entries" ? listEntries : listObjects;
+    return runOnStore(request, (store, signal) => list(store, new URLSearchParams(request.list), signal));
+  },
+  caches: request => run(request, signal => listCaches(directory, request.caches, signal)),
   // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
-  evict: request => run(request, store => void store.internals.server.evict(parseTarget(ObjectRef, request.evict))),
-  probe: request => run(request, store => void store.stats()),
+  evict: request =>
+    runOnStore(request, store => void store.internals.server.evict(parseTarget(ObjectRef, request.evict))),
+  convert: request =>
+    runOnStore(request, async store =>
+      store.lease(ObjectRef.parse(request.convert)).use(value => toFormat1(value as EncodedValue)),
+    ),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });
 

@@ -1,4 +1,6 @@
 import { Budget } from "../base/budget.ts";
+import { PACKAGE_ROOT } from "../base/package-root.ts";
+import { idText, type ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { StoreConfig } from "./housekeeper.ts";
@@ -47,7 +49,7 @@ export class Housekeeping {
     const worker = new Worker(
       import.meta.path.startsWith("/$bunfs/")
         ? COMPILED_WORKER_PATH
-        : new URL("./housekeeping-worker.ts", import.meta.url),
+        : `${PACKAGE_ROOT}/src/server/housekeeping-worker.js`,
     );
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
@@ -70,6 +72,11 @@ export class Housekeeping {
     await this.#run({ store, evict: target });
   }
 
+  /** Returns an object's message in format 1. @throws HttpError */
+  async convert(store: string, ref: ObjectRef): Promise<Uint8Array> {
+    return (await this.#run({ store, convert: `plasmid:${idText(ref)}@${ref.slot >>> 0}` })) as Uint8Array;
+  }
+
   /**
    * Calls `use` with the shared page buffer, or with undefined if another request has it. Allocating such a buffer per
    * request would trigger a GC that blocks the event loop for milliseconds.
@@ -86,7 +93,7 @@ export class Housekeeping {
   }
 
   /**
-   * Returns a page of objects as JSON, possibly as a view of `listing.memory`. `queueSignal` aborts the request while
+   * Returns a listing as JSON, possibly as a view of `listing.memory`. `queueSignal` aborts the request while
    * it is queued behind other listings; `signal` aborts it once it is running.
    *
    * @throws HttpError, AbortedError
@@ -99,11 +106,6 @@ export class Housekeeping {
     } finally {
       release();
     }
-  }
-
-  /** Checks that a store's lock is available, by acquiring and releasing it. @throws HttpError */
-  async probe(store: string): Promise<void> {
-    await this.#run({ store, probe: true });
   }
 
   stop(): void {

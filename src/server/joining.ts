@@ -1,15 +1,27 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
+import { getCACertificates } from "node:tls";
+import { parseDirectoryUrl } from "../cluster/directory/url.ts";
 import { NodeService } from "../cluster/node-service.ts";
+import { taskRecordOf } from "../cluster/tasks/task-node.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import { directoryOf } from "../store/admin/directory.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { Listener } from "./listeners.ts";
 import type { Log } from "./log.ts";
+import { amountsOf } from "./settings/amounts.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 
 /** Joins the configured cluster. Other nodes connect to `listener`. @throws SettingsError, DirectoryUnavailableError */
-export async function joinCluster(settings: ServeSettings, listener: Listener, log: Log): Promise<NodeService> {
-  const { cluster, clusterName, clusterCa, nodeName, advertise, tokenFile } = settings;
+export async function joinCluster(
+  settings: ServeSettings,
+  listener: Listener,
+  convert: (store: string, ref: ObjectRef) => Promise<Uint8Array>,
+  log: Log,
+): Promise<NodeService> {
+  const { cluster, clusterName, clusterCa, clusterCert, clusterKey, nodeName, advertise, tokenFile } = settings;
   const { nodeSecret } = new Tokens(tokenFile!);
   if (nodeSecret === undefined) {
     throw new SettingsError(
@@ -21,6 +33,8 @@ export async function joinCluster(settings: ServeSettings, listener: Listener, l
   if (/\/\/(0\.0\.0\.0|\[::\])/.test(address)) {
     throw new SettingsError(`other nodes cannot reach ${address}: pass --advertise HOST:PORT`);
   }
+  const url = parseDirectoryUrl(cluster!);
+  if ("warning" in url) log.write("warning", { reason: url.warning });
   const [store] = settings.stores as [string];
   return await NodeService.start(
     store,
@@ -30,17 +44,42 @@ export async function joinCluster(settings: ServeSettings, listener: Listener, l
       cluster: clusterName,
       name: nodeName ?? hostname(),
       address,
+      place: Bun.hash(
+        [hostname(), new URL(address).hostname, nodeName, directoryOf(settings), store].join("\0"),
+      ).toString(16),
+      nodeTimeoutMs: settings.nodeTimeout && settings.nodeTimeout * 1000,
+      logEvent: (event, details) => log.write(event, details),
+      convertInThread: ref => convert(store, ref),
       secret: nodeSecret,
-      ...(clusterCa !== undefined && { authority: readAuthority(clusterCa) }),
+      restartGraceMs: Math.ceil(settings.restartGrace * 1000),
+      ...(clusterCa !== undefined && { authority: readAuthorities(clusterCa) }),
+      ...(clusterCert !== undefined && { certificate: checkCertificate(clusterCert, clusterKey!) }),
+      tasks: taskRecordOf(nodeSecret, settings.workers, amountsOf(settings.resources)),
     },
     (what, reason) => log.write(what, { reason: String(reason) }),
   );
 }
 
-function readAuthority(file: string): string {
+/** Returns the file's certificates and the system's, because a TLS client that is given any trusts only those. */
+function readAuthorities(file: string): string {
+  const own = readPem("the certificate of --cluster-ca", file, text => text);
+  const system = [...getCACertificates("default"), ...getCACertificates("system")];
+  // The two lists mostly overlap, but break their lines differently.
+  const distinct = new Map(system.map(pem => [pem.replace(/\s/g, ""), pem]));
+  return [own, ...distinct.values()].join("\n");
+}
+
+function checkCertificate(certFile: string, keyFile: string): { certFile: string; keyFile: string } {
+  const certificate = readPem("the certificate of --cluster-cert", certFile, text => new X509Certificate(text));
+  const key = readPem("the key of --cluster-key", keyFile, text => createPrivateKey(text));
+  if (!certificate.checkPrivateKey(key)) throw new SettingsError(`${keyFile} is not the key of ${certFile}`);
+  return { certFile, keyFile };
+}
+
+function readPem<T>(what: string, file: string, parse: (text: string) => T): T {
   try {
-    return readFileSync(file, "utf8");
+    return parse(readFileSync(file, "utf8"));
   } catch (error) {
-    throw new SettingsError(`the certificate of --cluster-ca cannot be read: ${(error as Error).message}`);
+    throw new SettingsError(`${what} cannot be read: ${(error as Error).message}`);
   }
 }

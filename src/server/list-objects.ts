@@ -1,6 +1,7 @@
+import { parseEntryName } from "../cache/names.ts";
 import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
-import { type ObjectRows, pagesOf } from "../store/admin/object-info.ts";
+import { type ObjectInfo, type ObjectRows, pagesOf } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
@@ -18,7 +19,12 @@ const KEYS = {
 
 type SortKey = keyof typeof KEYS;
 type Position = [key: string | number, slot: number];
-type Filter = (rows: ObjectRows, row: number) => boolean;
+
+/** Which objects to list, and how to describe each. */
+interface Selection {
+  matches(rows: ObjectRows, row: number): boolean;
+  describe(info: ObjectInfo): object;
+}
 
 interface Page {
   /** The JSON of each object. */
@@ -37,24 +43,48 @@ interface Entry {
  * Runs on the housekeeping thread, because the strings of a large page can cause a 10 ms GC pause.
  */
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
-  const { objects, cursor } = await finishInTurns(pageSteps(store, query), signal);
-  return `{"objects":[${objects.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`;
+  const prefix = query.get("prefix") ?? "";
+  const selection: Selection = {
+    matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
+    describe: info => info,
+  };
+  return jsonOf("objects", await finishInTurns(pageSteps(store, query, selection), signal));
 }
 
-function pageSteps(store: Store, query: URLSearchParams): Generator<void, Page> {
+/** Like `listObjects`, for the entries of a cache. No value is read, so the listing doesn't affect eviction. */
+export async function listEntries(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
+  const search = query.get("search") ?? "";
+  const selection: Selection = {
+    matches(rows, row) {
+      const entry = parseEntryName(rows.names(row).name ?? "");
+      return entry !== undefined && [entry.key ?? "", ...entry.namespaces].some(text => text.includes(search));
+    },
+    describe: ({ name, ref, bytes, made }) => ({ ...parseEntryName(name!), ref, bytes, made }),
+  };
+  return jsonOf("entries", await finishInTurns(pageSteps(store, query, selection), signal));
+}
+
+function jsonOf(field: string, { objects, cursor }: Page): string {
+  return `{"${field}":[${objects.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`;
+}
+
+function pageSteps(store: Store, query: URLSearchParams, selection: Selection): Generator<void, Page> {
   const limit = wholeNumber(query, "limit", 100, MAX_LIMIT);
-  const prefix = query.get("prefix") ?? "";
-  const matches: Filter = (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false);
   const sort = query.get("sort");
   const cursor = query.get("cursor");
-  if (sort === null) return listUnsorted(store, matches, limit, cursor);
+  if (sort === null) return listUnsorted(store, selection, limit, cursor);
   if (!Object.hasOwn(KEYS, sort)) {
     throw badRequest(`sort is ${sort}: expected one of ${Object.keys(KEYS).join(", ")}`);
   }
-  return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : parseCursor(cursor, sort));
+  return listSorted(store, selection, limit, sort as SortKey, cursor === null ? undefined : parseCursor(cursor, sort));
 }
 
-function* listUnsorted(store: Store, matches: Filter, limit: number, after: string | null): Generator<void, Page> {
+function* listUnsorted(
+  store: Store,
+  { matches, describe }: Selection,
+  limit: number,
+  after: string | null,
+): Generator<void, Page> {
   if (after !== null && !isRefText(after)) throw invalidCursor();
   const objects: string[] = [];
   let last = after;
@@ -63,7 +93,7 @@ function* listUnsorted(store: Store, matches: Filter, limit: number, after: stri
       if (!matches(rows, row)) continue;
       if (objects.length === limit) return { objects, cursor: last };
       const info = rows.info(row);
-      objects.push(JSON.stringify(info));
+      objects.push(JSON.stringify(describe(info)));
       last = info.ref;
     }
     yield;
@@ -74,7 +104,7 @@ function* listUnsorted(store: Store, matches: Filter, limit: number, after: stri
 /** Scans all objects, but serializes only those that may end up on the page. */
 function* listSorted(
   store: Store,
-  matches: Filter,
+  { matches, describe }: Selection,
   limit: number,
   sort: SortKey,
   after: Position | undefined,
@@ -93,7 +123,7 @@ function* listSorted(
       }
       entries.splice(lowerBound(entries, key, slot), 0, {
         position: [key, slot],
-        json: JSON.stringify(rows.info(row)),
+        json: JSON.stringify(describe(rows.info(row))),
       });
     }
     yield;

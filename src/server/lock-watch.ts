@@ -1,43 +1,45 @@
-import { type HttpError, httpErrorOf } from "./http/http-error.ts";
+import { startInterval, type Timeout } from "../base/clock.ts";
+import type { LockGate } from "../store/wait/lock-gate.ts";
+import type { Log } from "./log.ts";
+import { LOCK_PROBE_INTERVAL_MS } from "./timeouts.ts";
 
-const LOCK_TIMEOUT = "ERR_PLASMID_LOCK_TIMEOUT";
-
-/**
- * Tracks stores whose lock is held by a stopped process, so that requests fail fast instead of each blocking the event
- * loop until the lock times out.
- */
+/** Watches for stores whose lock is held by a stopped process, and logs when that begins and ends. */
 export class LockWatch {
-  readonly #locked = new Map<string, HttpError>();
-  readonly #probe: (store: string) => Promise<void>;
+  readonly #gates = new Map<string, LockGate>();
+  readonly #log: Log;
+  readonly #timer: Timeout;
 
-  /** @param probe acquires and releases a store's lock on another thread */
-  constructor(probe: (store: string) => Promise<void>) {
-    this.#probe = probe;
+  constructor(log: Log) {
+    this.#log = log;
+    this.#timer = startInterval(() => this.probe(), LOCK_PROBE_INTERVAL_MS).unref();
   }
 
-  /** @throws HttpError if the store is still locked */
+  add(store: string, gate: LockGate): void {
+    this.#gates.set(store, gate);
+    gate.enable({
+      stuck: ({ message }) => this.#log.write("store locked", { store, reason: message }),
+      resumed: ms => this.#log.write("store unlocked", { store, ms: Math.round(ms) }),
+      failed: error => this.#log.write("postponed work failed", { store, reason: String(error) }),
+    });
+  }
+
+  /** @throws LockTimeoutError if the store is known to be locked */
   check(store: string): void {
-    const error = this.#locked.get(store);
+    const error = this.#gates.get(store)?.error;
     if (error !== undefined) throw error;
   }
 
   /** Records an error from a store call. After a lock timeout, `check` throws until the lock is free again. */
   recordError(store: string, error: unknown): void {
-    const httpError = httpErrorOf(error);
-    if (httpError.code !== LOCK_TIMEOUT || this.#locked.has(store)) return;
-    this.#locked.set(store, httpError);
-    void this.#waitForUnlock(store);
+    this.#gates.get(store)?.catches(error);
   }
 
-  async #waitForUnlock(store: string): Promise<void> {
-    for (;;) {
-      try {
-        await this.#probe(store);
-        break;
-      } catch (error) {
-        if (httpErrorOf(error).code !== LOCK_TIMEOUT) break;
-      }
-    }
-    this.#locked.delete(store);
+  /** Tries the lock of each store, and returns the error of the first that is stuck. */
+  probe(): Error | undefined {
+    return [...this.#gates.values()].map(gate => gate.probe()).find(Boolean);
+  }
+
+  stop(): void {
+    this.#timer.cancel();
   }
 }

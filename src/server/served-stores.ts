@@ -1,4 +1,5 @@
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
+import { pidLabel } from "../base/process-id.ts";
 import { formatBytes } from "../base/size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
@@ -7,12 +8,14 @@ import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { OccupiedError } from "./settings/settings-error.ts";
+import { StoreHistory } from "./store-history.ts";
 
 /** The stores of a server, by name. */
 export class ServedStores {
   readonly #stores = new Map<string, Store>();
   /** Stores that this server created at startup. */
   readonly #created = new Set<Store>();
+  readonly #histories = new Map<Store, StoreHistory>();
   readonly #locks: LockWatch;
   readonly #directory: string | undefined;
 
@@ -25,6 +28,8 @@ export class ServedStores {
       for (const name of new Set(stores)) {
         const { store, isCreated } = openServed(name, wanted);
         this.#stores.set(name, store);
+        locks.add(name, store.internals.lock);
+        this.#histories.set(store, new StoreHistory(store));
         if (isCreated) this.#created.add(store);
       }
       for (const store of this.#stores.values()) logIgnoredOptions(store, wanted, log);
@@ -44,6 +49,11 @@ export class ServedStores {
     const store = this.#stores.get(name);
     if (store === undefined) throw new StoreNotFoundError(`this server has no store "${name}"`);
     return store;
+  }
+
+  /** @throws StoreNotFoundError if the server does not serve a store of this name */
+  historyOf(name: string): StoreHistory {
+    return this.#histories.get(this.get(name))!;
   }
 
   /** Statistics of all stores, except destroyed ones. */
@@ -77,6 +87,8 @@ export class ServedStores {
   }
 
   close(): void {
+    this.#locks.stop();
+    for (const history of this.#histories.values()) history.stop();
     for (const store of this.#stores.values()) {
       // Unregister as the store's server first: `close` doesn't detach this process while it still has views or refs.
       store.internals.server.resign();
@@ -102,9 +114,9 @@ function openServed(
     isCreated = true;
   }
   const server = store.internals.server.claim();
-  if (server === 0) return { store, isCreated };
+  if (server === undefined) return { store, isCreated };
   store.close();
-  throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
+  throw new OccupiedError(`the store "${name}" already has a server: process ${pidLabel(server)}`);
 }
 
 /** Logs options that are ignored because the store already exists. Otherwise users would notice only when it fills. */

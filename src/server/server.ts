@@ -3,6 +3,7 @@ import packageJson from "../../package.json" with { type: "json" };
 import { messageFor } from "../base/advice.ts";
 import { now } from "../base/clock.ts";
 import { WaitGroup } from "../base/wait-group.ts";
+import { Drain } from "../cluster/drain/drain.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext, ServerRoute } from "./context.ts";
@@ -11,7 +12,7 @@ import { Housekeeping } from "./housekeeping.ts";
 import { sendContinue } from "./http/body.ts";
 import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
 import { httpErrorOf, stoppingError } from "./http/http-error.ts";
-import { checkFraming, normalizeTarget } from "./http/message.ts";
+import { checkFraming, normalizeTarget, stripBasePath } from "./http/message.ts";
 import { openApi } from "./http/openapi.ts";
 import { Router } from "./http/router.ts";
 import { sendError, sendJson } from "./http/send.ts";
@@ -21,18 +22,20 @@ import { type Listener, listenOnSocket, listenOnTcp } from "./listeners.ts";
 import { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
+import { CACHE_ROUTES } from "./routes/caches.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
+import { DRAIN_ROUTES } from "./routes/drain.ts";
 import { HEALTH_ROUTES } from "./routes/health.ts";
 import { METRICS_ROUTE } from "./routes/metrics.ts";
 import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
-import { HEAP_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
+import { HEAP_ROUTE, HISTORY_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
+import { SettingsError } from "./settings/settings-error.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
-import { SHUTDOWN_TIMEOUT_MS } from "./timeouts.ts";
 
 const OPENAPI_ROUTE: ServerRoute = {
   method: "GET",
@@ -40,7 +43,8 @@ const OPENAPI_ROUTE: ServerRoute = {
   about: "Returns this OpenAPI document.",
   access: null,
   answers: { 200: "an OpenAPI 3.1 document" },
-  handle: ({ response }) => sendJson(response, 200, openApi(ROUTES, packageJson.version)),
+  handle: ({ context, response }) =>
+    sendJson(response, 200, openApi(ROUTES, packageJson.version, context.settings.basePath)),
 };
 
 export const ROUTES: readonly ServerRoute[] = [
@@ -49,11 +53,14 @@ export const ROUTES: readonly ServerRoute[] = [
   OPENAPI_ROUTE,
   ...STORE_ROUTES,
   ...OBJECT_ROUTES,
+  ...CACHE_ROUTES,
   HEAP_ROUTE,
+  HISTORY_ROUTE,
   PREVIEW_ROUTE,
   PROCESSES_ROUTE,
   ...TASK_ROUTES,
   ...CLUSTER_ROUTES,
+  ...DRAIN_ROUTES,
   ...NODE_ROUTES,
   ...PAGE_ROUTES,
 ];
@@ -72,7 +79,7 @@ export class PlasmidServer {
     this.#log = log;
     this.#router = new Router(routes);
     const housekeeping = new Housekeeping(settings, log);
-    this.#locks = new LockWatch(store => housekeeping.probe(store));
+    this.#locks = new LockWatch(log);
     const stores = new ServedStores(settings, log, this.#locks);
     this.#context = {
       settings,
@@ -82,14 +89,17 @@ export class PlasmidServer {
       bodies: new Bodies(),
       feeds: new EventFeeds(),
       housekeeping,
+      locks: this.#locks,
       startedMs: Date.now(),
       node: undefined,
+      drain: undefined,
       stopping: this.#stopping.signal,
     };
   }
 
   /** Opens the stores, and listens. @throws SettingsError, and the errors of `Store.open` */
   static async start(settings: ServeSettings, log: Log, routes = ROUTES): Promise<PlasmidServer> {
+    checkBasePath(settings.basePath, routes);
     await loadArrow();
     const server = new PlasmidServer(settings, log, routes);
     try {
@@ -98,12 +108,22 @@ export class PlasmidServer {
       if (settings.listen !== undefined) {
         server.#listeners.push(await listenOnTcp({ ...settings, listen: settings.listen }, handle));
       }
-      server.#context.housekeeping.start();
+      const { housekeeping } = server.#context;
+      housekeeping.start();
       if (settings.cluster !== undefined) {
-        const node = await joinCluster(settings, server.#listeners.at(-1)!, log);
+        const node = await joinCluster(
+          settings,
+          server.#listeners.at(-1)!,
+          housekeeping.convert.bind(housekeeping),
+          log,
+        );
         server.#context.node = node;
+        server.#context.drain = new Drain(node.parts, server.#context.tasks, (event, fields) =>
+          log.write(event, fields),
+        );
         const report = (what: string, reason: unknown) => log.write(what, { reason: String(reason) });
         server.#context.tasks.join(settings.stores[0]!, node, report);
+        server.#context.tasks.keepLineage(settings.stores[0]!, node, settings, log);
       }
     } catch (error) {
       // Stop the task workers, which would otherwise keep the process alive.
@@ -134,14 +154,19 @@ export class PlasmidServer {
     return needRestart;
   }
 
-  /** Rejects new requests and waits up to 10 seconds for running ones. */
+  /** Rejects new requests and waits up to --shutdown-timeout for running ones. A node that is not drained announces its restart. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    const end = now() + SHUTDOWN_TIMEOUT_MS;
-    await this.#context.tasks.stop(SHUTDOWN_TIMEOUT_MS);
-    await this.#running.wait(end - now());
-    await this.#context.node?.stop();
-    this.#close();
+    const { settings, tasks, node, drain } = this.#context;
+    const end = now() + settings.shutdownTimeout * 1000;
+    try {
+      await tasks.stop(settings.shutdownTimeout * 1000);
+      const isRetired = await drain?.stop(end - now());
+      await this.#running.wait(end - now());
+      await node?.stop({ restartGraceMs: isRetired ? 0 : Math.ceil(settings.restartGrace * 1000) });
+    } finally {
+      this.#close();
+    }
   }
 
   #close(): void {
@@ -154,6 +179,7 @@ export class PlasmidServer {
   }
 
   #handler(guard: Guard): RequestListener {
+    const { basePath } = this.#context.settings;
     return async (request, response) => {
       // Handle pipelined requests one at a time. A client could send thousands and read nothing, and the responses
       // would pile up in memory.
@@ -167,7 +193,10 @@ export class PlasmidServer {
       try {
         checkFraming(request);
         normalizeTarget(request);
+        stripBasePath(request, basePath);
         checkSender(request, guard);
+        // Without the trailing slash, the page's relative URLs would resolve outside the prefix.
+        if (request.url === basePath) return void response.writeHead(308, { location: `${basePath}/` }).end();
         const { route, path, query } = this.#router.find(request);
         if (route.access !== null) {
           checkAccess(request, guard, route.access);
@@ -189,6 +218,13 @@ export class PlasmidServer {
       }
     };
   }
+}
+
+/** Requests are accepted with and without the prefix, so it must not be the beginning of a route. */
+function checkBasePath(basePath: string, routes: readonly ServerRoute[]): void {
+  const first = basePath.split("/")[1];
+  if (routes.some(({ path }) => path.split("/")[1] === first))
+    throw new SettingsError(`base-path is "${basePath}", but the server uses /${first} itself: choose another prefix`);
 }
 
 function tasksOf(stores: ServedStores, settings: ServeSettings): ServedTasks {

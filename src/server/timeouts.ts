@@ -1,8 +1,5 @@
 // Requests and connections
 
-/** How long a stopping server waits for running tasks and requests. */
-export const SHUTDOWN_TIMEOUT_MS = 10_000;
-
 /** How long a request may run before it yields to other requests. */
 export const TIME_SLICE_MS = 1;
 
@@ -24,6 +21,9 @@ export const REMOTE_OBJECT_TIMEOUT_MS = 30_000;
 /** Maximum time that a request waits for a name to be published. */
 export const MAX_NAME_WAIT_MS = 3_600_000;
 
+/** How long the server's workers wait for a store's lock. It is long, so that a stopped process does not fail tasks. */
+export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;
+
 // Event streams
 
 /** Interval of the heartbeats that keep proxies from closing a quiet event stream. */
@@ -33,6 +33,9 @@ export const EVENT_HEARTBEAT_MS = 15_000;
 export const FEED_LINGER_MS = 30_000;
 
 // Housekeeping
+
+/** How often an idle server checks whether a stopped process holds the lock of a store. */
+export const LOCK_PROBE_INTERVAL_MS = 1000;
 
 /** Interval of the housekeeping timer. A store that is spilling to disk runs one spill pass per tick. */
 export const HOUSEKEEPING_POLL_MS = 50;
@@ -45,3 +48,15 @@ export const HOUSEKEEPING_RETRY_MS = 5000;
 
 /** How often the directory is swept for abandoned stores. */
 export const STORE_SWEEP_INTERVAL_MS = 60_000;
+
+// Monitoring
+
+/** How often the metrics of each store are sampled, and for how long the samples are retained. */
+export const HISTORY_INTERVAL_MS = 5000;
+export const HISTORY_SPAN_MS = 3_600_000;
+
+/** Summing the held bytes scans all objects, so the history reuses the sums for this long per object. */
+export const HISTORY_SCAN_PAUSE_MS_PER_OBJECT = 0.04;
+
+/** How long the list of caches waits for the lock of each. Housekeeping pauses meanwhile. */
+export const CACHE_LIST_LOCK_TIMEOUT_MS = 250;

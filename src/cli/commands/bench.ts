@@ -32,7 +32,7 @@ export const bench = command("bench", {
   });
 
 async function measure({ directory, json }: Options): Promise<void> {
-  const name = `bench-${process.pid}`;
+  const name = `bench-${crypto.randomUUID()}`;
   using store = Store.open(name, { directory, capacity: "64MiB", lifetime: "last-close" });
   const small = { id: 1, name: "small", tags: ["a", "b"] };
   const large = new Uint8Array(1024 * 1024).fill(1);

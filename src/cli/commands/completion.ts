@@ -26,7 +26,10 @@ export const completion = command("completion", {
 const names = (commands: readonly Command[]) => commands.map(command => command.name()).join(" ");
 const long = (options: readonly Option[]) => options.map(option => option.long).join(" ");
 
-/** Returns the bash completion script. It completes options after a dash, and file names everywhere else. */
+/**
+ * Returns the bash completion script. It completes options after a dash. Everywhere else it finds nothing, so that the
+ * shell completes file names itself, which handles spaces and quotes.
+ */
 function bash(commands: readonly Command[]): string {
   const cases = commands.map(command => `    ${command.name()}) options="${long(command.options)} --help" ;;`);
   return `_plasmid() {
@@ -40,10 +43,10 @@ ${cases.join("\n")}
   esac
   case "$word" in
     -*) COMPREPLY=($(compgen -W "$options" -- "$word")) ;;
-    *) COMPREPLY=($(compgen -f -- "$word")) ;;
+    *) COMPREPLY=() ;;
   esac
 }
-complete -o filenames -F _plasmid plasmid`;
+complete -o default -F _plasmid plasmid`;
 }
 
 function zsh(commands: readonly Command[]): string {

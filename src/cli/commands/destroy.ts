@@ -1,3 +1,5 @@
+import { rmSync } from "node:fs";
+import { lineageFileOf } from "../../cluster/lineage/file.ts";
 import { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { printJson } from "../shared/output.ts";
@@ -20,6 +22,7 @@ export const destroy = command("destroy", {
     if (names.length === 0) throw new UsageError("name the store: plasmid destroy STORE");
     for (const name of names) {
       Store.destroy(name, { directory });
+      rmSync(lineageFileOf(name, directory), { force: true });
       if (json) printJson({ name });
     }
   });

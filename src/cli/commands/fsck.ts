@@ -4,6 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
 import { print, printable, printJson } from "../shared/output.ts";
 import { type StoreOptions, storeNameOf, storeNamesOf, withEachStore } from "../shared/store-options.ts";
+import { counted } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   check?: true;
@@ -32,8 +33,8 @@ export const fsck = command("fsck", {
   });
 
 function examine(store: Store, { json, check }: Options): void {
-  const fault = faultOf(() => (check ? store.internals.verify() : store.check()));
-  const remaining = fault === null || check ? fault : faultOf(() => store.check());
+  const fault = faultOf(() => store.internals.verify(!check));
+  const remaining = fault === null || check ? fault : faultOf(() => store.internals.verify(true));
   const payloads = remaining === null && store.stats().checksums !== 0 ? store.internals.checkPayloads(!check) : null;
   const { objects, clients, quarantinedTotal } = store.stats();
   const mended = fault !== null && remaining === null;
@@ -51,7 +52,8 @@ function examine(store: Store, { json, check }: Options): void {
       : stateOf(fault, remaining, check === true);
   const quarantined = quarantinedTotal === 0 ? "" : `, ${quarantinedTotal} quarantined since the store was created`;
   const verified = payloads === null ? "" : `, ${verifiedText(payloads)}`;
-  print(printable(`${store.name}: ${state}; ${objects} objects, ${clients} clients${verified}${quarantined}`));
+  const counts = `${counted(objects, "object")}, ${counted(clients, "client")}`;
+  print(printable(`${store.name}: ${state}; ${counts}${verified}${quarantined}`));
   for (const object of damaged) print(printable(`  ${damageText(object, check === true)}`));
 }
 

@@ -1,4 +1,5 @@
 import { NotSealedError } from "../../base/errors.ts";
+import { cacheNameOf, storeNameOf as storeOfCache } from "../../cache/entries.ts";
 import { DecodeError, encodeAsync } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../forms/arrow.ts";
 import { type Collection, isCollection } from "../../forms/collections.ts";
@@ -10,7 +11,17 @@ import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
+import { CacheKey } from "../shared/cache-key.ts";
+import {
+  collect,
+  command,
+  count,
+  DIRECTORY_OPTION,
+  Failure,
+  formatOption,
+  STORE_OPTION,
+  UsageError,
+} from "../shared/command.ts";
 import { decodeObject } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
@@ -25,11 +36,13 @@ const KINDS = {
   raw: "the bytes of an array, or a string unchanged",
   npy: "an array or Tensor as a NumPy .npy file",
   arrow: "a table as an Arrow IPC stream",
-  encoded: "the output of encode(); works for any value",
+  encoded: "the output of encode() in format 1; works for any value",
 } as const;
 type Kind = keyof typeof KINDS;
 
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
+  cache?: string;
+  namespace?: string[];
   key?: string;
   output?: string;
   depth: number;
@@ -44,10 +57,12 @@ export const get = command("get", {
     "format is used: bytes, text, JSON, .npy or Arrow. A format option overrides both. Never runs code from the " +
     "value, and does not need its classes. --key selects one entry: of a map or plain object by its key, or of a " +
     "list or array by its index. For a set it prints true. A missing key gives exit code 1. Of a SharedMap, " +
-    "SharedSet or SharedList, only the selected or printed entries are decoded.",
+    "SharedSet or SharedList, only the selected or printed entries are decoded. For a cache, NAME is a key. " +
+    "A terminal shows only the beginning of a long array; --json prints all of it.",
   examples: [
     "plasmid get config --store main",
     "plasmid get catalog --key sku-17 --store main",
+    "plasmid get /users --cache pages",
     "plasmid get features --json --store main | jq .",
     "plasmid get features -o features.npy --store main",
     "plasmid get photo -o photo.jpg --store main",
@@ -56,17 +71,22 @@ export const get = command("get", {
   .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .argument("<name>")
+  .option("--cache <NAME>", "read a key of this cache, instead of an object of --store")
+  .option("--namespace <NAME>", "the key's namespace in the cache; repeat it for nested namespaces", collect)
   .option("--key <KEY>", "get only this entry; 17 finds the string, or else the number or BigInt")
   .option("-o, --output <FILE>", "write to this file")
   .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
 get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
-  using store = openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
-  const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
+  const { cache, directory } = options;
+  using store = openMessages(cache === undefined ? storeNameOf(options) : storeOfCache(cache), { directory, ...AS_IS });
+  const cacheKey = cacheKeyOf(store, name, options);
+  const lease = await interruptible(signal => leaseOf(store, cacheKey?.name ?? parseTarget(store, name), signal));
   // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
   await lease.use(async message => {
-    const whole = await decodeObject(message as EncodedValue);
+    const stored = await decodeObject(message as EncodedValue);
+    const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, directory);
     const value = options.key === undefined ? whole : entryOf(whole, options.key);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
       print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
@@ -84,6 +104,16 @@ get.action(async (name: string, options: Options) => {
     );
   });
 });
+
+/** Returns the cache key that `name` stands for, if any. @throws Failure if the options ask for a key that is missing */
+function cacheKeyOf(store: Store, name: string, options: Options): CacheKey | undefined {
+  if (options.cache === undefined && options.namespace === undefined) return CacheKey.find(store, name);
+  const cache = cacheNameOf(store.name);
+  if (cache === undefined) throw new UsageError("--namespace needs --cache NAME");
+  const key = new CacheKey(cache, name, options.namespace);
+  if (store.contains(key.name)) return key;
+  throw key.missing();
+}
 
 /** Leases the object. If it is not sealed yet, for example while it is fetched from another node, waits for it. */
 async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promise<Lease<unknown>> {
@@ -148,7 +178,7 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   if (form?.name === "json" && isCollection(value)) return streamedJson(value, false);
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // Async, because the value may contain Blobs.
-  if (form?.name === "encoded") return encodeAsync(value);
+  if (form?.name === "encoded") return encodeAsync(value, { format: 1 });
   if (form !== undefined) return form.write(source);
   const forms = FORMS.filter(form => form.fits(source));
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];

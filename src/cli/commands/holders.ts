@@ -1,11 +1,11 @@
-import { processCommand } from "../../base/process-command.ts";
+import { isThisProcess, type ProcessId } from "../../base/process-id.ts";
+import { processCommand } from "../../base/procfs.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
-import { parseTarget } from "../../store/target.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
 import { print, printable, printJson } from "../shared/output.ts";
-import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
-import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
+import { openStore, type StoreOptions, storeCommand, targetOf } from "../shared/store-options.ts";
+import { formatAge, namespaceNote } from "../shared/text.ts";
 
 export const holders = storeCommand("holders", {
   usage: "[NAME]",
@@ -25,16 +25,21 @@ export const holders = storeCommand("holders", {
 
 function showHolders(store: Store, name: string, { json }: StoreOptions): void {
   const rows = store
-    .holders(parseTarget(store, name))
-    .filter(({ pid }) => pid !== process.pid)
-    .map(row => ({ ...row, command: row.pid === 0 || row.elsewhere ? null : processCommand(row.pid) }));
+    .holders(targetOf(store, name))
+    .filter(row => !isThisProcess(row))
+    .map(row => ({ ...row, command: row.pid === 0 ? null : processCommand(row) }));
   if (json) printJson({ name, holders: rows });
   else print(rows.length === 0 ? "no holders: the object can be evicted" : rows.map(line).join("\n"));
 }
 
-function line({ pid, elsewhere, kind, count, command }: Holder & { command: string | null }): string {
+function line(row: Holder & { command: string | null }): string {
+  const { pid, kind, count, command } = row;
   const who = pid === 0 ? "-" : String(pid);
-  return `${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)}  ${elsewhere ? OTHER_NAMESPACE : printable(command ?? "")}`.trimEnd();
+  return `${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)}${lastColumn(row, command)}`;
+}
+
+function lastColumn(id: ProcessId, command: string | null): string {
+  return command === null ? namespaceNote(id) : `  ${printable(command)}`;
 }
 
 function showLocks(store: Store, { json }: StoreOptions): void {
@@ -46,8 +51,7 @@ function showLocks(store: Store, { json }: StoreOptions): void {
 function lockLines({ kind, name, owners, waiters }: LockInfo): string[] {
   const lineOf = (verb: string) => (user: LockUser) => {
     const permits = kind === "lock" ? "" : ` ${user.permits}`;
-    const command = printable(processCommand(user.pid) ?? "");
-    return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${formatAge(user.ms).padStart(9)}  ${command}`.trimEnd();
+    return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${formatAge(user.ms).padStart(9)}${lastColumn(user, processCommand(user))}`;
   };
   return [`${kind} ${printable(name)}`, ...owners.map(lineOf("has")), ...waiters.map(lineOf("waits"))];
 }

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { formatOf } from "../../codec/wire/header.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { type CollectionSummary, summarizeCollections, summaryLines } from "../shared/collection-summary.ts";
 import { command, count, Failure } from "../shared/command.ts";
@@ -41,8 +42,11 @@ async function treeOf(file: string, { depth, items, lines, json }: Options): Pro
     message = readFileSync(file === "-" ? 0 : file);
     const tree = readTree(message, { depth, items });
     const collections = await collectionsOf(message, depth, items);
-    if (json) return [jsonText({ bytes: message.length, ...tree, ...(collections.length > 0 && { collections }) })];
-    const printed: string[] = [`${printable(file)}: ${message.length.toLocaleString("en-US")} bytes`];
+    const format = formatOf(message);
+    if (json)
+      return [jsonText({ bytes: message.length, format, ...tree, ...(collections.length > 0 && { collections }) })];
+    const size = `${message.length.toLocaleString("en-US")} bytes`;
+    const printed = [`${printable(file)}: ${size}${format === 1 ? "" : `, format ${format}`}`];
     for (const line of linesOf(tree, collections)) {
       if (printed.length < lines) printed.push(printable(line));
       else {

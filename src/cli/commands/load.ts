@@ -1,16 +1,18 @@
 import { StoreNotFoundError } from "../../base/errors.ts";
+import { parseSize } from "../../base/size.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { loadCacheState } from "../../cache/saved-state.ts";
 import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import { parseSize } from "../../store/size.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
 import { collect, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
 import { readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printable, printJson, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
-import { formatObjectCount } from "../shared/text.ts";
+import { counted } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   capacity?: string;
@@ -50,6 +52,7 @@ export const load = command("load", {
         try {
           const objects = await saved.load(target.store, options.replace === true, ref => target.onLoaded(ref));
           const { name } = target.store;
+          if (cacheNameOf(name) !== undefined) finishCache(target.store, saved);
           target.store.close();
           return { name, objects };
         } catch (error) {
@@ -59,8 +62,16 @@ export const load = command("load", {
       }),
     );
     if (options.json) printJson(loaded);
-    else print(`${printable(loaded.name)}: ${formatObjectCount(loaded.objects)} loaded`);
+    else print(`${printable(loaded.name)}: ${counted(loaded.objects, "object")} loaded`);
   });
+
+function finishCache(store: Store, { cacheState }: SavedStore): void {
+  const obstacle = loadCacheState(store, cacheState);
+  if (obstacle !== undefined)
+    report(
+      `${obstacle}, so deleted or expired values may be back, and may ignore their tags. Call clear() if that matters`,
+    );
+}
 
 /** The store being loaded into. */
 interface LoadTarget {

@@ -1,13 +1,16 @@
 import { formatBytes } from "../../base/size-text.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { parseEntryName } from "../../cache/names.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { UsageError } from "../shared/command.ts";
 import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
 import { noStores, openStore, type StoreOptions, storeCommand, withEachStore } from "../shared/store-options.ts";
-import { formatAge, objectLabel } from "../shared/text.ts";
+import { counted, formatAge, objectLabel } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   stores?: true;
+  all?: true;
   prefix?: string;
   sort?: string;
 }
@@ -18,16 +21,21 @@ const ORDERS: Record<string, (a: ObjectInfo, b: ObjectInfo) => number> = {
   age: (a, b) => a.made.getTime() - b.made.getTime(),
 };
 
+const OBJECT_HEADINGS = `${"SIZE".padStart(10)} ${"AGE".padStart(8)} STATE    PINS HELD  NAME`;
+
 export const ls = storeCommand("ls", {
   usage: "[STORE]",
   summary: "list stores, or the objects of a store",
   about:
     "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
-    "of the object or refs to it. An object with no pins or holders is evicted when the store needs space.",
+    "of the object or refs to it. An object with no pins or holders is evicted when the store needs space. " +
+    "On a terminal, lists the named objects in alphabetical order, with a cache's entries under their keys, and " +
+    "summarizes the others.",
   examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
 })
   .argument("[store]")
   .option("--stores", "list the stores, even if PLASMID_STORE is set")
+  .option("--all", "on a terminal, also list each object that has no name")
   .option("--prefix <TEXT>", "list only objects whose names start with TEXT")
   .option("--sort <KEY>", "name, size (largest first) or age (oldest first)")
   .action((name: string | undefined, options: Options) => {
@@ -60,7 +68,7 @@ function storeLine(name: string, store: { used: number; capacity: number; object
 
 function listObjects(options: Options): void {
   using store = openStore(options);
-  const lines = objectLines(store, options);
+  const lines = process.stdout.isTTY && !options.json ? terminalLines(store, options) : objectLines(store, options);
   const { done, value } = lines.next();
   if (done) {
     const which = options.prefix === undefined ? "" : ` whose name begins with "${options.prefix}"`;
@@ -82,16 +90,51 @@ function* objectLines(store: Store, { prefix = "", sort, json }: Options): Gener
       yield jsonText(shown);
       continue;
     }
-    if (isFirst) yield heading(`${"SIZE".padStart(10)} ${"AGE".padStart(8)} STATE    PINS HELD  NAME`);
+    if (isFirst) yield heading(OBJECT_HEADINGS);
     isFirst = false;
     yield objectLine(info);
   }
 }
 
-function objectLine(info: ObjectInfo): string {
+/** Like `objectLines`, but for people: names come first, and the objects without one take a single line. */
+function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Generator<string> {
+  const isCache = cacheNameOf(store.name) !== undefined;
+  const named: { info: ObjectInfo; label: string }[] = [];
+  const unnamed: ObjectInfo[] = [];
+  const rest = { count: 0, bytes: 0 };
+  for (const info of store.objects()) {
+    const { name = "", structure, bytes } = info;
+    const key = isCache ? keyLabel(name) : undefined;
+    if (!name.startsWith(prefix) && !key?.startsWith(prefix)) continue;
+    if (name !== "" || structure !== undefined) named.push({ info, label: key ?? objectLabel(info) });
+    else if (all) unnamed.push(info);
+    else {
+      rest.count++;
+      rest.bytes += bytes;
+    }
+  }
+  const order = sort === undefined || sort === "name" ? undefined : ORDERS[sort]!;
+  named.sort((a, b) => order?.(a.info, b.info) ?? (a.label < b.label ? -1 : 1));
+  if (order !== undefined) unnamed.sort(order);
+  if (named.length + unnamed.length > 0) yield heading(OBJECT_HEADINGS);
+  for (const { info, label } of named) yield objectLine(info, label);
+  for (const info of unnamed) yield objectLine(info);
+  if (rest.count > 0)
+    yield `${counted(rest.count, "object")} without a name, ${formatBytes(rest.bytes)}; --all lists them`;
+}
+
+/** Labels a cache's entry by its key. Returns undefined for other objects, and if the name is a hash of the key. */
+function keyLabel(name: string): string | undefined {
+  const entry = parseEntryName(name);
+  if (entry === undefined || entry.key === null) return undefined;
+  const notes = [...entry.namespaces.map(namespace => `namespace ${namespace}`), ...(entry.isError ? ["error"] : [])];
+  return printable(notes.length === 0 ? entry.key : `${entry.key}  (${notes.join(", ")})`);
+}
+
+function objectLine(info: ObjectInfo, label = objectLabel(info)): string {
   const { bytes, made, state, pins, leases, handles } = info;
   const age = formatAge(Math.max(0, Date.now() - made.getTime()));
   const held = String(Math.max(leases, handles)).padStart(4);
   const numbers = `${formatBytes(bytes).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
-  return `${numbers} ${held}  ${objectLabel(info)}`;
+  return `${numbers} ${held}  ${label}`;
 }

@@ -58,7 +58,10 @@ async function probe({
     const signal = timeoutSignal(timeout);
     // With a token, use an authenticated route so that the token is verified too.
     const path = headers === undefined ? "/readyz" : "/v1/stores";
-    const { status } = await fetch(new URL(path, url ?? "http://localhost"), {
+    const target = new URL(url ?? "http://localhost");
+    // Keep the path prefix of a reverse proxy, but not a route that was pasted along with the address.
+    target.pathname = target.pathname.replace(/\/(?:healthz|readyz|metrics|v1(?:\/.*)?)?$/, "") + path;
+    const { status } = await fetch(target, {
       unix,
       headers,
       signal,

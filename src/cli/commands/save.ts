@@ -1,4 +1,5 @@
 import { formatBytes } from "../../base/size-text.ts";
+import { saveCacheState } from "../../cache/saved-state.ts";
 import { openMessages } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
 import { writingFile } from "../shared/files.ts";
@@ -6,7 +7,11 @@ import { interruptible } from "../shared/interrupt.ts";
 import { jsonText, printable } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { AS_IS, parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
-import { formatObjectCount } from "../shared/text.ts";
+import { counted } from "../shared/text.ts";
+
+interface Options extends StoreOptions {
+  format1?: boolean;
+}
 
 export const save = storeCommand("save", {
   usage: "[STORE] FILE",
@@ -20,15 +25,16 @@ export const save = storeCommand("save", {
 })
   .argument("[store]")
   .argument("[file]")
-  .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
+  .option("--format-1", "convert the values to message format 1, so that earlier releases can load the file")
+  .action(async (first: string | undefined, second: string | undefined, options: Options) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
-    const { directory, json } = options;
+    const { directory, json, format1 } = options;
     using store = openMessages(name, { directory, ...AS_IS });
     const { used, diskBytes } = store.stats();
     const saved = await interruptible(signal =>
       writingFile(file, signal, async writer => {
         using _ = showProgress(`saving ${name}`, () => ({ bytes: writer.position, of: used + diskBytes }));
-        return await saveStore(store, writer);
+        return await saveStore(store, writer, format1 ? 1 : undefined, () => saveCacheState(store));
       }),
     );
     // Print the summary to standard error, because standard output may be the saved file.
@@ -36,6 +42,6 @@ export const save = storeCommand("save", {
     const others = left === 0 ? "" : `, without ${left} that have no name`;
     const text = json
       ? jsonText(saved)
-      : `${printable(name)}: ${formatObjectCount(objects)} saved, ${formatBytes(bytes)}${others}`;
+      : `${printable(name)}: ${counted(objects, "object")} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
   });

@@ -1,16 +1,18 @@
+import { pidLabel, processKey } from "../../base/process-id.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
-import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
+import type { NodeInfo } from "../../store/cluster/local-server.ts";
 import { Store } from "../../store/store.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
-import { explainEmpty, jsonText, print, printable, write } from "../shared/output.ts";
+import { explainEmpty, heading, jsonText, print, printable } from "../shared/output.ts";
+import { Screen } from "../shared/screen.ts";
 import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
-import { formatAge, OTHER_NAMESPACE, printableTable } from "../shared/text.ts";
+import { counted, formatAge, namespaceNote, printableTable } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   live?: true;
@@ -24,14 +26,10 @@ const ORDERS: Record<string, (a: Usage, b: Usage) => number> = {
   bytes: (a, b) => b.bytes - a.bytes,
   count: (a, b) => b.count - a.count,
   age: (a, b) => b.oldestMs - a.oldestMs,
-  pid: (a, b) => a.pid - b.pid,
+  pid: (a, b) => processKey(a) - processKey(b),
 };
 
 const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
-
-const CLEAR = "\x1b[H\x1b[J";
-const ENTER_ALT_SCREEN = "\x1b[?1049h\x1b[?25l";
-const LEAVE_ALT_SCREEN = "\x1b[?25h\x1b[?1049l";
 
 export const top = command("top", {
   usage: "[NAME...]",
@@ -40,13 +38,13 @@ export const top = command("top", {
     "Shows how much of each store is held, by process and by kind. Without NAME, shows all stores. A process " +
     "holds an object through a lease (views), a handle (refs) or a draft (an object being built). Pins, " +
     "containers and cache belong to no process (pid 0 in JSON, - otherwise); cache means objects that can be " +
-    "evicted. An object may be counted in several rows.",
+    "evicted. An object may be counted in several rows. OLDEST is the age of the oldest object in the row.",
   examples: ["plasmid top", "plasmid top main --live --sort age", "plasmid top main --json"],
 })
   .argument("[name...]")
   .option("--cluster", "show the nodes of the cluster and how full their stores are")
   .option("--cache", "show caches, with hit counts per process; NAME is then a cache name")
-  .option("--live", "refresh until Ctrl-C")
+  .option("--live", "refresh until q or Ctrl-C is pressed")
   .option("--every <TIME>", "refresh interval for --live (default: 1s)", time("--every"))
   .option("--sort <KEY>", "bytes, count, age or pid", "bytes")
   .option("--store <NAME>", "alternative to NAME")
@@ -62,35 +60,28 @@ export const top = command("top", {
     }
     const text = await textOf(names, options);
     if (text !== "") print(text);
-    else if (!options.cluster && Store.list(options).length === 0) explainEmpty(noStores(options.directory));
+    else if (!options.cluster && Store.list({ directory: options.directory }).length === 0)
+      explainEmpty(noStores(options.directory));
   });
 
 const MIN_INTERVAL_MS = 50;
 
 async function follow(names: string[], options: Options): Promise<void> {
-  const isScreen = process.stdout.isTTY && !options.json;
   // Limit the rate, because each refresh locks the stores.
   const every = Math.max(MIN_INTERVAL_MS, options.every ?? 1000);
-  if (isScreen) write(Buffer.from(ENTER_ALT_SCREEN));
+  using screen = process.stdout.isTTY && !options.json ? new Screen() : undefined;
   try {
     await interruptible(async signal => {
       while (!signal.aborted) {
         const text = await textOf(names, options);
-        // Truncate the output to the terminal's height, so that the screen does not scroll.
-        const shown = isScreen
-          ? text
-              .split("\n")
-              .slice(0, (process.stdout.rows || 24) - 1)
-              .join("\n")
-          : text;
-        print(isScreen ? `${CLEAR}${shown}` : shown);
+        if (signal.aborted) break;
+        if (screen === undefined) print(text);
+        else screen.show(text);
         await pause(every, signal);
       }
-    });
+    }, screen?.signal);
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
-  } finally {
-    if (isScreen) write(Buffer.from(LEAVE_ALT_SCREEN));
   }
 }
 
@@ -98,7 +89,7 @@ async function textOf(names: string[], options: Options): Promise<string> {
   if (options.cluster) return await clusterText(options);
   if (options.cache) return formatCaches(names, options);
   const lines: string[] = [];
-  const listed = names.length > 0 ? names : Store.list(options);
+  const listed = names.length > 0 ? names : Store.list({ directory: options.directory });
   withEachStore(listed, options.directory, store => lines.push(...linesOf(store, options)));
   return lines.join("\n");
 }
@@ -115,13 +106,20 @@ function linesOf(store: Store, { json, sort }: Options): string[] {
   if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage })];
   const disk = diskBytes === 0 ? "" : `, ${formatBytes(diskBytes)} on disk`;
   // Exclude this process from the client count.
-  const what = `${formatBytes(used)} of ${formatBytes(capacity)}, ${objects} objects, ${clients - 1} clients${disk}`;
-  return [`${printable(store.name)}: ${what}`, ...usage.map(line)];
+  const counts = `${counted(objects, "object")}, ${counted(clients - 1, "client")}`;
+  const what = `${formatBytes(used)} of ${formatBytes(capacity)}, ${counts}${disk}`;
+  const headings = usage.length === 0 ? [] : [heading(columns("PID", "KIND", "OBJECTS", "SIZE", "OLDEST"))];
+  return [`${printable(store.name)}: ${what}`, ...headings, ...usage.map(line)];
 }
 
-function line({ pid, elsewhere, kind, count, bytes, oldestMs }: Usage): string {
+function line(usage: Usage): string {
+  const { pid, kind, count, bytes, oldestMs } = usage;
   const who = pid === 0 ? "-" : String(pid);
-  return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${formatBytes(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
+  return columns(who, kind, String(count), formatBytes(bytes), formatAge(oldestMs)) + namespaceNote(usage);
+}
+
+function columns(pid: string, kind: string, count: string, size: string, age: string): string {
+  return `  ${pid.padStart(8)}  ${kind.padEnd(11)} ${count.padStart(9)} ${size.padStart(10)}  ${age}`;
 }
 
 /** Formats the statistics of caches as tables or JSON Lines. `names` are cache or store names; empty means all. */
@@ -129,7 +127,7 @@ function formatCaches(names: readonly string[], options: { directory?: string; j
   const stores =
     names.length > 0
       ? names.map(name => (cacheNameOf(name) === undefined ? storeNameOf(name) : name))
-      : Store.list(options);
+      : Store.list({ directory: options.directory });
   const texts: string[] = [];
   const caches = stores.filter(name => cacheNameOf(name) !== undefined);
   withEachStore(caches, options.directory, store => {
@@ -146,7 +144,7 @@ function formatCache(store: Store, json: true | undefined): string | undefined {
   const { total, processes, evicted, bytes, capacity } = stats;
   if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
   const row = (what: string, counters: CacheFigures) => [what, ...COUNTERS.map(counter => String(counters[counter]))];
-  const rows = [...processes].map(([pid, counters]) => row(String(pid), counters));
+  const rows = [...processes].map(([pid, counters]) => row(pidLabel({ pid, ...counters }), counters));
   const table = printableTable(
     ["  process", ...COUNTERS],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),

@@ -4,8 +4,8 @@ export const touch = storeCommand("touch", {
   usage: "NAME...",
   summary: "mark objects as recently used",
   about:
-    "Marks each object as recently used, without reading it. A full store evicts the least recently used " +
-    "objects first.",
+    "Marks each object as recently used, without reading it. A full store evicts it after " +
+    "the objects that have not been used recently.",
   examples: ["plasmid touch models/latest --store main"],
 })
   .argument("<name...>")

@@ -4,7 +4,7 @@ import { collect } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
 import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
-import { objectLabel } from "../shared/text.ts";
+import { namespaceNote, objectLabel } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   kind?: Exclude<StoreEvent["kind"], "gap" | "existing">[];
@@ -41,6 +41,6 @@ export const watch = storeCommand("watch", {
 function lineOf(event: StoreEvent): string {
   if (event.kind === "gap") return `gap: ${event.missed} events were dropped`;
   const start = `${event.time.toISOString()} ${event.kind.padEnd(8)} ${String(event.pid).padStart(8)}`;
-  if (event.kind === "death") return start;
-  return `${start} ${formatBytes(event.bytes).padStart(10)}  ${objectLabel(event)}`;
+  if (event.kind === "death") return `${start}${namespaceNote(event)}`;
+  return `${start} ${formatBytes(event.bytes).padStart(10)}  ${objectLabel(event)}${namespaceNote(event)}`;
 }

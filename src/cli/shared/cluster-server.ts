@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { NodeUnavailableError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
+import { LocalServer, type NodeInfo } from "../../store/cluster/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import { command, type Description, DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
 import { printableTable } from "./text.ts";
@@ -33,13 +33,14 @@ export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
 
 /** Formats a table of nodes. An asterisk marks the local one. */
 export function formatNodes(nodes: readonly NodeInfo[]): string {
-  const rows = nodes.map(({ id, name, address, used, capacity, isSelf }) => [
+  const rows = nodes.map(({ id, name, address, used, capacity, state, isSelf }) => [
     `${isSelf ? "*" : " "} ${name}`,
     id,
     address,
     `${formatBytes(used)} of ${formatBytes(capacity)}`,
+    state,
   ]);
-  return printableTable(["  NAME", "NODE", "ADDRESS", "USED"], rows);
+  return printableTable(["  NAME", "NODE", "ADDRESS", "USED", "STATE"], rows);
 }
 
 export interface TaskOptions extends ClusterOptions {

@@ -36,7 +36,7 @@ export async function writingFile<T>(
     }
   }
   const target = existing === undefined ? file : realpathSync(file);
-  const partial = join(dirname(target), `.${process.pid}.${Date.now()}.partial`);
+  const partial = join(dirname(target), `.${crypto.randomUUID()}.partial`);
   const fd = create(partial, file, "wx", existing?.mode);
   const remove = () => rmSync(partial, { force: true });
   // Clean up synchronously: the process exits right after the signal is handled.

@@ -33,10 +33,12 @@ function isIgnored(signal: number): boolean {
  * Calls `work` with a signal that aborts on Ctrl-C, so that it can clean up. Rejects without waiting for `work`,
  * because a read from a pipe may block forever.
  *
+ * @param quit has the effect of Ctrl-C when it aborts
  * @throws Interrupted, after which the process must exit
  */
-export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>, quit?: AbortSignal): Promise<T> {
   const controller = new AbortController();
+  quit?.addEventListener("abort", () => controller.abort(new Interrupted("SIGINT")));
   const handlers = SIGNALS.filter(name => !isIgnored(constants.signals[name])).map(name => {
     const handler = () => controller.abort(new Interrupted(name));
     process.on(name, handler);

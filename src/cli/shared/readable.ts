@@ -1,4 +1,4 @@
-import { type InspectOptions, inspect } from "node:util";
+import { type InspectOptions, inspect, types } from "node:util";
 import { padCells } from "../../base/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../forms/arrow.ts";
@@ -13,6 +13,12 @@ const MAX_ELEMENTS = 1000;
 const MAX_CELL_LENGTH = 1000;
 const MAX_LINE_LENGTH = 200;
 
+/** Arrays of numbers are wrapped at this width. */
+const WIDTH = 80;
+/** The characters for the elements of an array of numbers: about ten lines if it is the value, and one if nested. */
+const ARRAY_LENGTH = 10 * WIDTH;
+const NESTED_ARRAY_LENGTH = 48;
+
 /** Formats a value as a tree or table, with terminal control characters escaped. */
 export function readable(value: unknown, depth: number): string {
   return printableLines(textOf(value, depth)).trimEnd();
@@ -20,7 +26,9 @@ export function readable(value: unknown, depth: number): string {
 
 function textOf(value: unknown, depth: number): string {
   if (typeof value === "string") return value;
-  return isRows(value) ? objectsText(value) : treeText(value, { depth });
+  if (value instanceof Tensor) return tensorText(value);
+  if (isNumbers(value)) return wrapped(numbersText(value, ARRAY_LENGTH));
+  return isRows(value) ? objectsText(value) : treeText(value, { depth, maxArrayLength: MAX_ROWS });
 }
 
 /** Formats the beginning of a value on one line. Control characters are not escaped. */
@@ -55,7 +63,9 @@ function inspectPart(this: object, depth: number, options: InspectOptions): unkn
       return Array.from({ length }, (_, column) => cellText(at(column), MAX_CELL_LENGTH));
     });
   }
-  if (this instanceof Tensor) return tensorText(this);
+  if (this instanceof Tensor)
+    return `${tensorTitle(this)} ${numbersText(firstElements(this), NESTED_ARRAY_LENGTH, this.size)}`;
+  if (depth >= 0 && isNumbers(this)) return numbersText(this, NESTED_ARRAY_LENGTH);
   if (this instanceof OpaqueValue)
     return depth < 0
       ? `[${this.class.name}]`
@@ -65,14 +75,42 @@ function inspectPart(this: object, depth: number, options: InspectOptions): unkn
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;
 }
 
+/** Whether the value is a typed array, or an array that begins with numbers. `inspect` spreads those over many lines. */
+function isNumbers(value: unknown): value is ArrayLike<unknown> {
+  if (!Array.isArray(value)) return types.isTypedArray(value);
+  const isNumber = (element: unknown) => typeof element === "number" || typeof element === "bigint";
+  return value.length > 0 && Array.from(value.slice(0, MAX_ELEMENTS)).every(isNumber);
+}
+
+/** Formats as many elements as fit into `room` characters, on one line. `count` includes any that `numbers` lacks. */
+function numbersText(numbers: ArrayLike<unknown>, room: number, count = numbers.length): string {
+  const shown: string[] = [];
+  for (let used = 0; shown.length < numbers.length && used < room; used += shown.at(-1)!.length + 2)
+    shown.push(inspect(numbers[shown.length]));
+  if (shown.length < count) shown.push(`… ${count - shown.length} more`);
+  const type = types.isTypedArray(numbers) ? `${numbers[Symbol.toStringTag]}(${count}) ` : "";
+  return shown.length === 0 ? `${type}[]` : `${type}[ ${shown.join(", ")} ]`;
+}
+
+function wrapped(line: string): string {
+  return line.replace(new RegExp(`(.{1,${WIDTH}}(?:,|$)) ?`, "g"), "$1\n  ").trimEnd();
+}
+
+function tensorTitle({ dtype, shape }: Tensor): string {
+  return `${dtype} [${shape.join(", ")}]`;
+}
+
+function firstElements(tensor: Tensor): unknown[] {
+  return Array.from({ length: Math.min(tensor.size, MAX_ELEMENTS) }, (_, i) => elementAt(tensor, i));
+}
+
 function tensorText(tensor: Tensor): string {
-  const { dtype, shape, size } = tensor;
-  const title = `${dtype} [${shape.join(", ")}]`;
+  const title = tensorTitle(tensor);
+  const { size } = tensor;
   if (size === 0) return title;
-  const options = { depth: null, maxArrayLength: null };
-  if (size <= MAX_ELEMENTS) return `${title}\n${inspect(tensor.toArray(), options)}`;
-  const first = Array.from({ length: MAX_ELEMENTS }, (_, i) => elementAt(tensor, i));
-  return `${title}\n${inspect(first, options)}\n… and ${size - first.length} more elements`;
+  if (size <= MAX_ELEMENTS) return `${title}\n${inspect(tensor.toArray(), { depth: null, maxArrayLength: null })}`;
+  const first = wrapped(numbersText(firstElements(tensor), Infinity));
+  return `${title}\n${first}\n… and ${size - MAX_ELEMENTS} more elements`;
 }
 
 /** Whether the value is an array of flat plain objects, which can be shown as a table. */

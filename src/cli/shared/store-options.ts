@@ -3,6 +3,7 @@ import { PlasmidError } from "../../base/errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
+import { CacheKey } from "./cache-key.ts";
 import { command, type Description, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION, UsageError } from "./command.ts";
 import { printJson, report } from "./output.ts";
 
@@ -64,6 +65,11 @@ export function openStore(options: StoreOptions): Store {
   return Store.open(storeNameOf(options), { directory: options.directory, ...AS_IS });
 }
 
+/** Parses an argument that names an object: a name, a ref, or in a cache's store a key. */
+export function targetOf(store: Store, text: string): Target {
+  return CacheKey.find(store, text)?.name ?? parseTarget(store, text);
+}
+
 /**
  * Calls `work` for each named object. On failure, prints the error, sets exit code 1 and continues. With --json, prints
  * each name that succeeded, unless `work` returned false.
@@ -75,7 +81,7 @@ export function forEachTarget(
 ): void {
   using store = openStore(options);
   forEachName(names, name => {
-    if (work(store, parseTarget(store, name), name) !== false && options.json) printJson({ name });
+    if (work(store, targetOf(store, name), name) !== false && options.json) printJson({ name });
   });
 }
 

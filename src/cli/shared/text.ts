@@ -1,3 +1,4 @@
+import type { ProcessId } from "../../base/process-id.ts";
 import { formatTable } from "../../base/table.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import { printable } from "./output.ts";
@@ -11,12 +12,14 @@ export function formatAge(ms: number): string {
 }
 
 /** Formats a count as `1 object` or `2 objects`. */
-export function formatObjectCount(objects: number): string {
-  return `${objects} ${objects === 1 ? "object" : "objects"}`;
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Shown instead of the command line of a process whose pid is not valid in this namespace. */
-export const OTHER_NAMESPACE = "(in another pid namespace)";
+/** Returns the last column of a process's row if its pid is not valid in this namespace, and otherwise "". */
+export function namespaceNote({ pidNamespace }: ProcessId): string {
+  return pidNamespace === undefined ? "" : `  (in another pid namespace) pid:[${pidNamespace}]`;
+}
 
 /** Labels an object by its name, by the structure it implements (such as a lock), or by its ref. */
 export function objectLabel(object: {

@@ -1,19 +1,26 @@
 import { essenceOf, listOf, parametersOf } from "./fields.ts";
 
+const MESSAGE_TYPE = "application/x-plasmid";
+
 /** One element of an Accept header, such as `text/*;q=0.5`. */
 interface MediaRange {
   type: string;
   quality: number;
   /** How well the parameters match: 1 for `charset=utf-8` (all text is UTF-8), 0 for none, -1 for unsupported ones. */
   fit: number;
+  /** The parameter `format` of Plasmid's own type: the latest message format that the client can read. */
+  format: number;
 }
 
 function mediaRangeOf(range: string): MediaRange {
   const parameters = parametersOf(range);
   const quality = Math.min(1, Number(parameters.get("q") ?? 1) || 0);
   parameters.delete("q");
+  const type = essenceOf(range);
+  const format = Number(parameters.get("format") ?? 1);
+  if (type === MESSAGE_TYPE) parameters.delete("format");
   const isUtf8 = parameters.size === 1 && /^utf-?8$/.test(parameters.get("charset") ?? "");
-  return { type: essenceOf(range), quality, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
+  return { type, quality, format, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
 }
 
 /** Returns the acceptable formats, best first. Each gets the q-value of the most specific range that matches it. */
@@ -37,4 +44,10 @@ export function accepted<F extends { type: string }>(header: string | undefined,
   if (fitting.length === ranges.length) return ranked(ranges, forms);
   // As a last resort, ignore unsupported parameters: for `application/json;version=2`, JSON is better than a 406.
   return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
+}
+
+/** Whether an Accept header allows messages of format 2, as `application/x-plasmid; format=2` does. */
+export function acceptsFormat2(header: string | undefined): boolean {
+  const ranges = listOf(header ?? "").map(mediaRangeOf);
+  return ranges.some(({ type, format, quality }) => type === MESSAGE_TYPE && format >= 2 && quality > 0);
 }

@@ -3,11 +3,11 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError, EncodeError } from "../../codec/index.ts";
 import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
 import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
-import { FORMS, type Form } from "../../forms/forms.ts";
+import { encodedForm, FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
-import { accepted } from "./accept.ts";
+import { accepted, acceptsFormat2 } from "./accept.ts";
 import { decodeExactly } from "./charset.ts";
 import { essenceOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
@@ -33,6 +33,8 @@ export const OFFERS: readonly Offer[] = [
     pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0], "file"),
   },
 ];
+
+const FORMAT_2_OFFERS = OFFERS.map(offer => (offer.name === "encoded" ? encodedForm(2) : offer));
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
@@ -84,7 +86,8 @@ export function typeOf({ headers }: IncomingMessage): string {
 let lastAccepted = { header: undefined as string | undefined, offers: OFFERS };
 
 function acceptedOffers(header: string | undefined): readonly Offer[] {
-  if (header !== lastAccepted.header) lastAccepted = { header, offers: accepted(header, OFFERS) };
+  if (header !== lastAccepted.header)
+    lastAccepted = { header, offers: accepted(header, acceptsFormat2(header) ? FORMAT_2_OFFERS : OFFERS) };
   return lastAccepted.offers;
 }
 

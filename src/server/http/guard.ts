@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { isIP } from "node:net";
 import { HttpError } from "./http-error.ts";
 import type { Access, Tokens } from "./tokens.ts";
 
@@ -22,20 +23,31 @@ function nameOf(host: string): string | undefined {
   return /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(host)?.[1]?.toLowerCase();
 }
 
+/** The routes that probes and Prometheus request by IP address, which a server on 0.0.0.0 cannot know in advance. */
+const MONITORING = /^\/(?:healthz|readyz|metrics)(?:\?|$)/;
+
+/** Whether a host is an IP address. DNS rebinding needs a name. */
+function isAddress(host: string): boolean {
+  return isIP(host.replace(/^\[(.*)\]$/, "$1")) !== 0;
+}
+
 /**
  * Rejects requests with a foreign Host header (DNS rebinding) or Origin header (cross-site). Runs before routing.
  * @throws HttpError
  */
-export function checkSender({ headers }: IncomingMessage, { hosts }: Guard): void {
+export function checkSender({ headers, url }: IncomingMessage, { hosts }: Guard): void {
   if (hosts !== undefined) {
     const host = nameOf(headers.host ?? "");
-    if (host === undefined || !hosts.has(host)) {
+    if (host === undefined || !(hosts.has(host) || (MONITORING.test(url!) && isAddress(host)))) {
       throw new HttpError(421, "ERR_PLASMID_HOST", "the Host header does not name this server: see --allow-host");
     }
   }
   const { origin } = headers;
-  if (origin !== undefined && !(URL.canParse(origin) && new URL(origin).host === headers.host)) {
-    throw new HttpError(403, "ERR_PLASMID_ORIGIN", "cross-origin requests are not allowed");
+  // A proxy may have rewritten Host. Browsers also report the relation in Sec-Fetch-Site, which a page cannot forge.
+  if (origin === undefined || headers["sec-fetch-site"] === "same-origin") return;
+  if (!(URL.canParse(origin) && new URL(origin).host === headers.host)) {
+    const message = "cross-origin requests are not allowed. A proxy must pass on the Host header, including its port";
+    throw new HttpError(403, "ERR_PLASMID_ORIGIN", message);
   }
 }
 

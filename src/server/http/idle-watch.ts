@@ -3,6 +3,13 @@ import type { Socket } from "node:net";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { IDLE_POLL_MS } from "../timeouts.ts";
 
+const shorterTimeouts = new WeakMap<Socket, number>();
+
+/** Gives a connection a shorter idle timeout than its server's. */
+export function closeWhenIdle(socket: Socket, timeoutMs: number): void {
+  shorterTimeouts.set(socket, timeoutMs);
+}
+
 /** Closes idle connections after a timeout, including those whose client never finishes sending its headers. */
 export function watchIdle(server: Server, timeoutS: number): Timeout {
   /** When each socket became idle. */
@@ -18,9 +25,9 @@ export function watchIdle(server: Server, timeoutS: number): Timeout {
     });
   });
   return startInterval(() => {
-    const before = now() - timeoutS * 1000;
+    const time = now();
     for (const [socket, since] of idle) {
-      if (since >= before) break; // sockets are in the order they became idle
+      if (time - since <= Math.min(timeoutS * 1000, shorterTimeouts.get(socket) ?? Infinity)) continue;
       idle.delete(socket);
       socket.destroy();
     }

@@ -49,3 +49,8 @@ export function normalizeTarget(request: IncomingMessage): void {
   request.headers.host = match[1]!;
   request.url = `/${match[2]}`;
 }
+
+/** Removes the prefix of `--base-path` from the target, if it is there. Probes, nodes and some proxies don't send it. */
+export function stripBasePath(request: IncomingMessage, basePath: string): void {
+  if (basePath !== "" && request.url!.startsWith(`${basePath}/`)) request.url = request.url!.slice(basePath.length);
+}

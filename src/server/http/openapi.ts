@@ -5,6 +5,9 @@ const PATH_PARAMETERS: Record<string, string> = {
   store: "name of the store",
   name: "name of the object, or its ref",
   file: "name of the file",
+  id: "id of the object",
+  task: "id of the task, from the list of recent tasks",
+  format: "version of the message format",
 };
 
 const ERROR = {
@@ -32,7 +35,7 @@ const COMMON_ERRORS = {
 const TOKEN_ERRORS = { 401: "the token is missing or invalid" };
 
 /** Builds the OpenAPI 3.1 document for the routes. */
-export function openApi<Context>(routes: readonly Route<Context>[], version: string): object {
+export function openApi<Context>(routes: readonly Route<Context>[], version: string, basePath = ""): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
     paths[route.path] ??= {};
@@ -46,7 +49,7 @@ export function openApi<Context>(routes: readonly Route<Context>[], version: str
       description: "Objects in the shared memory of one machine, for programs in any language.",
       license: { name: "MIT", identifier: "MIT" },
     },
-    servers: [{ url: "/" }],
+    servers: [{ url: basePath || "/" }],
     security: [{ token: [] }],
     paths,
     components: {

@@ -10,12 +10,12 @@ export function flag(query: URLSearchParams, name: string, choices = "true or fa
   throw badRequest(`${name} is ${value}: expected ${choices}`);
 }
 
-/** Parses an integer parameter from 1 to `max`, such as `limit=50`. Returns `fallback` if it is absent. */
-export function wholeNumber(query: URLSearchParams, name: string, fallback: number, max: number): number {
+/** Parses an integer parameter from `min` to `max`, such as `limit=50`. Returns `fallback` if it is absent. */
+export function wholeNumber(query: URLSearchParams, name: string, fallback: number, max: number, min = 1): number {
   const value = query.get(name);
   const number = Number(value ?? fallback);
-  if (isIntegerIn(number, 1, max)) return number;
-  throw badRequest(`${name} is ${value}: expected an integer from 1 to ${max}`);
+  if (isIntegerIn(number, min, max)) return number;
+  throw badRequest(`${name} is ${value}: expected an integer from ${min} to ${max}`);
 }
 
 const MAX_SECONDS = 3600;

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync, type Stats, statSync } from "node:fs";
 import { decodeText } from "../../base/text-file.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 
@@ -12,7 +12,7 @@ interface Token {
 
 /**
  * A token file. Each line is `read TOKEN`, `write TOKEN` or, for a cluster, `node SECRET`. Blank lines and lines
- * starting with # are ignored.
+ * starting with # are ignored. A file with nothing but a secret, as secret managers write it, holds a write token.
  */
 export class Tokens {
   readonly #tokens: Token[] = [];
@@ -21,24 +21,17 @@ export class Tokens {
 
   /** @throws SettingsError if other users can read the file, or a line is malformed */
   constructor(file: string) {
-    let text: string;
-    try {
-      if ((statSync(file).mode & 0o077) !== 0)
-        throw new SettingsError(`other users can read the token file ${file}: run chmod 600 ${file}`);
-      text = decodeText(readFileSync(file));
-    } catch (error) {
-      if (error instanceof SettingsError) throw error;
-      throw new SettingsError(`the token file ${file} cannot be read: ${(error as Error).message}`);
-    }
+    const lines = [...readSecretFile(file).split("\n").entries()].filter(([, line]) => !/^\s*(#|$)/.test(line));
     const secrets = new Map<string, string>();
-    for (const [i, line] of text.split("\n").entries()) {
-      if (/^\s*(#|$)/.test(line)) continue;
-      const match = /^\s*(read|write|node)\s+(\S{16,})\s*$/.exec(line);
-      if (match === null)
+    for (const [i, line] of lines) {
+      const match = /^(?:(read|write|node)\s+)?(\S{16,})$/.exec(line.trim());
+      // Among other lines, a missing kind is more likely a mistake, which must not grant write access.
+      if (match === null || (match[1] === undefined && lines.length > 1))
         throw new SettingsError(
-          `${file}:${i + 1}: write "read TOKEN", "write TOKEN" or "node SECRET", with at least 16 characters`,
+          `${file}:${i + 1}: write "read TOKEN", "write TOKEN" or "node SECRET", with at least 16 characters. ` +
+            "The first word is optional if the file has only one token",
         );
-      const [, kind, token] = match as unknown as [string, string, string];
+      const [, kind = "write", token] = match as unknown as [string, string | undefined, string];
       if (!secrets.has(kind)) secrets.set(kind, token);
       if (kind !== "node") this.#tokens.push({ access: kind as Access, digest: digestOf(token) });
     }
@@ -54,6 +47,27 @@ export class Tokens {
     for (const known of this.#tokens) if (timingSafeEqual(known.digest, digest)) access = known.access;
     return access;
   }
+}
+
+function readSecretFile(file: string): string {
+  try {
+    if (!isExposed(statSync(file))) return decodeText(readFileSync(file));
+  } catch (error) {
+    throw new SettingsError(`the token file ${file} cannot be read: ${(error as Error).message}`);
+  }
+  throw new SettingsError(
+    `other users can read the token file ${file}: run chmod 600 ${file}. ` +
+      "For a Kubernetes Secret, set defaultMode: 0440 on the volume and fsGroup on the pod",
+  );
+}
+
+/**
+ * Whether a file's mode is too permissive for a secret. Its group may read it if that is evidently deliberate: root owns
+ * the file, or it is read-only. This is how Kubernetes (`fsGroup`) and administrators hand a secret to a service.
+ */
+function isExposed({ uid, mode }: Stats): boolean {
+  const isProvisioned = uid === 0 || (mode & 0o200) === 0;
+  return (mode & (isProvisioned ? 0o037 : 0o077)) !== 0;
 }
 
 function digestOf(token: string): Uint8Array {

@@ -3,20 +3,23 @@ import * as sizes from "../../base/size-text.ts";
 import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import api from "./client/api.ts" with { type: "text" };
+import caches from "./client/caches.ts" with { type: "text" };
 import chart from "./client/chart.ts" with { type: "text" };
 import cluster from "./client/cluster.ts" with { type: "text" };
 import elements from "./client/elements.ts" with { type: "text" };
 import eventStream from "./client/event-stream.ts" with { type: "text" };
 import events from "./client/events.ts" with { type: "text" };
 import heap from "./client/heap.ts" with { type: "text" };
+import history from "./client/history.ts" with { type: "text" };
 import main from "./client/main.ts" with { type: "text" };
 import object from "./client/object.ts" with { type: "text" };
 import objects from "./client/objects.ts" with { type: "text" };
 import overview from "./client/overview.ts" with { type: "text" };
 import processes from "./client/processes.ts" with { type: "text" };
-import sampler from "./client/sampler.ts" with { type: "text" };
+import recentTasks from "./client/recent-tasks.ts" with { type: "text" };
 import signIn from "./client/sign-in.ts" with { type: "text" };
 import tasks from "./client/tasks.ts" with { type: "text" };
+import timeline from "./client/timeline.ts" with { type: "text" };
 import units from "./client/units.ts" with { type: "text" };
 import value from "./client/value.ts" with { type: "text" };
 import view from "./client/view.ts" with { type: "text" };
@@ -33,20 +36,23 @@ export default {
   // Rebuild size-text.ts from its functions. The server imports it as a module, so it can't also be imported as text.
   "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),
   "api.ts": api,
+  "caches.ts": caches,
   "chart.ts": chart,
   "cluster.ts": cluster,
   "elements.ts": elements,
   "event-stream.ts": eventStream,
   "events.ts": events,
   "heap.ts": heap,
+  "history.ts": history,
   "main.ts": main,
   "object.ts": object,
   "objects.ts": objects,
   "overview.ts": overview,
   "processes.ts": processes,
-  "sampler.ts": sampler,
+  "recent-tasks.ts": recentTasks,
   "sign-in.ts": signIn,
   "tasks.ts": tasks,
+  "timeline.ts": timeline,
   "units.ts": units,
   "value.ts": value,
   "view.ts": view,

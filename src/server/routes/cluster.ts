@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { timeoutSignal } from "../../base/clock.ts";
+import { tryParseDuration } from "../../base/duration.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
@@ -12,7 +13,7 @@ import { nodeOf, requestSignal } from "./call.ts";
 
 const MAX_PUBLICATION_BYTES = 4096;
 
-function infoOf({ epoch: _epoch, version: _version, ...info }: NodeStatus): object {
+function infoOf({ epoch: _epoch, version: _version, tasks: _tasks, ...info }: NodeStatus): object {
   return info;
 }
 
@@ -41,13 +42,14 @@ async function lookUp(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const { query, response } = call;
   const name = nameOf(call);
-  const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? MAX_NAME_WAIT_MS), MAX_NAME_WAIT_MS);
-  if (!(timeoutMs >= 0)) throw badRequest("timeoutMs must be a number of milliseconds");
+  const timeout = query.get("timeoutMs") ?? MAX_NAME_WAIT_MS;
+  const timeoutMs = Math.min(tryParseDuration(timeout) ?? Number(timeout), MAX_NAME_WAIT_MS);
+  if (!(timeoutMs >= 0)) throw badRequest("timeoutMs must be a number of milliseconds, or a duration such as 5s");
   const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
-  const ref = await node.lookUp(name, signal);
+  const ref = await node.lookUp(name, signal, query.get("unless") ?? undefined);
   if (ref === undefined) {
     if (call.context.stopping.aborted) throw stoppingError();
-    if (query.has("wait")) throw new HttpError(404, "ERR_PLASMID_TIMED_OUT", "no node has published the name in time");
+    if (signal?.aborted) throw new HttpError(404, "ERR_PLASMID_TIMED_OUT", "no node has published the name in time");
     throw new ObjectNotFoundError("no node has published this name", { object: JSON.stringify(name) });
   }
   sendJson(response, 200, { ref });
@@ -76,6 +78,7 @@ function routesFor(path: string): ServerRoute[] {
       query: [
         ...named,
         { name: "wait", about: "wait until a node publishes it", type: "boolean" },
+        { name: "unless", about: "with wait: a ref; waits until the name is published for another one, or removed" },
         { name: "timeoutMs", about: "how long to wait, at most an hour", type: "integer" },
       ],
       answers: { 200: "the ref", 404: "no node has published the name", 503: "the directory cannot be reached" },

@@ -14,13 +14,24 @@ export const HEALTH_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/readyz",
-    about: "Readiness check: succeeds if the stores are open and the server is not stopping.",
+    about: "Readiness check: succeeds if the stores are usable, peers can reach the node, and it is in service.",
     access: null,
     answers: { 200: "ready", 503: "not ready" },
     handle({ context, response }) {
       if (context.stopping.aborted) throw stoppingError();
       if (context.housekeeping.destroyed.size > 0)
         throw new HttpError(503, "ERR_PLASMID_DESTROYED", "a store was destroyed: restart the server to recreate it");
+      const stuck = context.locks.probe();
+      if (stuck !== undefined) throw stuck;
+      const problem = context.tasks.nodeProblem;
+      if (problem !== undefined)
+        throw new HttpError(503, "ERR_PLASMID_NODE_UNAVAILABLE", `this node is misconfigured: ${problem}`);
+      if (context.drain?.isOutOfService)
+        throw new HttpError(
+          503,
+          "ERR_PLASMID_DRAINING",
+          "the node is draining: plasmid drain --cancel puts it back into service",
+        );
       sendJson(response, 200, { status: "ready" });
     },
   },

@@ -1,4 +1,5 @@
 import { Counter, Gauge, Registry } from "prom-client";
+import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
@@ -51,6 +52,14 @@ function addCluster(registry: Registry, node: NodeService): void {
   add("sent_bytes_total", "Object bytes sent to other nodes", sentBytes);
 }
 
+function addLineage(registry: Registry, { tasks, bytes, recomputed, refused }: LineageStats): void {
+  const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
+  add("lineage_tasks", "Tasks whose results can be recomputed", tasks);
+  add("lineage_bytes", "Memory used for lineage", bytes);
+  add("recomputed_tasks_total", "Tasks that ran again to replace lost results", recomputed);
+  add("unrecoverable_results_total", "Lost results that could not be recomputed", refused);
+}
+
 function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
   const reports = [...hosts].map(([store, { report }]) => ({ store, report }));
   const add = (name: string, help: string, read: (report: TaskHost["report"]) => number) =>
@@ -69,6 +78,7 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   for (const [stat, name, help] of STORE_METRICS)
     register(registry, `plasmid_${name}`, help, new Map(all.map(([store, stats]) => [store, stats[stat]])));
   if (node !== undefined) addCluster(registry, node);
+  if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
   const add = (name: string, help: string, value: number) => register(registry, `process_${name}`, help, value);
   const { user, system } = process.cpuUsage();

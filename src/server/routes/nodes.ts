@@ -1,7 +1,14 @@
+import { isIntegerIn } from "../../base/arguments.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import { DrainPath } from "../../cluster/drain/messages.ts";
+import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts";
 import { serveChannel } from "../../cluster/link/channel-server.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { PRESENCE_PATH } from "../../cluster/objects/locations.ts";
+import { LOCKED_PATH } from "../../cluster/objects/locked-nodes.ts";
+import { FREE_MOVED_PATH } from "../../cluster/objects/moved-objects.ts";
+import { FIND_PATH } from "../../cluster/objects/object-search.ts";
 import { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
@@ -9,6 +16,7 @@ import { LinkError } from "../../rpc/link-error.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { badRequest, stoppingError } from "../http/http-error.ts";
+import { closeWhenIdle } from "../http/idle-watch.ts";
 import { nodeOf } from "./call.ts";
 
 const MESSAGE = ["application/octet-stream"] as const;
@@ -28,15 +36,15 @@ function taskMessage(path: TaskPath, about: string): [string, { about: string; a
 const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   "/v1/cluster/objects": {
     about: "Describes objects to another node, which holds references to them from then on.",
-    answer: (node, peer, message) => node.describe(peer, message),
+    answer: (node, peer, message) => node.objects.describe(peer, message),
   },
   "/v1/cluster/references": {
     about: "Updates the references that another node holds.",
-    answer: (node, peer, message) => node.updateReferences(peer, message),
+    answer: (node, peer, message) => node.objects.updateReferences(peer, message),
   },
   "/v1/cluster/freed": {
     about: "Reports objects that their home node has freed.",
-    answer: (node, peer, message) => node.free(peer, message),
+    answer: (node, peer, message) => node.objects.free(peer, message),
   },
   "/v1/cluster/collect": {
     about: "Collects garbage on this machine, to release references to objects whose space another node needs.",
@@ -44,20 +52,59 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   "/v1/cluster/ready": {
     about: "Reports that objects which this node is waiting for have been sealed.",
-    answer: (node, _, message) => node.fetchReady(message),
+    answer: (node, _, message) => node.objects.fetchReady(message),
+  },
+  [FIND_PATH]: {
+    about: "Returns which objects this node has, for a node that cannot get them from their home.",
+    answer: (node, _, message) => node.parts.moved.find(message),
+  },
+  [FREE_MOVED_PATH]: {
+    about: "Frees objects that have moved to or from this node.",
+    answer: (node, _, message) => node.parts.moved.free(message),
+  },
+  [DrainPath.SURVEY]: {
+    about: "Returns the objects that this node needs from a draining node, and its free space.",
+    answer: (_, peer, message, { drain }) => drain!.adoption.survey(peer, message),
+  },
+  [DrainPath.ADOPT]: {
+    about: "Fetches objects from a draining node, and becomes their home.",
+    answer: (_, peer, message, { drain }) => drain!.adoption.adopt(peer, message),
+  },
+  [DrainPath.ADOPT_NAMES]: {
+    about: "Takes over the published names of a draining node.",
+    answer: (_, __, message, { drain }) => drain!.adoption.adoptNames(message),
+  },
+  [DrainPath.MOVED]: {
+    about: "Reports the new homes of a draining node's objects.",
+    answer: (_, peer, message, { drain }) => drain!.adoption.moved(peer, message),
+  },
+  [LOCKED_PATH]: {
+    about: "Reports that a stopped process holds the lock of another node's store.",
+    answer: (node, peer) => node.locked.add(peer),
   },
   [PRESENCE_PATH]: {
     about: "Returns whether this node has an object.",
-    answer: (node, _, message) => node.presence(message),
+    answer: (node, _, message) => node.objects.presence(message),
+  },
+  [RECOVER_PATH]: {
+    about: "Recomputes lost results of this node's tasks, and returns where they are.",
+    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerLosses(message),
+  },
+  [REFERENCED_PATH]: {
+    about: "Returns whether anything here refers to the results of another node's tasks.",
+    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerUses(message),
   },
   ...Object.fromEntries([
-    taskMessage(TaskPath.IDLE, "Returns how many workers have been idle for a while."),
+    taskMessage(TaskPath.BATCH, "Accepts claims, grants and reports of tasks from another node."),
+    taskMessage(TaskPath.BUNDLE, "Returns a bundle of a task module."),
+    taskMessage(TaskPath.PROBE, "Checks whether the calling node can be reached at its address."),
     taskMessage(TaskPath.BYTES, "Returns the sizes of objects."),
-    taskMessage(TaskPath.RUN, "Accepts task calls from another node."),
-    taskMessage(TaskPath.DONE, "Reports the results of calls that another node has run."),
-    taskMessage(TaskPath.STATES, "Returns the states of another node's calls."),
-    taskMessage(TaskPath.CANCEL, "Cancels calls that another node has forwarded."),
-    taskMessage(TaskPath.ENDED, "Reports clients that have disconnected from another node."),
+    taskMessage(TaskPath.IDLE, "Tells a node of an earlier release that no worker is free for it."),
+    taskMessage(TaskPath.RUN, "Declines the task calls of a node of an earlier release."),
+    taskMessage(TaskPath.ENDED, "Ignores the disconnected clients of a node of an earlier release."),
+    taskMessage(TaskPath.DONE, "Reports the results of actor calls that another node has run."),
+    taskMessage(TaskPath.STATES, "Returns the states of another node's actor calls."),
+    taskMessage(TaskPath.CANCEL, "Cancels another node's actor calls."),
     taskMessage(TaskPath.GATE, "Resumes or stops a generator task whose consumer is on another node."),
     taskMessage(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
     taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
@@ -113,16 +160,36 @@ async function sendPayload(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
   const [slot, from] = [Number(query.get("slot")), Number(query.get("from"))];
+  const format = Number(path.format ?? 1);
   if (
     !/^[0-9a-f]{32}$/.test(path.id!) ||
+    !isIntegerIn(format, 1) ||
     !Number.isSafeInteger(slot) ||
     !Number.isSafeInteger(from) ||
     from < 0 ||
     from % CHUNK_BYTES > 0
   )
-    throw badRequest("the request needs a valid object id, slot and offset");
-  await node.send(peer, response, path.id!, slot, from);
+    throw badRequest("the request needs a valid object id, format, slot and offset");
+  closeWhenIdle(request.socket, timeouts.idleLinkMs);
+  await node.objects.send(peer, response, { id: path.id!, format, slot, from });
 }
+
+const PAYLOAD = {
+  method: "GET",
+  access: null,
+  query: [
+    { name: "slot", about: "the object's slot; 0 if unknown", type: "integer" },
+    { name: "from", about: "the start offset, a multiple of 1 MiB", type: "integer" },
+  ],
+  gives: MESSAGE,
+  answers: {
+    200: "all bytes",
+    206: "the bytes from the offset on",
+    401: "the request is not signed by a cluster node",
+    410: "the object is gone",
+  },
+  handle: sendPayload,
+} as const;
 
 /** Routes for other nodes. Each request is signed with the cluster's secret, so no token is needed. */
 export const NODE_ROUTES: readonly ServerRoute[] = [
@@ -147,21 +214,14 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
     handle: channel,
   },
   {
-    method: "GET",
+    ...PAYLOAD,
     path: "/v1/cluster/objects/{id}",
-    about: "Sends the bytes of an object to another node, with a checksum after each MiB.",
-    access: null,
-    query: [
-      { name: "slot", about: "the object's slot; 0 if unknown", type: "integer" },
-      { name: "from", about: "the start offset, a multiple of 1 MiB", type: "integer" },
-    ],
-    gives: MESSAGE,
-    answers: {
-      200: "all bytes",
-      206: "the bytes from the offset on",
-      401: "the request is not signed by a cluster node",
-      410: "the object is gone",
-    },
-    handle: sendPayload,
+    about: "Sends the bytes of an object to another node, in message format 1, with a checksum after each MiB.",
+  },
+  {
+    ...PAYLOAD,
+    path: "/v1/cluster/objects/{id}/{format}",
+    about: "Sends the bytes of an object to another node, in this message format.",
+    answers: { ...PAYLOAD.answers, 404: "this node's copy has an earlier format" },
   },
 ];

@@ -17,11 +17,11 @@ import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/prec
 import { flag, seconds } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { disconnectSignal, requestSignal } from "./call.ts";
+import { requestSignal } from "./call.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { sendObject } from "./send-object.ts";
-import { sendReportText } from "./send-report.ts";
+import { PAGING, sendListing } from "./send-report.ts";
 
 const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 
@@ -128,7 +128,7 @@ async function write(call: ServerCall): Promise<void> {
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
-  const location = `/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
+  const location = `${call.context.settings.basePath}/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
   // Drop the server's own ref, so that the object is evictable unless it is pinned.
   store.internals.server.release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))!;
@@ -278,11 +278,8 @@ function routesFor(path: string): ServerRoute[] {
 
 async function listOrRead(call: ServerCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
-  const { stores, housekeeping } = call.context;
-  const query = { store: stores.get(call.path.store!).name, list: String(call.query) };
-  await housekeeping.withPageMemory(memory =>
-    sendReportText(call, signal => housekeeping.list({ ...query, memory }, signal, disconnectSignal(call))),
-  );
+  const store = call.context.stores.get(call.path.store!).name;
+  await sendListing(call, { store, list: String(call.query), of: "objects" });
 }
 
 export const OBJECT_ROUTES: readonly ServerRoute[] = [
@@ -291,15 +288,7 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
     path: OBJECTS_PATH,
     about: "Lists objects, a page at a time. With `name`, it returns that object.",
     access: "read",
-    query: [
-      { name: "prefix", about: "only names with this prefix" },
-      { name: "sort", about: "name, bytes, made or pins; the largest and newest come first" },
-      { name: "limit", about: "objects per page, at most 10,000 (default 100)", type: "integer" },
-      { name: "cursor", about: "the cursor returned with the previous page" },
-      NAME,
-      KEY,
-      WAIT,
-    ],
+    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING, NAME, KEY, WAIT],
     headers: GET.headers,
     gives: FORM_TYPES,
     answers: { ...GET.answers, 200: "the objects, and the cursor of the next page" },

@@ -1,3 +1,4 @@
+import { processId } from "../../base/process-id.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
@@ -63,7 +64,8 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
-  if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
+  const creator = processId(object.creator, object.creatorNamespace);
+  if (creator.pid !== 0) object.site = await finishInTurns(siteSteps(creator, store.name, object.ref));
   const containers = object.contained === 0 ? [] : await finishInTurns(store.internals.server.containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {

@@ -12,7 +12,12 @@ export async function sendEvents(call: ServerCall): Promise<void> {
   store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
   const signal = requestSignal(call);
-  response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
+  response.writeHead(200, {
+    "content-type": "text/event-stream",
+    "cache-control": "no-store",
+    // Stops nginx from holding events back until its buffer is full.
+    "x-accel-buffering": "no",
+  });
   if (request.method === "HEAD") {
     response.end();
     return;

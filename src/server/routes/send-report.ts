@@ -1,7 +1,9 @@
 import type { Release } from "../../base/budget.ts";
 import type { ServerCall } from "../context.ts";
+import type { ListRequest } from "../housekeeping-messages.ts";
+import type { Parameter } from "../http/router.ts";
 import { jsonOf, SMALL_BODY_BYTES, sendLargeJson } from "../http/send.ts";
-import { requestSignal } from "./call.ts";
+import { disconnectSignal, requestSignal } from "./call.ts";
 
 type Build<T> = (signal: AbortSignal) => T | Promise<T>;
 
@@ -10,8 +12,23 @@ export function sendReport(call: ServerCall, build: Build<unknown>): Promise<voi
   return sendReportText(call, async signal => jsonOf(await build(signal)));
 }
 
+/** The query parameters of a listing that comes in pages. */
+export const PAGING: readonly Parameter[] = [
+  { name: "sort", about: "name, bytes, made or pins; the largest and newest come first" },
+  { name: "limit", about: "objects per page, at most 10,000 (default 100)", type: "integer" },
+  { name: "cursor", about: "the cursor returned with the previous page" },
+];
+
+/** Sends a listing that the housekeeping thread builds. */
+export function sendListing(call: ServerCall, request: ListRequest): Promise<void> {
+  const { housekeeping } = call.context;
+  return housekeeping.withPageMemory(memory =>
+    sendReportText(call, signal => housekeeping.list({ ...request, memory }, signal, disconnectSignal(call))),
+  );
+}
+
 /** Like `sendReport`, for JSON that is already serialized. */
-export async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promise<void> {
+async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promise<void> {
   const { response, context } = call;
   const { copies } = context.bodies;
   const signal = requestSignal(call);

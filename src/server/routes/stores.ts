@@ -1,4 +1,5 @@
-import { processCommand } from "../../base/process-command.ts";
+import { isThisProcess, processKey } from "../../base/process-id.ts";
+import { processCommand } from "../../base/procfs.ts";
 import { heapMapOf } from "../../store/admin/heap-map.ts";
 import { holderSteps, holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
@@ -6,6 +7,7 @@ import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
+import { HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendEvents } from "./send-events.ts";
 import { sendReport } from "./send-report.ts";
@@ -83,6 +85,22 @@ function heapOf(call: ServerCall): Promise<unknown> {
   return finishInTurns(heapMapOf(storeOf(call).internals.segment, parts));
 }
 
+export const HISTORY_ROUTE: ServerRoute = {
+  ...reportRoute(
+    `Returns the store's current metrics, and those of the last hour at intervals of ${HISTORY_INTERVAL_MS / 1000} seconds.`,
+    "history",
+    historyOf,
+  ),
+  query: [{ name: "since", about: "only samples after this Unix time, in milliseconds", type: "integer" }],
+};
+
+async function historyOf({ context, path, query }: ServerCall): Promise<object> {
+  const since = wholeNumber(query, "since", 0, Number.MAX_SAFE_INTEGER, 0);
+  const history = context.stores.historyOf(path.store!);
+  const current = await history.current();
+  return { intervalMs: HISTORY_INTERVAL_MS, samples: history.after(since), current };
+}
+
 const MAX_COMMAND_LENGTH = 1000;
 
 export const PROCESSES_ROUTE = reportRoute(
@@ -98,9 +116,9 @@ async function processesOf(call: ServerCall): Promise<object> {
     .filter(({ pid }) => pid !== 0)
     .map(holder => ({
       ...holder,
-      waitsFor: waits.get(holder.pid) ?? [],
-      command: processCommand(holder.pid)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
-      isServer: holder.pid === process.pid,
+      waitsFor: waits.get(processKey(holder)) ?? [],
+      command: processCommand(holder)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
+      isServer: isThisProcess(holder),
     }));
   return { processes };
 }

@@ -1,6 +1,9 @@
 import { traceOf } from "../../tasks/protocol/trace.ts";
-import type { ServerRoute } from "../context.ts";
+import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
+import { HttpError } from "../http/http-error.ts";
 import { sendJson } from "../http/send.ts";
+import { sendReport } from "./send-report.ts";
 
 const RESPONSES = { 200: "the result, as JSON", 404: "the server runs no tasks for this store" } as const;
 
@@ -36,4 +39,40 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
     answers: RESPONSES,
     handle: ({ context, path, response }) => sendJson(response, 200, traceOf(context.tasks.of(path.store!).history)),
   },
+  {
+    method: "GET",
+    path: "/v1/stores/{store}/tasks/recent",
+    about: `The last ${MAX_RECENT_TASKS} tasks and the last ${MAX_RECENT_FAILURES} failures, newest first. Running tasks are included once they print something.`,
+    access: "read",
+    answers: RESPONSES,
+    handle: call => sendReport(call, () => listRecent(call)),
+  },
+  {
+    method: "GET",
+    path: "/v1/stores/{store}/tasks/recent/{task}",
+    about: "A recent task with its error and its console output.",
+    access: "read",
+    answers: { ...RESPONSES, 404: "the task is not among the recent ones" },
+    handle: sendRecent,
+  },
 ];
+
+const MAX_SUMMARY_LENGTH = 300;
+
+function summaryOf({ error, log, isLogTruncated: _, ...record }: TaskRecord): object {
+  const firstLine = error?.message.slice(0, MAX_SUMMARY_LENGTH).split("\n", 1)[0];
+  return { ...record, error: firstLine ?? null, hasLog: log.length > 0 };
+}
+
+function listRecent({ context, path }: ServerCall): object {
+  const { tasks, failures } = context.tasks.journalOf(path.store!);
+  return { tasks: tasks.map(summaryOf), failures: failures.map(summaryOf) };
+}
+
+function sendRecent({ context, path, response }: ServerCall): void {
+  const { tasks, failures } = context.tasks.journalOf(path.store!);
+  const record = [...tasks, ...failures].find(({ id }) => String(id) === path.task);
+  if (record === undefined)
+    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `task ${path.task} is not among the recent tasks`);
+  sendJson(response, 200, record);
+}

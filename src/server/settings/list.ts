@@ -49,6 +49,12 @@ const DEFINITIONS = {
     defaultValue: [],
     reloads: true,
   },
+  "base-path": {
+    kind: "text",
+    value: "PATH",
+    about: "path prefix under which a reverse proxy publishes the server, such as /plasmid",
+    defaultValue: "/",
+  },
   cluster: {
     kind: "text",
     value: "URL",
@@ -60,12 +66,29 @@ const DEFINITIONS = {
     about: "name of the cluster, if several share a directory",
     defaultValue: "main",
   },
-  "cluster-ca": { kind: "text", value: "FILE", about: "CA certificate for verifying other nodes, in PEM format" },
+  "cluster-ca": {
+    kind: "text",
+    value: "FILE",
+    about: "CA certificates to trust for other nodes and the directory, besides the system's, in PEM format",
+  },
+  "cluster-cert": { kind: "text", value: "FILE", about: "client certificate for the directory, in PEM format" },
+  "cluster-key": { kind: "text", value: "FILE", about: "private key of that client certificate, in PEM format" },
   "node-name": { kind: "text", value: "NAME", about: "display name of this node (default: the host name)" },
+  "node-timeout": {
+    kind: "seconds",
+    value: "SECONDS",
+    about: "how long this node may be silent before the others count it as dead (default: 10)",
+  },
   advertise: {
     kind: "text",
     value: "HOST:PORT",
     about: "address at which other nodes reach this one (default: the address of --listen)",
+  },
+  "restart-grace": {
+    kind: "seconds",
+    value: "SECONDS",
+    about: "how long the cluster waits for this node's objects after its server is stopped; 0: leave for good",
+    defaultValue: "60",
   },
   workers: {
     kind: "text",
@@ -95,6 +118,12 @@ const DEFINITIONS = {
     kind: "size",
     value: "SIZE",
     about: "replace a worker that uses more private memory than this after a task (default: never)",
+  },
+  "lineage-memory": {
+    kind: "size",
+    value: "SIZE",
+    about: "in a cluster, memory for the calls of idempotent tasks, to recompute their results if those are lost",
+    defaultValue: "64MiB",
   },
   "allow-code": { kind: "flag", about: "also run functions that clients send by value", defaultValue: false },
   log: { kind: "text", value: "FORMAT", about: "text or json", defaultValue: "text" },
@@ -136,6 +165,13 @@ const DEFINITIONS = {
     value: "SECONDS",
     about: "close connections that have been idle this long",
     defaultValue: "60",
+  },
+  "shutdown-timeout": {
+    kind: "seconds",
+    value: "SECONDS",
+    about: "how long a stopping server waits for running tasks and requests",
+    defaultValue: "10",
+    reloads: true,
   },
   "stall-timeout": {
     kind: "seconds",

@@ -2,7 +2,9 @@ import { isIntegerIn } from "../../base/arguments.ts";
 import { parseTime } from "../../base/duration.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
-import { parseSize } from "../../store/size.ts";
+import { parseSize } from "../../base/size.ts";
+import { parseDirectoryUrl } from "../../cluster/directory/url.ts";
+import { NODE_TIMEOUT_MS } from "../../cluster/timeouts.ts";
 import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type SettingValues, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
@@ -10,7 +12,7 @@ import { SettingsError } from "./settings-error.ts";
 /** The types of the settings that are read as strings and then narrowed or converted by `validate`. */
 type Validated = { log: "text" | "json"; workers: number; workerTasks: number; maxConnections: number };
 
-/** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. */
+/** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. `basePath` has no trailing slash. */
 export type ServeSettings = Omit<SettingValues, keyof Validated> & Validated & { minWorkers: number };
 
 /** A raw value and its source: "default", "--capacity", "PLASMID_CAPACITY", or a file and line. */
@@ -109,6 +111,8 @@ function convert(kind: Kind, value: unknown, where: string): unknown {
   throw new SettingsError(`${where} is ${formatValue(value)}: expected a percentage, such as "80%"`);
 }
 
+const MAX_WAIT_S = 86_400;
+
 function validate(settings: ServeSettings, given: GivenSettings): ServeSettings {
   const from = (name: SettingName) => `${name} (${given.get(name)!.from})`;
   const fail = (what: string): never => {
@@ -131,20 +135,33 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   for (const resource of settings.resources)
     if (!/^[^=]+=\d+(\.\d+)?$/.test(resource))
       fail(`${from("resources")} has "${resource}": expected NAME=AMOUNT, such as gpu=2`);
+  if (settings.restartGrace > MAX_WAIT_S) fail(`${from("restart-grace")} must be at most a day`);
+  if (settings.shutdownTimeout > MAX_WAIT_S) fail(`${from("shutdown-timeout")} must be at most a day`);
   if (settings.listen !== undefined && settings.tokenFile === undefined)
     fail(`${from("listen")} needs a token-file, because every user of this machine can connect by TCP`);
+  if (!/^(\/[\w~-][\w.~-]*)*\/?$/.test(settings.basePath))
+    fail(
+      `${from("base-path")} is "${settings.basePath}": expected a path such as /plasmid, of letters, digits and -._~`,
+    );
+  settings.basePath = settings.basePath.replace(/\/$/, "");
+  const { min: minMs, max: maxMs } = NODE_TIMEOUT_MS;
+  if (settings.nodeTimeout !== undefined && !isIntegerIn(Math.ceil(settings.nodeTimeout * 1000), minMs, maxMs))
+    fail(`${from("node-timeout")} must be from ${minMs / 1000} to ${maxMs / 1000} seconds`);
   if (settings.cluster !== undefined) checkCluster(settings, from);
   return settings;
 }
 
 function checkCluster(
-  { cluster, listen, stores, advertise }: ServeSettings,
+  { cluster, clusterCert, clusterKey, listen, stores, advertise }: ServeSettings,
   from: (name: SettingName) => string,
 ): void {
-  if (!/^rediss?(\+unix)?:/.test(cluster!) || !URL.canParse(cluster!))
-    throw new SettingsError(
-      `${from("cluster")} is not a Redis URL: expected redis://HOST:PORT/DATABASE, and percent-encode a password`,
-    );
+  try {
+    parseDirectoryUrl(cluster!);
+  } catch (error) {
+    throw new SettingsError(`${from("cluster")}: ${(error as Error).message}`);
+  }
+  if (Boolean(clusterCert) !== Boolean(clusterKey))
+    throw new SettingsError("cluster-cert and cluster-key must be set together");
   if (listen === undefined) throw new SettingsError(`${from("cluster")} needs --listen, for the other nodes`);
   if (new Set(stores).size !== 1)
     throw new SettingsError(`${from("cluster")}: a node has exactly one store, and ${stores.length} are named`);

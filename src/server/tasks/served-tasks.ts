@@ -1,11 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { lineageFileOf } from "../../cluster/lineage/file.ts";
+import { Lineage } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { ErrorLog } from "../../cluster/objects/fetcher.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
-import type { TaskPath } from "../../cluster/tasks/task-messages.ts";
+import { checkRequest, type TaskPath } from "../../cluster/tasks/task-messages.ts";
+import { TaskNode } from "../../cluster/tasks/task-node.ts";
 import { accept } from "../../rpc/accept.ts";
 import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
@@ -22,10 +26,14 @@ import {
   UNDECLARED_PROTOCOL,
   type Welcome,
 } from "../../tasks/protocol/messages.ts";
+import { TaskJournal } from "../../tasks/scheduler/task-journal.ts";
 import { HttpError } from "../http/http-error.ts";
+import type { Log } from "../log.ts";
 import type { ServedStores } from "../served-stores.ts";
+import { amountsOf } from "../settings/amounts.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
+import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 
 /** If this many bytes are waiting to be sent to a client, the server drops its tasks' console output to save memory. */
 const MAX_BUFFERED_BYTES = 1 << 20;
@@ -37,6 +45,8 @@ export class ServedTasks {
   readonly #rules: ModuleRules;
   readonly #texts = new ModuleTexts();
   #cluster: ClusterTasks | undefined;
+  #taskNode: TaskNode | undefined;
+  #lineage: Lineage | undefined;
   readonly #ending = new AbortController();
 
   /**
@@ -52,7 +62,6 @@ export class ServedTasks {
     const program = programOf(modules);
     const options = {
       workers,
-      minWorkers: settings.minWorkers,
       directory: directoryOf({ directory }),
       rules: this.#rules,
       countEdits: program.kind ? countReplacements(program) : (module: string) => this.#texts.countEdits(module),
@@ -64,8 +73,15 @@ export class ServedTasks {
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,
+      lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS,
     };
-    for (const name of stores.names) this.#hosts.set(name, new TaskHost(stores.get(name), options));
+    for (const name of stores.names) {
+      // A cache is served to be inspected, so its workers start only on demand.
+      const minWorkers = cacheNameOf(name) === undefined ? settings.minWorkers : 0;
+      const host = new TaskHost(stores.get(name), { ...options, minWorkers });
+      host.scheduler.history.journal = new TaskJournal(host.history.origin);
+      this.#hosts.set(name, host);
+    }
   }
 
   get hosts(): ReadonlyMap<string, TaskHost> {
@@ -79,18 +95,44 @@ export class ServedTasks {
     throw new HttpError(404, "ERR_PLASMID_TASKS", `this server runs no tasks for "${store}": start it with --workers`);
   }
 
+  /** Returns a store's recent tasks. @throws HttpError if the server runs no tasks for the store */
+  journalOf(store: string): TaskJournal {
+    return this.of(store).scheduler.history.journal!;
+  }
+
   /** Enables exchanging the store's tasks with other cluster nodes. */
   join(store: string, node: NodeService, log: ErrorLog): void {
+    this.#taskNode = new TaskNode(node, this.#stores.get(store), log);
     const host = this.#hosts.get(store);
     if (host === undefined) return;
-    this.#cluster = new ClusterTasks(node, this.#stores.get(store), host, this.#rules, this.#texts, log);
+    node.expectSpaceWhile(() => host.scheduler.isComputing);
+    const parts = { node, store: this.#stores.get(store), host, rules: this.#rules, texts: this.#texts };
+    this.#cluster = new ClusterTasks(parts, this.#taskNode, log);
     host.placement = this.#cluster;
   }
 
-  /** Handles a task message from a peer. @throws HttpError if this node runs no tasks */
+  /** Enables recomputing the store's lost results. Call it after `join`. */
+  keepLineage(store: string, node: NodeService, { directory, lineageMemory }: ServeSettings, log: Log): void {
+    const settings = { file: lineageFileOf(store, directory), maxBytes: lineageMemory };
+    const write = (event: string, details: Record<string, unknown>) => log.write(event, details);
+    this.#lineage = new Lineage(node, this.#stores.get(store), this.#hosts.get(store), settings, write);
+  }
+
+  /** Undefined outside a cluster. */
+  get lineage(): Lineage | undefined {
+    return this.#lineage;
+  }
+
+  /** Why the other nodes of the cluster cannot work with this one. */
+  get nodeProblem(): string | undefined {
+    return this.#taskNode?.problem;
+  }
+
+  /** Handles a task message from a peer. @throws HttpError if this node runs no tasks; ClusterProtocolError */
   answer(path: TaskPath, peer: string, message: unknown): unknown {
-    if (this.#cluster !== undefined) return this.#cluster.answer(path, peer, message);
-    throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
+    const handler = { ...this.#taskNode?.handlers, ...this.#cluster?.handlers }[path];
+    if (handler === undefined) throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
+    return handler(checkRequest(path, message) as never, peer) ?? null;
   }
 
   /**
@@ -122,12 +164,31 @@ export class ServedTasks {
     host.disconnect(owner);
   }
 
-  /** Cancels queued tasks and waits up to `ms` for running ones. */
+  /** Takes no more tasks from other nodes, and returns those that have not started. See `remaining`. */
+  drain(): void {
+    this.#cluster?.setDraining(true);
+  }
+
+  /** Takes tasks again after `drain`. */
+  resume(): void {
+    this.#cluster?.setDraining(false);
+  }
+
+  /** The number of unfinished tasks, or 1 if there is none but a report to another node is still under way. */
+  get remaining(): number {
+    const count = this.#hosts.values().reduce((sum, { scheduler }) => sum + scheduler.count, 0);
+    return Math.max(count, Number(this.#cluster?.isQuiet === false));
+  }
+
+  /** Like `drain`, but also cancels queued tasks, and waits up to `ms` for running ones. */
   async stop(ms: number): Promise<void> {
     const end = now() + ms;
-    this.#cluster?.stop();
+    this.#lineage?.stopRecomputing();
+    this.drain();
     await Promise.all([...this.#hosts.values()].map(host => host.stop(ms)));
-    await this.#cluster?.settled(end);
+    this.#taskNode?.stop();
+    await this.#cluster?.close(end);
+    this.#lineage?.stop();
     this.#ending.abort();
   }
 }
@@ -149,13 +210,4 @@ function programOf(modules: readonly string[]): WorkerProgram {
   } catch (error) {
     throw error instanceof VersionError ? new SettingsError(`${error.code}: ${error.message}`) : error;
   }
-}
-
-function amountsOf(resources: readonly string[]): Record<string, number> {
-  return Object.fromEntries(
-    resources.map(resource => {
-      const at = resource.lastIndexOf("=");
-      return [resource.slice(0, at), Number(resource.slice(at + 1))];
-    }),
-  );
 }

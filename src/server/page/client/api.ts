@@ -1,7 +1,7 @@
-/** The sessionStorage key of the user's token, which is kept per tab and sent only to this page's server. */
 import { failure } from "./elements.ts";
 
-const TOKEN = "plasmid-token";
+/** The sessionStorage key of the user's token. It has the path prefix, because servers behind a proxy share an origin. */
+const TOKEN = `plasmid-token${location.pathname.slice(0, -1)}`;
 
 /** Event fired when the token is missing or rejected. */
 export const SIGNED_OUT = "signed-out";

@@ -5,7 +5,7 @@ import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 2000;
-const COLUMNS = ["Node", "Address", "Memory in use", "References to this node", "Sent", "Received"];
+const COLUMNS = ["Node", "Address", "State", "Memory in use", "References to this node", "Sent", "Received"];
 
 const nameOf = ({ name, isSelf }: ClusterNode) => (isSelf ? `${name} (this node)` : name);
 
@@ -34,10 +34,11 @@ class TransferRates {
       return `${bytesText(Math.round(Math.max(0, bytes - before) / seconds))}/s, ${bytesText(bytes)} total`;
     };
     const rows = nodes.map(node => {
-      const { id, address, used, capacity, isSelf, references, sentBytes, receivedBytes } = node;
+      const { id, address, state, used, capacity, isSelf, references, sentBytes, receivedBytes } = node;
       return [
         nameOf(node),
         address,
+        state,
         `${bytesText(used)} of ${bytesText(capacity)}`,
         ...(isSelf
           ? ["–", "–", "–"]

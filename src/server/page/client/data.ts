@@ -1,6 +1,12 @@
 /** The parts of the server's responses that the page uses. */
 import type { Preview } from "../../preview/types.ts";
 
+export interface ProcessId {
+  pid: number;
+  /** Set for a process in another pid namespace than the server's. */
+  pidNamespace?: number;
+}
+
 export interface StoreSummary {
   name: string;
   /** Whether the store belongs to a cluster. */
@@ -19,12 +25,40 @@ export interface TaskReport {
   actors: { type: string; name?: string; pid: number; calls: number; restarts: number; isOutdated: boolean }[];
 }
 
+interface TaskRun {
+  id: number;
+  task: string;
+  state: "running" | "done" | "failed" | "cancelled";
+  pid: number;
+  attempts: number;
+  endMs: number | null;
+  durationMs: number | null;
+}
+
+export interface RecentTask extends TaskRun {
+  /** The first line of the message. */
+  error: string | null;
+  hasLog: boolean;
+}
+
+export interface RecentTasks {
+  tasks: RecentTask[];
+  failures: RecentTask[];
+}
+
+export interface TaskDetails extends TaskRun {
+  error: { message: string; stack: string | null } | null;
+  log: { printed: string; isError: boolean }[];
+  isLogTruncated: boolean;
+}
+
 export interface ClusterNode {
   id: string;
   name: string;
   address: string;
   capacity: number;
   used: number;
+  state: string;
   isSelf: boolean;
   /** How many of the local server's objects this node refers to or has copied. */
   references: number;
@@ -54,18 +88,57 @@ export interface Stats {
   clients: number;
   spilled: number;
   spilledBytes: number;
-  diskBytes: number;
   spillFolders: number;
-  sealedTotal: number;
-  evictedTotal: number;
-  freedTotal: number;
-  spilledTotal: number;
-  restoredTotal: number;
 }
 
-export interface Usage {
-  kind: "lease" | "handle" | "draft" | "pin" | "containment" | "cache";
+/** A store's metrics at one point in time. */
+export interface Sample {
+  /** Unix time in milliseconds, on the server's clock. */
+  time: number;
+  capacity: number;
+  used: number;
+  diskBytes: number;
+  sealedTotal: number;
+  evictedTotal: number;
+  spilledTotal: number;
+  restoredTotal: number;
+  /** Bytes by kind of hold. An object can count under several kinds. */
+  held: Record<"lease" | "handle" | "pin" | "containment" | "cache", number>;
+  cache?: CacheCounters;
+}
+
+export interface History {
+  intervalMs: number;
+  samples: Sample[];
+  current: Sample;
+}
+
+export type CacheCounters = Record<"hits" | "misses" | "stale" | "runs" | "errors", number>;
+
+export interface CacheStats {
+  total: CacheCounters;
+  processes: (CacheCounters & ProcessId)[];
+  entries: number;
+  evicted: number;
   bytes: number;
+  capacity: number;
+}
+
+export type CacheSummary = { name: string; store: string; isServed: boolean } & (CacheStats | { error: string });
+
+export interface CacheList {
+  caches: CacheSummary[];
+  omitted: number;
+}
+
+export interface CacheEntry {
+  /** Null if the cache stores the entry under a hash. */
+  key: string | null;
+  namespaces: string[];
+  isError: boolean;
+  ref: string;
+  bytes: number;
+  made: string;
 }
 
 /** The heap divided into equal parts, in address order. */
@@ -110,15 +183,14 @@ export interface Related {
 }
 
 export interface ObjectDetails {
-  object: ObjectRow & { site?: string };
-  holders: { pid: number; kind: string; count: number }[];
+  object: ObjectRow & { site?: string; creatorNamespace?: number };
+  holders: (ProcessId & { kind: string; count: number })[];
   contains: Related[];
   containedIn: Related[];
   value: Preview;
 }
 
-export interface Process {
-  pid: number;
+export interface Process extends ProcessId {
   /** Null if unknown. */
   command: string | null;
   isServer: boolean;
@@ -138,6 +210,7 @@ export interface StoreEvent {
   structure?: StructureName;
   bytes?: number;
   pid?: number;
+  pidNamespace?: number;
   time?: string;
   /** For a `gap` event, the number of missed events. */
   missed?: number;

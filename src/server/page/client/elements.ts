@@ -18,6 +18,25 @@ export function button(text: string, onClick: () => void, attributes: Record<str
   return element;
 }
 
+/** A drop-down list. `options` maps values to their labels. */
+export function choice(options: Record<string, string>, selected: string, onChange: () => void): HTMLSelectElement {
+  const select = el("select", {}, ...Object.entries(options).map(([value, text]) => el("option", { value }, text)));
+  if (Object.hasOwn(options, selected)) select.value = selected;
+  select.addEventListener("change", onChange);
+  return select;
+}
+
+const TYPING_PAUSE_MS = 250;
+
+/** Calls `listener` when the user pauses after typing. */
+export function onTyped(input: HTMLInputElement, listener: () => void): void {
+  let timer = 0;
+  input.addEventListener("input", () => {
+    clearTimeout(timer);
+    timer = setTimeout(listener, TYPING_PAUSE_MS);
+  });
+}
+
 export function tableRow(cells: readonly Child[]): HTMLElement {
   return el("tr", {}, ...cells.map(cell => el("td", {}, cell)));
 }

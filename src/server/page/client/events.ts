@@ -3,7 +3,7 @@ import type { StoreEvent } from "./data.ts";
 import { button, el, failure, table, tableRow } from "./elements.ts";
 import { readEvents } from "./event-stream.ts";
 import { titleOf } from "./objects.ts";
-import { bytesText, clockText, countText } from "./units.ts";
+import { bytesText, clockText, countText, processText } from "./units.ts";
 import { addressOf, type View } from "./view.ts";
 
 const MAX_ROWS = 200;
@@ -13,7 +13,7 @@ const RETRY_MS = 2000;
 
 function cellsOf(
   store: string,
-  { kind, time, name, structure, ref, bytes, pid, missed }: StoreEvent,
+  { kind, time, name, structure, ref, bytes, pid, pidNamespace, missed }: StoreEvent,
 ): (Node | string)[] {
   const what =
     missed !== undefined
@@ -26,7 +26,7 @@ function cellsOf(
     kind,
     what,
     bytes === undefined || missed !== undefined ? "" : bytesText(bytes),
-    pid === undefined ? "" : String(pid),
+    pid === undefined ? "" : processText({ pid, pidNamespace }),
   ];
 }
 

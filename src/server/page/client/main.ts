@@ -1,5 +1,6 @@
 /** Entry point of the page. Each view has its own URL: `#/STORE/VIEW?query`. */
 import { ApiError, get, SIGNED_OUT } from "./api.ts";
+import { cache, caches } from "./caches.ts";
 import { cluster } from "./cluster.ts";
 import type { StoreSummary } from "./data.ts";
 import { el, failure } from "./elements.ts";
@@ -8,13 +9,13 @@ import { object } from "./object.ts";
 import { objects } from "./objects.ts";
 import { overview } from "./overview.ts";
 import { processes } from "./processes.ts";
-import { Sampler } from "./sampler.ts";
+import { task } from "./recent-tasks.ts";
 import { signIn } from "./sign-in.ts";
 import { tasks } from "./tasks.ts";
 import { addressOf, type View } from "./view.ts";
 
-const IN_NAVIGATION: readonly View[] = [overview, objects, processes, events];
-const VIEWS: readonly View[] = [...IN_NAVIGATION, tasks, cluster, object];
+const IN_NAVIGATION: readonly View[] = [overview, objects, caches, processes, events];
+const VIEWS: readonly View[] = [...IN_NAVIGATION, tasks, cluster, object, cache, task];
 
 const nav = document.getElementById("nav")!;
 const container = document.getElementById("view")!;
@@ -25,7 +26,6 @@ let stores: string[] = [];
 /** Whether the server is a cluster node, in which case it has exactly one store. */
 let isNode = false;
 let hasTasks = false;
-let sampling: { store: string; sampler: Sampler; end: AbortController } | undefined;
 let viewController = new AbortController();
 let isFirst = true;
 
@@ -48,15 +48,6 @@ function decoded(part: string): string {
   }
 }
 
-function samplerOf(store: string): Sampler {
-  if (sampling?.store !== store) {
-    sampling?.end.abort();
-    const end = new AbortController();
-    sampling = { store, end, sampler: new Sampler(store, end.signal) };
-  }
-  return sampling.sampler;
-}
-
 async function show(): Promise<void> {
   if (stores.length === 0) return;
   viewController.abort();
@@ -65,9 +56,9 @@ async function show(): Promise<void> {
   const { store, view, query } = parseAddress();
   select.value = store;
   document.title = `${view.title} · ${store} · Plasmid`;
-  const current = view === object ? objects : view;
+  const current = view.parent ?? view.id;
   const links = [...IN_NAVIGATION, ...(hasTasks ? [tasks] : []), ...(isNode ? [cluster] : [])].map(({ id, title }) =>
-    el("a", { href: addressOf(store, id), ...(id === current.id && { "aria-current": "page" }) }, title),
+    el("a", { href: addressOf(store, id), ...(id === current && { "aria-current": "page" }) }, title),
   );
   nav.replaceChildren(...links);
   // Scroll the current link into view, because on a phone only some of the links fit on screen.
@@ -77,7 +68,7 @@ async function show(): Promise<void> {
   if (!isFirst) container.focus();
   isFirst = false;
   try {
-    await view.draw({ store, query, container, sampler: samplerOf(store), isNode, signal });
+    await view.draw({ store, query, container, isNode, signal });
   } catch (error) {
     if (!signal.aborted) container.replaceChildren(failure(error));
   }
@@ -85,8 +76,6 @@ async function show(): Promise<void> {
 
 function stop(): void {
   viewController.abort();
-  sampling?.end.abort();
-  sampling = undefined;
   stores = [];
   nav.replaceChildren();
   chooser.hidden = true;

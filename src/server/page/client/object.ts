@@ -3,7 +3,7 @@ import { holdersOf } from "./cluster.ts";
 import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
 import { button, confirmed, el, facts, failure, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
-import { bytesText, countText } from "./units.ts";
+import { bytesText, countText, processText } from "./units.ts";
 import { valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 
@@ -20,6 +20,7 @@ const MAX_LINKS = 50;
 export const object: View = {
   id: "object",
   title: "Object",
+  parent: "objects",
   draw: context => show(context, false),
 };
 
@@ -32,7 +33,8 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
     get<{ processes: Process[] }>(storePath(store, "processes"), signal),
   ]);
   const { object, holders, contains, containedIn, value } = details;
-  const commands = new Map(processes.map(({ pid, command }) => [pid, command ?? "unknown"]));
+  const commands = new Map(processes.map(each => [processText(each), each.command ?? "unknown"]));
+  const creator = processText({ pid: object.creator, pidNamespace: object.creatorNamespace });
   const more = button(
     "Load from disk",
     () => void show(context, true).catch(error => container.append(failure(error))),
@@ -44,7 +46,7 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
         object.bytes < 1024 ? bytesText(object.bytes) : `${bytesText(object.bytes)} (${countText(object.bytes)} bytes)`,
       State: object.state,
       "Held by": reasonsOf(object),
-      Created: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${object.creator}`}`,
+      Created: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${creator}`}`,
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
@@ -58,11 +60,11 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
       : table(
           "Holders",
           ["Process", "Hold type", "Count", "Command"],
-          holders.map(({ pid, kind, count }) => [
-            pid === 0 ? "–" : String(pid),
+          holders.map(({ kind, count, ...holder }) => [
+            holder.pid === 0 ? "–" : processText(holder),
             KINDS[kind] ?? kind,
             countText(count),
-            pid === 0 ? "" : (commands.get(pid) ?? "exited"),
+            holder.pid === 0 ? "" : (commands.get(processText(holder)) ?? "exited"),
           ]),
         ),
     ...(object.site === undefined && object.structure === undefined ? [withoutSite()] : []),

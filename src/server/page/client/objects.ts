@@ -1,6 +1,6 @@
 import { get, storePath } from "./api.ts";
 import type { ObjectPage, ObjectRow, StructureName } from "./data.ts";
-import { button, el, failure } from "./elements.ts";
+import { button, choice, el, failure, onTyped } from "./elements.ts";
 import { ageText, bytesText, countText, plural } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
@@ -67,9 +67,6 @@ export const objects: View = {
   draw(context) {
     const { container, query, store } = context;
     const search = el("input", { type: "search", id: "prefix", value: query.get("prefix") ?? "", autocomplete: "off" });
-    const order = el("select", { id: "sort" });
-    for (const [value, text] of Object.entries(ORDERS)) order.append(el("option", { value }, text));
-    order.value = query.get("sort") ?? "";
     const status = el("p", { class: "caption", role: "status" }, "Loading…");
     const list = el("div");
     const load = () => {
@@ -77,12 +74,8 @@ export const objects: View = {
       history.replaceState(null, "", addressOf(store, "objects", { prefix: search.value, sort: order.value }));
       list.replaceChildren(tableOf(context, search.value, order.value, status));
     };
-    let timer = 0;
-    search.addEventListener("input", () => {
-      clearTimeout(timer);
-      timer = setTimeout(load, 250);
-    });
-    order.addEventListener("change", load);
+    const order = choice(ORDERS, query.get("sort") ?? "", load);
+    onTyped(search, load);
     const fields = el(
       "div",
       { class: "fields", role: "search" },

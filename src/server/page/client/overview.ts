@@ -1,31 +1,33 @@
-import { Chart } from "./chart.ts";
+import { get, poll, storePath } from "./api.ts";
+import { Chart, rateOf } from "./chart.ts";
 import type { Stats } from "./data.ts";
-import { el, facts, failure } from "./elements.ts";
+import { el, facts } from "./elements.ts";
 import { HeapPicture } from "./heap.ts";
-import { bytesText, countText } from "./units.ts";
+import { historyCharts } from "./history.ts";
+import { bytesText, countText, rateText } from "./units.ts";
 import type { View } from "./view.ts";
 
-const rateText = (rate: number) => `${rate < 10 && rate > 0 ? rate.toFixed(1) : countText(rate)}/s`;
+const POLL_MS = 1000;
 
 function charts(): Chart[] {
   return [
     new Chart("Space", "Memory used by objects, and disk used by spill files.", bytesText, [
-      { label: "capacity", color: "faint", isDashed: true, of: ({ stats }) => stats.capacity },
-      { label: "memory", color: "first", of: ({ stats }) => stats.used },
-      { label: "disk", color: "second", of: ({ stats }) => stats.diskBytes },
+      { label: "capacity", color: "faint", isDashed: true, of: ({ capacity }) => capacity },
+      { label: "memory", color: "first", of: ({ used }) => used },
+      { label: "disk", color: "second", of: ({ diskBytes }) => diskBytes },
     ]),
     new Chart("Held memory", "Memory by type of hold. An object can count under several.", bytesText, [
-      { label: "leases", color: "first", of: ({ kept }) => kept.lease },
-      { label: "refs", color: "second", of: ({ kept }) => kept.handle },
-      { label: "pins", color: "third", of: ({ kept }) => kept.pin },
-      { label: "containers", color: "fourth", of: ({ kept }) => kept.containment },
-      { label: "evictable", color: "faint", of: ({ kept }) => kept.cache },
+      { label: "leases", color: "first", of: ({ held }) => held.lease },
+      { label: "refs", color: "second", of: ({ held }) => held.handle },
+      { label: "pins", color: "third", of: ({ held }) => held.pin },
+      { label: "containers", color: "fourth", of: ({ held }) => held.containment },
+      { label: "evictable", color: "faint", of: ({ held }) => held.cache },
     ]),
     new Chart("Activity", "Objects per second.", rateText, [
-      { label: "puts", color: "first", of: ({ rates }) => rates.puts },
-      { label: "evictions", color: "fourth", of: ({ rates }) => rates.evictions },
-      { label: "spills", color: "second", of: ({ rates }) => rates.spills },
-      { label: "restores", color: "third", of: ({ rates }) => rates.restores },
+      { label: "puts", color: "first", of: rateOf(({ sealedTotal }) => sealedTotal) },
+      { label: "evictions", color: "fourth", of: rateOf(({ evictedTotal }) => evictedTotal) },
+      { label: "spills", color: "second", of: rateOf(({ spilledTotal }) => spilledTotal) },
+      { label: "restores", color: "third", of: rateOf(({ restoredTotal }) => restoredTotal) },
     ]),
   ];
 }
@@ -47,21 +49,11 @@ function summary(stats: Stats): HTMLElement {
 export const overview: View = {
   id: "overview",
   title: "Overview",
-  draw({ container, store, sampler, signal }) {
-    const drawn = charts();
-    const heap = new HeapPicture(store, signal);
+  draw(context) {
+    const { container, store, signal } = context;
     const top = el("div", {}, el("p", {}, "Loading…"));
-    container.append(top, el("div", { class: "charts" }, ...drawn.map(({ element }) => element), heap.element));
-    signal.addEventListener("abort", () => {
-      for (const chart of drawn) chart.destroy();
-    });
-    sampler.follow(signal, () => {
-      const last = sampler.samples.at(-1);
-      top.replaceChildren(
-        ...(sampler.error === undefined ? [] : [failure(sampler.error)]),
-        ...(last === undefined ? [] : [summary(last.stats)]),
-      );
-      if (last !== undefined) for (const chart of drawn) chart.update(sampler.samples);
-    });
+    container.append(top);
+    historyCharts(context, charts(), new HeapPicture(store, signal).element);
+    poll(POLL_MS, signal, top, async () => top.replaceChildren(summary(await get(storePath(store, "stats"), signal))));
   },
 };

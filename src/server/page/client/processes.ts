@@ -1,7 +1,7 @@
 import { get, poll, storePath } from "./api.ts";
 import type { Process } from "./data.ts";
 import { el, table, tableRow } from "./elements.ts";
-import { bytesText, plural } from "./units.ts";
+import { bytesText, plural, processText } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 2000;
@@ -11,9 +11,9 @@ const amount = (count: number, bytes: number) =>
 
 const WAITS = { object: "an object", space: "space", event: "events" };
 
-function rowOf({ pid, command, isServer, waitsFor, ...held }: Process): string[] {
+function rowOf({ command, isServer, waitsFor, ...held }: Process): string[] {
   return [
-    String(pid),
+    processText(held),
     amount(held.leasedCount, held.leasedBytes),
     amount(held.handledCount, held.handledBytes),
     amount(held.draftCount, held.draftBytes),

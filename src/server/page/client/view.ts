@@ -1,10 +1,7 @@
-import type { Sampler } from "./sampler.ts";
-
 export interface ViewContext {
   store: string;
   query: URLSearchParams;
   container: HTMLElement;
-  sampler: Sampler;
   /** Whether the store belongs to a cluster. */
   isNode: boolean;
   /** Aborted when the user navigates away. */
@@ -15,6 +12,8 @@ export interface ViewContext {
 export interface View {
   id: string;
   title: string;
+  /** For a view that has no link in the navigation, the ID of the one that leads to it. */
+  parent?: string;
   draw(context: ViewContext): void | Promise<void>;
 }
 

@@ -1,0 +1,11 @@
+/** Tasks for the tests of the server's record of recent tasks. */
+import { existsSync } from "node:fs";
+import { task } from "../tasks/package.ts";
+
+/** Prints its lines, the last one as a warning. Then it waits for a time or for a file, and throws if `error` is set. */
+export const chatty = task(import.meta, "chatty", async (lines: string[], error?: string, wait?: number | string) => {
+  for (const [i, line] of lines.entries()) console[i === lines.length - 1 ? "warn" : "log"]("%s", line);
+  if (typeof wait === "number") await Bun.sleep(wait);
+  while (typeof wait === "string" && !existsSync(wait)) await Bun.sleep(1);
+  if (error !== undefined) throw new RangeError(error);
+});

@@ -1,0 +1,87 @@
+import { now } from "../../base/clock.ts";
+import { ProgressLine } from "../../base/progress-line.ts";
+import { pause } from "../../base/race.ts";
+import { formatBytes } from "../../base/size-text.ts";
+import type { DrainStatus } from "../../cluster/drain/drain.ts";
+import type { LocalServer } from "../../store/cluster/local-server.ts";
+import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
+import { Failure, time } from "../shared/command.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { print, printable, printJson, writeError } from "../shared/output.ts";
+import { counted } from "../shared/text.ts";
+
+const PATH = "/v1/cluster/drain";
+const POLL_MS = 100;
+
+/** Minimum interval between two lines of progress when the output is not a terminal. */
+const LOG_INTERVAL_MS = 2000;
+
+interface Options extends ClusterOptions {
+  timeout?: number;
+  cancel?: true;
+}
+
+export const drain = clusterCommand("drain", {
+  usage: "[OPTION...]",
+  summary: "retire this node without losing objects",
+  about:
+    "Stops the local node from taking tasks, waits for the running ones, and hands the objects that are pinned, " +
+    "published or needed elsewhere over to the other nodes. Exits with 0 once the machine can be switched off, and " +
+    "with 1 if the other nodes cannot take the objects. After a timeout or Ctrl-C the server continues: run the " +
+    "command again to wait for it, or with --cancel.",
+  examples: ["plasmid drain && systemctl poweroff", "plasmid drain --timeout 10m --json", "plasmid drain --cancel"],
+})
+  .option("--timeout <TIME>", "maximum time to wait, such as 30s or 2m (default: no limit)", time("--timeout"))
+  .option("--cancel", "put the node back into service")
+  .action(async (options: Options) => {
+    const server = serverOf(options);
+    if (options.cancel) {
+      const status = await server.request<DrainStatus>("DELETE", PATH);
+      return options.json ? printJson(status) : print("The node is in service.");
+    }
+    const deadline = now() + (options.timeout ?? Number.POSITIVE_INFINITY);
+    const status = await interruptible(signal => follow(server, deadline, signal));
+    if (options.json) printJson(status);
+    if (status.state === "failed")
+      throw new Failure(`${status.detail}. The node is back in service, and nothing is lost`);
+    if (status.state === "active") throw new Failure("the drain was cancelled, or the server was restarted");
+    if (status.state === "draining")
+      throw new Failure(`timed out: ${describe(status)}. The server continues; stop it with plasmid drain --cancel`);
+    if (!options.json) print(`${describe(status)}. It is safe to switch this node off.${leftBehind(status)}`);
+  });
+
+/** Starts the drain, and shows its progress until it ends or the deadline passes. */
+async function follow(server: LocalServer, deadline: number, signal: AbortSignal): Promise<DrainStatus> {
+  const line = new ProgressLine();
+  let loggedAt = now();
+  let status = await server.request<DrainStatus>("POST", PATH, { signal });
+  try {
+    while (status.state === "draining" && now() < deadline) {
+      if (process.stderr.isTTY) {
+        line.update(printable(describe(status)));
+      } else if (now() - loggedAt >= LOG_INTERVAL_MS) {
+        writeError(`${printable(describe(status))}\n`);
+        loggedAt = now();
+      }
+      await pause(Math.min(POLL_MS, deadline - now()), signal);
+      status = await server.request<DrainStatus>("GET", PATH, { signal });
+    }
+    return status;
+  } finally {
+    line.clear();
+  }
+}
+
+function describe(status: DrainStatus): string {
+  const { movedObjects, movedBytes, remainingObjects, remainingBytes, remainingTasks, detail } = status;
+  return [
+    `${counted(movedObjects, "object")} (${formatBytes(movedBytes)}) handed over`,
+    ...(remainingObjects > 0 ? [`${remainingObjects} (${formatBytes(remainingBytes)}) left`] : []),
+    ...(remainingTasks > 0 ? [`${counted(remainingTasks, "task")} unfinished`] : []),
+    ...(detail === undefined ? [] : [detail]),
+  ].join(", ");
+}
+
+function leftBehind({ localObjects }: DrainStatus): string {
+  return localObjects === 0 ? "" : `\nNot handed over: ${counted(localObjects, "object")} with only a local name.`;
+}

@@ -1,0 +1,60 @@
+import { messageFor } from "../base/advice.ts";
+import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
+import { cacheNameOf } from "../cache/entries.ts";
+import { isFailedName } from "../cache/names.ts";
+import { cacheStatsOf } from "../cache/stats.ts";
+import { pagesOf } from "../store/admin/object-info.ts";
+import { openMessages, Store } from "../store/store.ts";
+import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
+import { finishInTurns } from "./turns.ts";
+
+export const MAX_LISTED_CACHES = 100;
+
+/**
+ * Returns the statistics of the caches in a directory as JSON. Each cache is open only while it is read, so that the
+ * server doesn't extend the life of a "last-close" cache.
+ */
+export async function listCaches(
+  directory: string | undefined,
+  served: string[],
+  signal: AbortSignal,
+): Promise<string> {
+  const names = Store.list({ directory }).filter(name => cacheNameOf(name) !== undefined);
+  const listed = names.slice(0, MAX_LISTED_CACHES);
+  const caches: object[] = [];
+  for (const store of listed) {
+    const stats = await statsOf(store, directory, signal);
+    if (stats !== undefined)
+      caches.push({ name: cacheNameOf(store), store, isServed: served.includes(store), ...stats });
+  }
+  return `${JSON.stringify({ caches, omitted: names.length - listed.length })}\n`;
+}
+
+/** Returns a cache's statistics, the reason why they cannot be read, or undefined if there is no such cache. */
+async function statsOf(name: string, directory: string | undefined, signal: AbortSignal): Promise<object | undefined> {
+  try {
+    // Don't convert a cache of an older release, whose application could no longer open it.
+    const options = { directory, mustExist: true, convert: false, lockTimeoutMs: CACHE_LIST_LOCK_TIMEOUT_MS };
+    using store = openMessages(name, options);
+    const stats = cacheStatsOf(store);
+    if (stats === undefined) return undefined;
+    const processes = [...stats.processes].map(([pid, counters]) => ({ pid, ...counters }));
+    return { ...stats, processes, entries: await finishInTurns(countEntries(store), signal) };
+  } catch (error) {
+    if (error instanceof StoreNotFoundError || error instanceof StoreDestroyedError) return undefined;
+    if (error instanceof PlasmidError && !signal.aborted) return { error: messageFor(error, "http") };
+    throw error;
+  }
+}
+
+function* countEntries(store: Store): Generator<void, number> {
+  let count = 0;
+  for (const rows of pagesOf(store.internals.segment)) {
+    for (let row = 0; row < rows.count; row++) {
+      const { name } = rows.names(row);
+      if (name !== undefined && !isFailedName(name)) count++;
+    }
+    yield;
+  }
+  return count;
+}

@@ -1,0 +1,94 @@
+import { now, startInterval, type Timeout } from "../base/clock.ts";
+import { PlasmidError } from "../base/errors.ts";
+import { Ring } from "../base/ring.ts";
+import { cacheNameOf } from "../cache/entries.ts";
+import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
+import { holderSteps } from "../store/admin/holders.ts";
+import { statsOf } from "../store/admin/stats.ts";
+import { type Usage, usageOf } from "../store/admin/usage.ts";
+import type { Store } from "../store/store.ts";
+import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
+import { finishInTurns } from "./turns.ts";
+
+type HeldBytes = Record<Usage["kind"], number>;
+
+/** A store's metrics at one point in time. Sizes and totals are those of `StoreStats`. */
+export interface Sample {
+  /** Unix time in milliseconds. */
+  time: number;
+  capacity: number;
+  used: number;
+  diskBytes: number;
+  objects: number;
+  sealedTotal: number;
+  evictedTotal: number;
+  spilledTotal: number;
+  restoredTotal: number;
+  /** Bytes by kind of hold. An object can count under several kinds. */
+  held: HeldBytes;
+  /** The counters of the cache that the store holds, if any. */
+  cache: CacheFigures | undefined;
+}
+
+/** Samples a store's metrics periodically, and retains those of the last hour. */
+export class StoreHistory {
+  readonly #store: Store;
+  readonly #samples = new Ring<Sample>(HISTORY_SPAN_MS / HISTORY_INTERVAL_MS);
+  readonly #timer: Timeout;
+  /** Ends running scans, which must not touch the store once it is closed. */
+  readonly #stopped = new AbortController();
+  #held: HeldBytes | undefined;
+  #nextScanMs = 0;
+
+  constructor(store: Store) {
+    this.#store = store;
+    this.#timer = startInterval(() => void this.#record(), HISTORY_INTERVAL_MS).unref();
+    void this.#record();
+  }
+
+  /** The samples taken after the Unix time `since`, oldest first. */
+  after(since: number): Sample[] {
+    return this.#samples.toArray().filter(({ time }) => time > since);
+  }
+
+  /** Takes a sample without retaining it. @throws the errors of `Store.stats` */
+  async current(): Promise<Sample> {
+    return this.#sample(await this.#scan());
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+    this.#stopped.abort();
+  }
+
+  async #record(): Promise<void> {
+    const { lock } = this.#store.internals;
+    if (lock.error !== undefined) return;
+    try {
+      this.#samples.push(this.#sample(this.#held && now() < this.#nextScanMs ? this.#held : await this.#scan()));
+    } catch (error) {
+      // The store is locked, destroyed or closed, which is reported elsewhere. The history gets a gap.
+      if (!(lock.catches(error) || error instanceof PlasmidError)) throw error;
+    }
+  }
+
+  async #scan(): Promise<HeldBytes> {
+    const held = { lease: 0, handle: 0, draft: 0, pin: 0, containment: 0, cache: 0 };
+    const { segment } = this.#store.internals;
+    const rows = await finishInTurns(holderSteps(segment), this.#stopped.signal);
+    for (const { kind, bytes } of usageOf(rows)) held[kind] += bytes;
+    this.#nextScanMs = now() + statsOf(segment).objects * HISTORY_SCAN_PAUSE_MS_PER_OBJECT;
+    this.#held = held;
+    return held;
+  }
+
+  #sample(held: HeldBytes): Sample {
+    const store = this.#store;
+    const { capacity, used, diskBytes, objects, sealedTotal, evictedTotal, spilledTotal, restoredTotal } = statsOf(
+      store.internals.segment,
+    );
+    const cache = cacheNameOf(store.name) === undefined ? undefined : cacheStatsOf(store)?.total;
+    const totals = { sealedTotal, evictedTotal, spilledTotal, restoredTotal };
+    return { time: Date.now(), capacity, used, diskBytes, objects, ...totals, held, cache };
+  }
+}
