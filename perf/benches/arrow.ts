@@ -4,8 +4,8 @@ import * as arrow from "apache-arrow";
 import { do_not_optimize } from "mitata";
 import { useArrow } from "../../src/arrow/index.ts";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const file = await Bun.file(new URL("../data/flights-200k.arrow", import.meta.resolve("vega-datasets"))).bytes();

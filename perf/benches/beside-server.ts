@@ -6,8 +6,8 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
 import { destroyStore, diskDirectory, newStore, times } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { serveStore } from "../run/served.ts";
 import { medianInterval } from "../stats/bootstrap.ts";
 import { formatNumber } from "../stats/format.ts";
@@ -69,8 +69,7 @@ async function reportSmall(): Promise<void> {
       measured: sampleOf(halves.flatMap(ns => ns[beside])),
       limit: { what: "without a server", measured: sampleOf(halves.flatMap(ns => ns[alone])) },
       ratio,
-      goal: "within 1%",
-      reached: ratio.median >= 0.99,
+      goal: 0.99,
       note: `95% interval ${low.toFixed(3)} to ${high.toFixed(3)}; the server uses ${formatNumber(share)}% of a core`,
     });
   }
@@ -117,15 +116,12 @@ async function reportNearlyFull(): Promise<void> {
       values.toSorted((a, b) => a - b),
       0.99,
     );
-  const ratio = p99(ms.alone) / p99(ms.beside);
   report({
     what: "p99 of a put of 1 MiB into a store that is 95% full",
     unit: "ms",
     measured: exactly(p99(ms.beside)),
     limit: { what: "without a server", measured: exactly(p99(ms.alone)) },
-    ratio: exactly(ratio),
-    goal: "at most half of it",
-    reached: ratio >= 2,
+    goal: 2,
     note: `median ${formatNumber(sampleOf(ms.beside).median)} ms, without a server ${formatNumber(sampleOf(ms.alone).median)} ms`,
   });
   for (const store of [alone, beside]) destroyStore(store);

@@ -5,11 +5,11 @@
  */
 import { BenchCluster, BenchNode, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
-const IDLE_MS = 2000;
+const IDLE_MS = 5000;
 
 await using cluster = await BenchCluster.start(2, "64MiB");
 const { directory } = cluster;
@@ -34,8 +34,7 @@ async function reportGets(): Promise<void> {
     measured: sampleOf(ns.arrived),
     limit: { what: "get of a local object", measured: sampleOf(ns.local) },
     ratio,
-    goal: "within 10%",
-    reached: ratio.median >= 0.9,
+    goal: 0.9,
   });
 }
 
@@ -52,7 +51,8 @@ async function reportPuts(): Promise<void> {
   const before = await directoryCommandRate(() => Bun.sleep(IDLE_MS));
   let first: Awaited<ReturnType<typeof measure>> | undefined;
   const during = await directoryCommandRate(async () => {
-    first = await measure();
+    // As long as the idle window, so that both hold the same number of periodic commands.
+    for (const end = performance.now() + IDLE_MS; performance.now() < end; ) first = await measure();
   });
   await node.serve();
   await other.serve(directory);
@@ -65,9 +65,15 @@ async function reportPuts(): Promise<void> {
     measured: sampleOf([...first!.node, ...second.other]),
     limit: { what: "without a cluster", measured: sampleOf([...first!.other, ...second.node]) },
     ratio,
-    goal: "within 1%, and no write to the directory",
-    reached: ratio.median >= 0.99 && during <= before * 1.5,
-    note: `the directory receives ${during.toFixed(1)} commands/s during the puts, and ${before.toFixed(1)} without puts`,
+    goal: 0.99,
+  });
+  report({
+    what: "directory commands per second during these puts",
+    unit: "commands",
+    measured: exactly(during),
+    limit: { what: "without puts", measured: exactly(before) },
+    // The periodic commands vary this much. One command per put would be thousands of times more.
+    goal: 0.67,
   });
 }
 

@@ -2,10 +2,9 @@
 import { checkLargeObject, freeEverywhere, largeObject } from "../cluster/large-object.ts";
 import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { RawStream } from "../cluster/raw-stream.ts";
-import { times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
-import { formatNumber } from "../stats/format.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { rounds } from "../run/bench.ts";
+import { report, withinBudget } from "../run/report.ts";
+import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
 const MIB = 2 ** 20;
 const BYTES = 256 * MIB;
@@ -16,20 +15,20 @@ using raw = await RawStream.start(BYTES);
 const [home, reader] = cluster.nodes as [(typeof cluster.nodes)[0], (typeof cluster.nodes)[0]];
 const rates = { pull: [] as number[], raw: [] as number[] };
 const extra = { sender: 0, receiver: 0 };
-for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
-  const ref = largeObject(home.store, BYTES, round);
+for (const round of rounds(40, WARM_UPS)) {
+  const ref = largeObject(home.store, BYTES, WARM_UPS + round);
   const remote = refOn(ref, reader.store);
   const start = performance.now();
   const pull = reader.store.get(remote).then(value => ({ value, ms: performance.now() - start }));
   const [{ value, ms }, sender, receiver] = await Promise.all([pull, home.extraBytes(pull), reader.extraBytes(pull)]);
-  checkLargeObject(value, BYTES, round);
+  checkLargeObject(value, BYTES, WARM_UPS + round);
   freeEverywhere([
     [reader.store, remote],
     [home.store, ref],
   ]);
   (value.buffer as ArrayBuffer).transfer(0);
   const ns = await raw.receive();
-  if (round < WARM_UPS) continue;
+  if (round < 0) continue;
   rates.pull.push(BYTES / ms / 1e6);
   rates.raw.push(BYTES / ns);
   extra.sender = Math.max(extra.sender, sender / MIB);
@@ -42,7 +41,7 @@ report({
   measured: sampleOf(rates.pull),
   limit: { what: "raw TCP", measured: sampleOf(rates.raw) },
   ratio,
-  goal: "0.8 of it, with at most 16 MB of memory on either side",
-  reached: ratio.median >= 0.8 && Math.max(extra.sender, extra.receiver) <= 16,
-  note: `${formatNumber(extra.sender)} MB extra memory in the sender, ${formatNumber(extra.receiver)} MB in the receiver`,
+  goal: 0.8,
 });
+for (const [side, mib] of Object.entries(extra))
+  report({ what: `extra memory of the ${side} during that pull`, unit: "MiB", ...withinBudget(16, exactly(mib)) });

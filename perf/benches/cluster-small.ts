@@ -6,7 +6,7 @@ import { freeEverywhere } from "../cluster/large-object.ts";
 import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -100,8 +100,7 @@ for (const [i, { what }] of MODES.entries()) {
     measured: sampleOf(pulls),
     limit: { what: "a WebSocket that returns 1 KiB", measured: sampleOf(echoes) },
     ratio,
-    goal: "0.6 of it",
-    reached: ratio.median >= 0.6,
+    goal: 0.6,
     note: `the same echo through a second process reaches ${formatNumber(sampleOf(quotients(relays, echoes)).median)} of it`,
   });
 }

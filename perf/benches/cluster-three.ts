@@ -4,7 +4,7 @@ import { checkLargeObject, freeEverywhere, largeObject } from "../cluster/large-
 import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { RawStream } from "../cluster/raw-stream.ts";
 import { times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 2 ** 30;
@@ -47,6 +47,5 @@ report({
   measured: sampleOf(rates.pulls),
   limit: { what: "three raw streams", measured: sampleOf(rates.raw) },
   ratio,
-  goal: "0.7 of it",
-  reached: ratio.median >= 0.7,
+  goal: 0.7,
 });

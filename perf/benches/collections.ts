@@ -6,8 +6,8 @@ import { type Reader, TABLES, type TableName } from "../collections/tables.ts";
 import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { NotInstalled } from "../run/installed.ts";
+import { against, report, withinBudget } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import type { Batch } from "../run/slice.ts";
 import { formatNumber } from "../stats/format.ts";
 import { randomFrom } from "../stats/random.ts";
@@ -39,8 +39,7 @@ function compare(what: string, unit: string, results: Results, peers: TableName[
     ...(ratio && {
       limit: { what: TABLES[peer].what, measured: sampleOf(results[peer]!) },
       ratio,
-      goal: `at least ${goal}`,
-      reached: ratio.median >= goal,
+      goal,
     }),
     note: othersOf(results),
   });
@@ -96,19 +95,14 @@ async function lookUp(): Promise<void> {
   compare("one field", "ns", ns, ["lmdb", "sqlite"], 5);
   compare("one field, against the heap", "ns", ns, ["heapMap"], 0.77);
 
-  const us = Array.from({ length: times(200) }, (_, i) => {
-    const start = performance.now();
-    do_not_optimize(opens[0]!().record(keys[i]!));
-    return (performance.now() - start) * 1000;
-  });
-  const measured = sampleOf(us);
-  report({
-    what: `get and first lookup, ${data.what}`,
-    unit: "µs",
-    measured,
-    goal: "under 1 ms",
-    reached: measured.median < 1000,
-  });
+  const firstLookUp = (name: TableName) =>
+    Array.from({ length: times(200) }, (_, i) => {
+      const start = performance.now();
+      do_not_optimize(opens[names.indexOf(name)]!().record(keys[i]!));
+      return (performance.now() - start) * 1000;
+    });
+  const us = { sharedMap: firstLookUp("sharedMap"), sqlite: firstLookUp("sqlite") };
+  compare("get and first lookup", "µs", us, ["sqlite"], 1);
 }
 
 async function privateMemory(): Promise<void> {
@@ -119,15 +113,7 @@ async function privateMemory(): Promise<void> {
       mib[name] = [...(mib[name] ?? []), await child.receive<number>()];
     }
   }
-  const measured = sampleOf(mib.sharedMap!);
-  report({
-    what: "private memory of a reader after 1,000,000 lookups",
-    unit: "MiB",
-    measured,
-    limit: { what: TABLES.heapMap.what, measured: sampleOf(mib.heapMap!) },
-    ratio: sampleOf(quotients(mib.heapMap!, mib.sharedMap!)),
-    goal: "under 15 MiB",
-    reached: measured.median < 15,
-    note: othersOf(mib),
-  });
+  const what = "private memory of a reader after 1,000,000 lookups";
+  report({ what, unit: "MiB", ...withinBudget(15, sampleOf(mib.sharedMap!)) });
+  report({ what, ...against(TABLES.heapMap.what, "MiB", mib.sharedMap!, mib.heapMap!), note: othersOf(mib) });
 }

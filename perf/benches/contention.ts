@@ -12,7 +12,7 @@ import { Windows } from "../contention/series.ts";
 import { SECOND_WRITE, WORKLOADS, type WorkloadName } from "../contention/workloads.ts";
 import { cacheLineLatencyNs } from "../run/barrier.ts";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import { sampleOf } from "../stats/sample.ts";
 

@@ -1,8 +1,8 @@
 /** Compares a put that must evict with one that finds free space, for small objects and for page-aligned ones. */
 import { formatBytes } from "../../src/base/size-text.ts";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 for (const bytes of [64, 65_536]) {

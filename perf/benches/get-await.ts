@@ -1,8 +1,8 @@
 /** `await store.get` of a sealed object of 10 bytes. */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const store = newStore({ capacity: "16MiB" });
@@ -24,7 +24,6 @@ report({
   measured,
   limit: { what: "a bare await", measured: sampleOf(perSecond(bare)) },
   ratio: sampleOf(quotients(bare, get)),
-  goal: "over 1,500,000/s",
-  reached: measured.median > 1_500_000,
+  goal: 0.091,
 });
 destroyStore(store);

@@ -6,13 +6,15 @@
  */
 import { join } from "node:path";
 import { destroyStore, newStore, quick, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly, quantile, sampleOf } from "../stats/sample.ts";
 import { FROM_HERE, TO_HERE } from "./children/marks.ts";
 
 const MIB = 2 ** 20;
-const SIZES = { "1 MiB": MIB, "16 MiB": 16 * MIB, "256 MiB": 256 * MIB, "1 GiB": 1024 * MIB, "4 GiB": 4096 * MIB };
+const SIZES: Record<string, number> = quick
+  ? { "1 MiB": MIB, "1 GiB": 1024 * MIB }
+  : { "1 MiB": MIB, "16 MiB": 16 * MIB, "256 MiB": 256 * MIB, "1 GiB": 1024 * MIB, "4 GiB": 4096 * MIB };
 const store = newStore({ capacity: "5400MiB" });
 for (const [name, bytes] of Object.entries(SIZES)) {
   const draft = store.allocateUnsafe(Uint8Array, bytes, { name, pin: true });
@@ -46,11 +48,10 @@ function gcFraction({ log, ms }: Getter & { log: string }): number {
 }
 
 const medians: { get: number[]; bare: number[] } = { get: [], bare: [] };
-/** The sizes to measure, each in fresh processes. A quick run takes every other one. */
-const MEASURED = Object.keys(SIZES).filter((_, i) => !quick || i % 2 === 0);
-for (const name of MEASURED) {
-  const { times: us } = await get("get", name, false);
-  const { times: bareUs } = await get("bare", name, false);
+// Each size is measured in fresh processes.
+for (const name of Object.keys(SIZES)) {
+  const { times: us, ms } = await get("get", name, false);
+  const { times: bareUs, ms: bareMs } = await get("bare", name, false);
   const share = gcFraction(await get("get", name, true));
   const sorted = us.sort((a, b) => a - b);
   const measured = sampleOf(sorted);
@@ -62,23 +63,23 @@ for (const name of MEASURED) {
     unit: "µs",
     measured,
     limit: { what: "an FFI ArrayBuffer over it", measured: bare },
-    ratio: exactly(bare.median / measured.median),
-    goal: "median under 100 µs",
-    reached: measured.median < 100,
+    goal: 0.04,
     note: `p99 ${formatNumber(quantile(sorted, 0.99))} µs, worst ${formatNumber(sorted.at(-1)!)} µs; collector ${formatNumber(share * 100)} % of the time`,
   });
+  report({
+    what: `  ${name}, mean with the release and all collections`,
+    unit: "µs",
+    measured: exactly((ms * 1e3) / us.length),
+    limit: { what: "an FFI ArrayBuffer over it", measured: exactly((bareMs * 1e3) / bareUs.length) },
+  });
 }
-const flatness = (of: readonly number[]) => Math.max(...of) / Math.min(...of);
-const flat = flatness(medians.get);
-const bareFlat = flatness(medians.bare);
+const bareSpread = Math.max(...medians.bare) / Math.min(...medians.bare);
 report({
-  what: "  slowest median relative to the fastest, 1 MiB to 4 GiB",
-  unit: "",
-  better: "less",
-  measured: exactly(flat),
-  limit: { what: "the same for FFI ArrayBuffers", measured: exactly(bareFlat) },
-  ratio: exactly(bareFlat / flat),
-  goal: "flat: at most 2",
-  reached: flat <= 2,
+  what: "get of an array not held, the slowest size",
+  unit: "µs",
+  measured: exactly(Math.max(...medians.get)),
+  limit: { what: "the fastest size", measured: exactly(Math.min(...medians.get)) },
+  goal: 0.5,
+  note: `FFI ArrayBuffers reach ${formatNumber(1 / bareSpread)}`,
 });
 destroyStore(store);

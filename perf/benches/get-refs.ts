@@ -2,8 +2,8 @@
 import { do_not_optimize } from "mitata";
 import type { ObjectRef } from "../../src/index.ts";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 class FiveFields {
@@ -60,9 +60,9 @@ const { get, getScattered, objects } = await inRounds({
   },
 });
 const limit = { what: "10,000 objects of 5 fields", measured: sampleOf(perSecond(objects)) };
-for (const [what, times, goalRate] of [
-  ["get of a value that holds 10,000 refs", get, 500],
-  ["the same, scattered over 1,000,000 objects", getScattered, 900],
+for (const [what, times, goal] of [
+  ["get of a value that holds 10,000 refs", get, 0.125],
+  ["the same, scattered over 1,000,000 objects", getScattered, 0.225],
 ] as const) {
   const measured = sampleOf(perSecond(times));
   report({
@@ -71,8 +71,7 @@ for (const [what, times, goalRate] of [
     measured,
     limit,
     ratio: sampleOf(quotients(objects, times)),
-    goal: `over ${goalRate}/s`,
-    reached: measured.median > goalRate,
+    goal,
   });
 }
 do_not_optimize(lists);

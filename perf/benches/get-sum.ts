@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { flightDoubles } from "../run/flights.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const VALUES = quick ? 25_000_000 : 100_000_000;
@@ -43,16 +43,14 @@ report({
   measured: sampleOf(gets),
   limit: { what: "sum, warm local array", measured: sampleOf(locals) },
   ratio: toLocal,
-  goal: "at least 0.7",
-  reached: toLocal.median >= 0.7,
+  goal: 0.7,
 });
 const toFile = sampleOf(quotients(files, gets));
 report({
   what: "  the same beside a file in /dev/shm",
   unit: "ms",
   measured: sampleOf(gets),
-  limit: { what: "read into a buffer + sum", measured: sampleOf(files) },
+  limit: { what: "read into a buffer, then sum", measured: sampleOf(files) },
   ratio: toFile,
-  goal: "5 times faster",
-  reached: toFile.median >= 5,
+  goal: 5,
 });

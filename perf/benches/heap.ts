@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { quick } from "../run/bench.ts";
 import { buildDirectory } from "../run/limits.ts";
-import { report } from "../run/row.ts";
-import type { Sample } from "../stats/sample.ts";
+import { report, withinBudget } from "../run/report.ts";
+import { exactly, type Sample } from "../stats/sample.ts";
 
 const program = join(buildDirectory, "perf_heap");
 const seeds = quick ? 3 : 20;
@@ -28,11 +28,19 @@ for (const p of ["0.45", "0.48"]) {
     better: "more",
     measured: ours,
     limit: { what: "address-ordered first fit", measured: firstFit },
-    ratio: { median: ours.median / firstFit.median, low: 0, high: 0, count: 1 },
-    ...(p === "0.45" && {
-      goal: "median 0.92, least 0.88, above first fit",
-      reached: ours.median >= 0.92 && ours.low >= 0.88 && ours.median > firstFit.median,
-    }),
+    goal: p === "0.45" ? 1 : undefined,
     note: `min..max of ${seeds} seeds`,
+  });
+}
+
+const { median, low } = occupancy("0.45", "plasmid");
+for (const [seed, occupied, budget] of [
+  ["median", median, 8],
+  ["worst", low, 12],
+] as const) {
+  report({
+    what: `unused heap at the first failure, p = 0.45, ${seed} seed`,
+    unit: "%",
+    ...withinBudget(budget, exactly(100 * (1 - occupied))),
   });
 }

@@ -3,7 +3,7 @@
 import { do_not_optimize } from "mitata";
 import { now } from "mitata/src/lib.mjs";
 import { destroyStore, newStore, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { timeText } from "../stats/format.ts";
 import { Histogram } from "../stats/histogram.ts";
 

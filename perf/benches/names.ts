@@ -4,8 +4,8 @@
  */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const VALUE = { id: 7, b: "xyz" };

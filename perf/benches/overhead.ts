@@ -5,7 +5,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { destroyStore, directory, newStore } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report, withinBudget } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly } from "../stats/sample.ts";
 
@@ -33,14 +33,13 @@ if (evicted > 0 || objects !== COUNT) throw new Error(`${objects} of ${COUNT} ob
 const tables = (after.metadata - before.metadata) / COUNT;
 const aligned = (after.used - before.used) / COUNT - BYTES;
 const grown = (after.fileBytes - before.fileBytes) / COUNT;
+const what = "store overhead per object, 64 clients";
+report({ what, unit: "bytes", ...withinBudget(192, exactly(tables)) });
 report({
-  what: "store overhead per object, 64 clients",
+  what,
   unit: "bytes",
   measured: exactly(tables),
   limit: { what: "Map overhead per string", measured: exactly(perString) },
-  ratio: exactly(perString / tables),
-  goal: "at most 192 bytes, alignment apart",
-  reached: tables <= 192,
   note:
     `${formatNumber(COUNT)} objects of ${BYTES} bytes; alignment adds ${formatNumber(aligned)}; ` +
     `the file grows by ${formatNumber(grown)} bytes per object`,

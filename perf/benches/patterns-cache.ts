@@ -8,11 +8,10 @@ import { RedisServer } from "../peers/redis.ts";
 import { directory, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { installed, NotInstalled } from "../run/installed.ts";
+import { against, report, withinBudget } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-
-import { report } from "../run/row.ts";
 import type { Batch } from "../run/slice.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { exactly, sampleOf } from "../stats/sample.ts";
 import type { Computed } from "./children/cache-user.ts";
 
 const PAGE = {
@@ -26,10 +25,10 @@ const PAGE = {
 const KEY = "page/7";
 const options = { directory, ttl: "1h" };
 
-await hits();
-await missing();
+await missing(await hits());
 
-async function hits(): Promise<void> {
+/** Returns the nanoseconds of a get from Redis, if it is installed. */
+async function hits(): Promise<number | undefined> {
   using shared = Cache.open<typeof PAGE>("hits", { ...options, capacity: "16MiB", decoded: "shared" });
   using fresh = Cache.open<typeof PAGE>("hits", options);
   fresh.set(KEY, PAGE);
@@ -53,26 +52,18 @@ async function hits(): Promise<void> {
     ...(redis && { redis: eachAsync(async () => JSON.parse((await redis.get(KEY))!)) }),
   };
   const ns = await inRounds(batches);
-  const row = (
-    what: string,
-    measured: number[],
-    goalRate: number,
-    limit?: { what: string; ns: number[] | undefined },
-  ) =>
+  const row = (what: string, own: number[], peer: string, peers: number[] | undefined, goal?: number) =>
     report({
       what,
       unit: "/s",
-      measured: sampleOf(perSecond(measured)),
-      ...(limit?.ns && {
-        limit: { what: limit.what, measured: sampleOf(perSecond(limit.ns)) },
-        ratio: sampleOf(quotients(limit.ns, measured)),
-      }),
-      ...(goalRate > 0 && { goal: `${goalRate / 1e6} M/s`, reached: sampleOf(perSecond(measured)).median >= goalRate }),
+      measured: sampleOf(perSecond(own)),
+      ...(peers && { ...against(peer, "/s", perSecond(own), perSecond(peers)), goal }),
     });
-  row("hit, shared value", ns.shared!, 3e6, { what: "lru-cache, one process", ns: ns.lru });
-  row("hit, fresh value", ns.fresh!, 1e6, { what: "Redis, one at a time, and JSON.parse", ns: ns.redis });
-  row("getOrSet, shared value", ns.getOrSet!, 0, { what: "bentocache, one process", ns: ns.bento });
+  row("hit, shared value", ns.shared!, "lru-cache, one process", ns.lru, 0.13);
+  row("hit, fresh value", ns.fresh!, "Redis, one at a time, and JSON.parse", ns.redis, 41);
+  row("getOrSet, shared value", ns.getOrSet!, "bentocache, one process", ns.bento);
   redis?.close();
+  return ns.redis && sampleOf(ns.redis).median;
 }
 
 async function lruCache() {
@@ -103,7 +94,7 @@ async function bentoCache() {
  * A cache miss with 100 concurrent callers per process. Measures the time from the end of the computation until the
  * last caller has the value. The first rounds run before JIT compilation and are reported separately.
  */
-async function missing(): Promise<void> {
+async function missing(redisNs: number | undefined): Promise<void> {
   const PROCESSES = 8;
   const ROUNDS = times(50);
   using cache = Cache.open("missing", { ...options, capacity: "16MiB" });
@@ -124,9 +115,16 @@ async function missing(): Promise<void> {
     what: `a missing value, for ${PROCESSES} processes with 100 callers each`,
     unit: "ms",
     measured,
-    goal: "2 ms after its end, computed once",
-    reached: measured.median <= 2 && runs === latencies.length,
-    note: `cold ${cold.toFixed(1)} ms; computed ${runs} times for ${latencies.length} keys`,
+    ...(redisNs !== undefined && {
+      limit: { what: "one get from Redis per process", measured: exactly((PROCESSES * redisNs) / 1e6) },
+      goal: 0.165,
+    }),
+    note: `cold ${cold.toFixed(1)} ms`,
+  });
+  report({
+    what: "computations per missing value",
+    unit: "calls",
+    ...withinBudget(1, exactly(runs / latencies.length)),
   });
   cache.clear();
 }

@@ -6,14 +6,12 @@
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
-import { destroyStore, directory, newStore, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, rounds } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
-import { report } from "../run/row.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { against, report } from "../run/report.ts";
 
 const BATCH = 64;
-const ROUNDS = times(15);
 
 /** Sends `count` messages, and returns the time at which the last one arrived. */
 type Transport = (message: Uint8Array, count: number) => Promise<number>;
@@ -73,7 +71,7 @@ const transports: Record<string, Transport> = {
 async function measure(bytes: number, count: number): Promise<Record<string, number[]>> {
   const message = new Uint8Array(bytes).fill(1);
   const rates = Object.fromEntries(Object.keys(transports).map(name => [name, [] as number[]]));
-  for (let round = -1; round < ROUNDS; round++) {
+  for (const round of rounds(15, 1)) {
     for (const [name, transport] of Object.entries(transports)) {
       const start = nowNs();
       const rate = (count * 1e9) / ((await transport(message, count)) - start);
@@ -83,26 +81,17 @@ async function measure(bytes: number, count: number): Promise<Record<string, num
   return rates;
 }
 
-function row(what: string, rates: number[], peer: string, others: number[], goal?: [text: string, reached: boolean]) {
-  report({
-    what,
-    unit: "/s",
-    measured: sampleOf(rates),
-    limit: { what: peer, measured: sampleOf(others) },
-    ratio: sampleOf(quotients(rates, others)),
-    ...(goal && { goal: goal[0], reached: goal[1] }),
-  });
+function row(what: string, rates: number[], peer: string, others: number[], goal?: number): void {
+  report({ what, ...against(peer, "/s", rates, others), goal });
 }
-
-const ratio = (rates: number[], others: number[]) => sampleOf(quotients(rates, others)).median;
 
 const small = await measure(1024, 30_000);
 const { single, batches, ipc, fifo: pipe, postMessage } = small as Record<string, number[]> & typeof small;
-row("channel, 1 KiB, one at a time", single!, "Bun's IPC", ipc!, ["2 times IPC", ratio(single!, ipc!) >= 2]);
-row("channel, 1 KiB, in batches", batches!, "FIFO", pipe!, ["1 M/s", sampleOf(batches!).median >= 1e6]);
+row("channel, 1 KiB, one at a time", single!, "Bun's IPC", ipc!, 2);
+row("channel, 1 KiB, in batches", batches!, "FIFO", pipe!, 1.88);
 row("  to a Worker by postMessage", postMessage!, "Bun's IPC", ipc!);
 const large = await measure(1 << 20, 200);
-row("channel, 1 MiB", large.single!, "Bun's IPC", large.ipc!, ["10 times IPC", ratio(large.single!, large.ipc!) >= 10]);
+row("channel, 1 MiB", large.single!, "Bun's IPC", large.ipc!, 10);
 row("channel, 1 MiB, in batches", large.batches!, "FIFO", large.fifo!);
 row("  to a Worker by postMessage", large.postMessage!, "Bun's IPC", large.ipc!);
 

@@ -8,22 +8,22 @@ import { RedisServer } from "../peers/redis.ts";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
+import { against, report, withinBudget } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import type { Batch } from "../run/slice.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { type Sample, sampleOf } from "../stats/sample.ts";
 import type { LockWork } from "./children/locker.ts";
 
 const PROCESSES = 4;
 const WINDOW_MS = quick ? 300 : 1000;
 
 const store = newStore({ capacity: "16MiB" });
-await uncontended();
-await contended();
+await contended(await uncontended());
 await killed();
 destroyStore(store);
 
-async function uncontended(): Promise<void> {
+/** Returns the rate of the lock. */
+async function uncontended(): Promise<Sample> {
   const counter = new Counter(store, "hits");
   const limiter = new RateLimiter(store, "api", { limit: 1e9, window: "1m" });
   await using server = await RedisServer.start(directory);
@@ -54,57 +54,45 @@ async function uncontended(): Promise<void> {
     }),
   };
   const ns = await inRounds(batches);
-  const row = (what: string, measured: number[], peer: { what: string; ns: number[] | undefined }, goal = 0) => {
-    const perS = sampleOf(perSecond(measured));
+  const row = (what: string, own: number[], peer: { what: string; ns: number[] | undefined }, goal?: number) =>
     report({
       what,
       unit: "/s",
-      measured: perS,
-      ...(peer.ns && {
-        limit: { what: peer.what, measured: sampleOf(perSecond(peer.ns)) },
-        ratio: sampleOf(quotients(peer.ns, measured)),
-      }),
-      ...(goal > 0 && { goal: `${goal / 1e6} M/s`, reached: perS.median >= goal }),
+      measured: sampleOf(perSecond(own)),
+      ...(peer.ns && { ...against(peer.what, "/s", perSecond(own), perSecond(peer.ns)), goal }),
     });
-  };
-  row("lock, uncontended", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock }, 1e6);
+  row("lock, uncontended", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock }, 95);
   row("lock, tryAcquire", ns.tried!, { what: "Redis, SET NX and DEL", ns: ns.redisLock });
   row("counter, add", ns.counter!, { what: "Redis, INCR", ns: ns.redisCounter });
   row("rate limiter, take", ns.limiter!, { what: "Redis, INCR", ns: ns.redisCounter });
   redis?.close();
+  return sampleOf(perSecond(ns.lock!));
 }
 
-async function contended(): Promise<void> {
+async function contended(alone: Sample): Promise<void> {
   await using children = new AsyncDisposableStack();
   const lockers = Array.from({ length: PROCESSES }, () => children.use(new Child("locker", [store.name])));
   for (const locker of lockers) await locker.receive();
   const totals: number[] = [];
-  const evenness: number[] = [];
+  const slowest: number[] = [];
+  const fastest: number[] = [];
   for (let round = -1; round < times(10); round++) {
     const work: LockWork = { from: nowNs() + 20e6, ms: WINDOW_MS };
     const uses = await Promise.all(lockers.map(locker => locker.request<number>(work)));
     // The first round is a warm-up.
     if (round < 0) continue;
     totals.push((uses.reduce((a, b) => a + b) * 1000) / WINDOW_MS);
-    evenness.push(Math.min(...uses) / Math.max(...uses));
+    slowest.push((Math.min(...uses) * 1000) / WINDOW_MS);
+    fastest.push((Math.max(...uses) * 1000) / WINDOW_MS);
   }
-  const total = sampleOf(totals);
   report({
     what: `lock, ${PROCESSES} processes contending`,
     unit: "/s",
-    measured: total,
-    goal: "100,000/s",
-    reached: total.median >= 100_000,
+    measured: sampleOf(totals),
+    limit: { what: "one process", measured: alone },
+    goal: 0.11,
   });
-  const even = sampleOf(evenness);
-  report({
-    what: "the slowest of them relative to the fastest",
-    unit: "",
-    better: "more",
-    measured: even,
-    goal: "0.8",
-    reached: even.median >= 0.8,
-  });
+  report({ what: `lock, the slowest of ${PROCESSES}`, ...against("the fastest", "/s", slowest, fastest), goal: 0.8 });
 }
 
 async function killed(): Promise<void> {
@@ -121,12 +109,10 @@ async function killed(): Promise<void> {
     (await next).release();
     ms.push((nowNs() - died) / 1e6);
   }
-  const measured = sampleOf(ms);
   report({
     what: "from a lock owner's death until the next acquires it",
     unit: "ms",
-    measured,
-    goal: "20 ms",
-    reached: measured.median <= 20,
+    // The documented bound. It follows from the interval of the check, not from the speed of the machine.
+    ...withinBudget(20, sampleOf(ms)),
   });
 }

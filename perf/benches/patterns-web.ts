@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { RedisServer } from "../peers/redis.ts";
 import { directory, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const CONNECTIONS = 64;
@@ -47,8 +47,7 @@ async function measure(wrk: string): Promise<void> {
       measured: sampleOf(served.cache!),
       limit: { what, measured: sampleOf(peer) },
       ratio,
-      goal: `${goalRatio} of it`,
-      reached: ratio.median >= goalRatio,
+      goal: goalRatio,
     });
   };
   row("a Map in each process", served.map!, 0.97);

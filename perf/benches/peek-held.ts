@@ -4,8 +4,8 @@
  */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const store = newStore({ capacity: "16MiB" });
@@ -30,7 +30,6 @@ report({
   measured,
   limit: { what: "a new view on its buffer", measured: sampleOf(perSecond(view)) },
   ratio: sampleOf(quotients(view, peek)),
-  goal: "over 5,000,000/s",
-  reached: measured.median > 5_000_000,
+  goal: 0.5,
 });
 destroyStore(store);

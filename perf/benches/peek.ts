@@ -2,11 +2,10 @@
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { nothing } from "../run/limits.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-const GOAL = 3_000_000;
 const store = newStore({ capacity: "16MiB" });
 const VALUES = {
   "an object of 2 fields": { id: 7, b: "xyz" },
@@ -31,8 +30,7 @@ for (const [name, value] of Object.entries(VALUES)) {
     measured,
     limit: { what: "an FFI call", measured: sampleOf(perSecond(call)) },
     ratio: sampleOf(quotients(call, peek)),
-    goal: "over 3,000,000/s",
-    reached: measured.median > GOAL,
+    goal: 0.012,
   });
 }
 destroyStore(store);

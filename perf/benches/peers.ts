@@ -14,7 +14,7 @@ import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { NotInstalled } from "../run/installed.ts";
 import { nowNs } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 

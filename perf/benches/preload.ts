@@ -6,12 +6,13 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { diskDirectory, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const root = join(import.meta.dir, "../..");
 const preload = join(root, "src/capture/index.ts");
-const GOAL = 1.3;
+/** At most 1.3 times as long. */
+const GOAL = 0.77;
 
 /** Each application's source directory and entry module. */
 const PROGRAMS = {
@@ -66,14 +67,13 @@ function measure(name: string, project: string): void {
   for (const [which, ms] of Object.entries(starts)) {
     const without = which === "first" ? plainFirst : plain;
     const ratio = sampleOf(quotients(without, ms));
-    const goal = { goal: `at most ${GOAL} times as long`, reached: ratio.median >= 1 / GOAL };
     report({
       what: `${which} start of ${name} with the capture preload`,
       unit: "ms",
       measured: sampleOf(ms),
       limit: { what: "without it", measured: sampleOf(without) },
       ratio,
-      ...(which === "first" ? {} : goal),
+      goal: which === "first" ? undefined : GOAL,
       note: "CPU time",
     });
   }

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { flightDoubles } from "../run/flights.ts";
 import { freshMs } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = quick ? 200_000_000 : 800_000_000;
@@ -34,7 +34,6 @@ for (let i = 0; i < times(9); i++) {
   copies.push(freshMs(file, BYTES, ptr(source)));
 }
 
-const share = sampleOf(quotients(puts, touches)).median;
 report({
   what: `put of ${SIZE}, fresh pages`,
   unit: "ms",
@@ -42,8 +41,7 @@ report({
   measured: sampleOf(puts),
   limit: { what: "touching the pages", measured: sampleOf(touches) },
   ratio: sampleOf(quotients(touches, puts)),
-  goal: "at most 1.1 times as long",
-  reached: share <= 1.1,
+  goal: 0.91,
 });
 report({
   what: "  the same, versus a copy into a fresh mapping",

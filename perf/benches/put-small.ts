@@ -2,7 +2,7 @@
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
@@ -46,7 +46,6 @@ report({
   measured: exactly(all),
   limit: { what: "creating an FFI ArrayBuffer", measured: rates(bufferMs) },
   ratio: sampleOf(quotients(bufferMs, putMs)),
-  goal: "over 1,000,000/s",
-  reached: all > 1_000_000,
+  goal: 0.225,
   note: `chunks of ${formatNumber(CHUNK)}: ${formatNumber(rates(putMs).low)}..${formatNumber(rates(putMs).high)}/s; ${formatNumber(evicted)} evicted`,
 });

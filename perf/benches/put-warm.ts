@@ -1,63 +1,70 @@
-/** A put of 800 MB into previously used pages. The baseline is the fastest copy into the same mapping. */
+/** Large puts into previously used pages, against `set` and a memcpy on all cores into the same store. */
 import { ptr } from "bun:ffi";
-import { destroyStore, newStore, times } from "../run/bench.ts";
+import { destroyStore, newStore, quick, times } from "../run/bench.ts";
 import { flightDoubles } from "../run/flights.ts";
-import { copies, copy } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { copy } from "../run/limits.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-const BYTES = 800_000_000;
-const source = await flightDoubles(BYTES / 8);
-// Only one object fits, so each put reuses the previous one's pages.
-const store = newStore({ capacity: "1000MB" });
+const MIB = 2 ** 20;
+const SIZES: Record<string, number> = quick
+  ? { "4 MiB": 4 * MIB, "256 MiB": 256 * MIB }
+  : { "1 MiB": MIB, "4 MiB": 4 * MIB, "16 MiB": 16 * MIB, "256 MiB": 256 * MIB, "800 MB": 800_000_000 };
+/** Each sample copies at least this much, so that it runs with the state of the caches that its own method leaves. */
+const SAMPLE_BYTES = 128 * MIB;
+const MIN_PARALLEL_BYTES = 16 * MIB;
+/** Rounds that fault the pages in, and in which the store times its methods of copying. */
+const WARM_UPS = 3;
 
-type Method = keyof typeof copies;
-const methods = Object.keys(copies) as Method[];
-const puts: number[] = [];
-const limits: Record<Method, number[]> = { memcpy: [], "non-temporal stores": [], "two threads of those": [] };
+const doubles = await flightDoubles(Math.max(...Object.values(SIZES)) / 8);
+const store = newStore({ capacity: "1700MB" });
+// One draft serves all baselines. An ended draft holds its pages until it is collected, so puts would get fresh ones.
+const draft = store.allocateUnsafe(Float64Array, doubles.length);
 
-function put(): number {
+/** Returns the rate of `work` in GB/s. */
+function rateOf(bytes: number, work: () => void): number {
+  const count = Math.ceil(SAMPLE_BYTES / bytes);
   const start = performance.now();
-  const ref = store.put(source);
-  const ms = performance.now() - start;
-  store.free(ref);
-  return ms;
+  for (let i = 0; i < count; i++) work();
+  return (count * bytes) / (performance.now() - start) / 1e6;
 }
 
-// Copies into the writable mapping of a draft, as a put does.
-function copyAll(): void {
-  const draft = store.allocateUnsafe(Float64Array, source.length);
-  const to = ptr(draft.view);
-  const from = ptr(source);
-  for (const method of methods) {
-    const start = performance.now();
-    copy(to, from, BYTES, method);
-    limits[method].push(performance.now() - start);
-  }
-  draft.abort();
+function measure(source: Float64Array): Record<"put" | "set" | "parallel", number> {
+  const bytes = source.byteLength;
+  const put = rateOf(bytes, () => store.free(store.put(source)));
+  const set = rateOf(bytes, () => draft.view.set(source));
+  const parallel = rateOf(bytes, () => copy(ptr(draft.view), ptr(source), bytes, "memcpy on all cores"));
+  return { put, set, parallel };
 }
 
-put();
-copyAll();
-for (const method of methods) limits[method].length = 0;
-for (let i = 0; i < times(20); i++) {
-  puts.push(put());
-  copyAll();
+for (const [size, bytes] of Object.entries(SIZES)) {
+  const source = doubles.subarray(0, bytes / 8);
+  const rounds = Array.from({ length: WARM_UPS + times(15) }, () => measure(source)).slice(WARM_UPS);
+  const puts = rounds.map(({ put }) => put);
+  const row = (what: string, limit: string, rates: number[], goal: number) => {
+    const ratio = sampleOf(quotients(puts, rates));
+    report({
+      what,
+      unit: "GB/s",
+      measured: sampleOf(puts),
+      limit: { what: limit, measured: sampleOf(rates) },
+      ratio,
+      goal,
+    });
+  };
+  row(
+    `put of ${size}, warm pages`,
+    "TypedArray.set",
+    rounds.map(({ set }) => set),
+    0.9,
+  );
+  if (bytes >= MIN_PARALLEL_BYTES)
+    row(
+      `  ${size} against all cores`,
+      "memcpy on all cores",
+      rounds.map(({ parallel }) => parallel),
+      0.95,
+    );
 }
+draft.abort();
 destroyStore(store);
-
-const speeds = (ms: readonly number[]) => sampleOf(ms.map(value => BYTES / value / 1e6));
-const perThread = methods.filter(method => method !== "two threads of those");
-const best = perThread.sort((a, b) => speeds(limits[b]).median - speeds(limits[a]).median)[0]!;
-for (const method of [best, "two threads of those"] as const) {
-  const ratio = sampleOf(quotients(limits[method], puts));
-  const hasGoal = method === best;
-  report({
-    what: hasGoal ? "put of 800 MB, warm pages" : "  the same beside two threads that copy",
-    unit: "GB/s",
-    measured: speeds(puts),
-    limit: { what: method, measured: speeds(limits[method]) },
-    ratio,
-    ...(hasGoal && { goal: "at least 0.95", reached: ratio.median >= 0.95 }),
-  });
-}

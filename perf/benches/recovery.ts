@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { directory, times } from "../run/bench.ts";
 import { buildDirectory } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -23,9 +23,9 @@ function measure(
   return { recovery: column(0), rebuild: column(1), reap: column(2), scan: column(3) };
 }
 
-for (const [objects, goal, rounds] of [
-  [10_000, 20, times(20)],
-  [1_000_000, 2000, times(4)],
+for (const [objects, goals, rounds] of [
+  [10_000, { recovery: 0.0054, reap: 0.011 }, times(20)],
+  [1_000_000, { recovery: 0.0073, reap: 1.45 }, times(4)],
 ] as const) {
   const { recovery, rebuild, reap, scan } = measure(objects, rounds);
   const limit = { what: "reading all entries once", measured: sampleOf(scan) };
@@ -36,8 +36,7 @@ for (const [objects, goal, rounds] of [
     measured: whole,
     limit,
     ratio: sampleOf(quotients(scan, recovery)),
-    goal: `under ${formatNumber(goal)} ms`,
-    reached: whole.median < goal,
+    goal: goals.recovery,
     note: `includes up to 4 ms to detect the lock owner's death, and ${formatNumber(sampleOf(rebuild).median)} ms for the rebuild`,
   });
   const swept = sampleOf(reap);
@@ -47,7 +46,6 @@ for (const [objects, goal, rounds] of [
     measured: swept,
     limit,
     ratio: sampleOf(quotients(scan, reap)),
-    goal: "under 10 ms",
-    reached: swept.median < 10,
+    goal: goals.reap,
   });
 }

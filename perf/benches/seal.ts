@@ -7,10 +7,8 @@
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import type { Store } from "../../src/index.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
-import { formatNumber } from "../stats/format.ts";
+import { against, report } from "../run/report.ts";
 import { median } from "../stats/median.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
 
 const LENGTH = 100_000_000;
 const ROUNDS = times(25);
@@ -23,7 +21,8 @@ interface Timings {
   end: number[];
 }
 
-const store = newStore({ capacity: "1000MB" });
+// A stale pointer on the stack can keep the previous draft alive, so two have to fit.
+const store = newStore({ capacity: "1700MB" });
 const small = newStore({ capacity: "16MB" });
 const own = new Float64Array(LENGTH);
 const ownAt = ptr(own) as Pointer;
@@ -83,18 +82,11 @@ for (let round = 0; round <= ROUNDS; round++) {
 destroyStore(small);
 destroyStore(store);
 
-function reportStep(what: string, part: keyof Timings, limit: string): void {
-  const measured = sampleOf(medians.large[part]);
-  report({
-    what,
-    unit: "µs",
-    measured,
-    limit: { what: limit, measured: sampleOf(medians.bare[part]) },
-    ratio: sampleOf(quotients(medians.bare[part], medians.large[part])),
-    goal: "under 20 µs",
-    reached: measured.median < 20,
-    note: `an 8-byte draft with equally cold caches: ${formatNumber(median(medians.small[part]))} µs`,
-  });
+function reportStep(what: string, part: keyof Timings, limit: string, goal: number): void {
+  const us = medians.large[part];
+  report({ what, ...against(limit, "µs", us, medians.bare[part]), goal });
+  // Fails if the cost grows with the size.
+  report({ what, ...against("8 bytes, with equally cold caches", "µs", us, medians.small[part]), goal: 0.5 });
 }
-reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer of the same size");
-reportStep("seal of 800 MB already written", "end", "detaching a buffer of that size");
+reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer of the same size", 0.53);
+reportStep("seal of 800 MB already written", "end", "detaching a buffer of that size", 0.81);

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { buildDirectory } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { against, report, withinBudget } from "../run/report.ts";
 import { type Stall, serveStore, TOKEN } from "../run/served.ts";
 import { formatNumber } from "../stats/format.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
 const MIB = 2 ** 20;
 const SMALL = 1024;
@@ -69,7 +69,7 @@ await reportLarge();
 await reportLargeBlocked();
 store.free("large");
 for (let i = 0; i < OBJECTS; i++) store.put(i);
-await reportStore("/metrics", "metrics of", 20);
+await reportStore("/metrics", "metrics of", 0.01);
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
 await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
 await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");
@@ -96,8 +96,7 @@ async function reportSmall(): Promise<void> {
     measured: sampleOf(got),
     limit: { what: "a route that returns a constant", measured: sampleOf(constant) },
     ratio,
-    goal: "0.8 of it",
-    reached: ratio.median >= 0.8,
+    goal: 0.8,
   });
 }
 
@@ -132,30 +131,35 @@ async function reportLarge(): Promise<void> {
       measured: sampleOf(rates),
       limit: { what: "raw TCP", measured: sampleOf(bareRates) },
       ratio,
-      goal: `${goal} of it, with at most 32 MB of memory`,
-      reached: ratio.median >= goal && extra <= 32,
-      note: `${formatNumber(extra)} MB extra memory in the server`,
+      goal,
+    });
+    report({
+      what: `extra memory of the server during that ${what}`,
+      unit: "MiB",
+      ...withinBudget(32, exactly(extra)),
     });
   }
   raw.kill();
 }
 
 /** Measures a request whose cost grows with the number of objects. */
-async function reportStore(path: string, what: string, maxMs?: number): Promise<void> {
-  const send = async () => {
-    const response = await fetch(`http://localhost:${port}${path}`, { headers: { authorization: `Bearer ${TOKEN}` } });
-    if ((await response.arrayBuffer()).byteLength === 0 || !response.ok) throw new Error(`${path}: ${response.status}`);
-  };
-  const { ms, workMs, gapMs } = await watched(send, times(50, 10));
-  const measured = sampleOf(ms);
+async function reportStore(path: string, about: string, goal?: number): Promise<void> {
+  const { ms, workMs, gapMs } = await watched(() => fetchAll(path), times(50, 10));
+  const constant = await watched(() => fetchAll("/constant"), ms.length);
+  const what = `${about} ${formatNumber(OBJECTS)} objects by HTTP`;
+  report({ what, ...against("a route that returns a constant", "ms", ms, constant.ms), goal });
   report({
-    what: `${what} ${formatNumber(OBJECTS)} objects by HTTP`,
+    what: `${what}: longest CPU burst of the event loop`,
     unit: "ms",
-    measured,
-    goal: `${maxMs === undefined ? "" : `under ${maxMs} ms, `}the event loop never works for 5 ms at a time`,
-    reached: measured.median < (maxMs ?? Number.POSITIVE_INFINITY) && Math.max(...workMs) < 5,
-    note: `longest CPU burst ${longestText(workMs)}, longest timer gap ${longestText(gapMs)}`,
+    // The server yields by the clock, so the budget holds on any machine.
+    ...withinBudget(5, exactly(Math.max(...workMs))),
+    note: `per request: CPU burst ${longestText(workMs)}, timer gap ${longestText(gapMs)}`,
   });
+}
+
+async function fetchAll(path: string): Promise<void> {
+  const response = await fetch(`http://localhost:${port}${path}`, { headers: { authorization: `Bearer ${TOKEN}` } });
+  if ((await response.arrayBuffer()).byteLength === 0 || !response.ok) throw new Error(`${path}: ${response.status}`);
 }
 
 async function reportLargeBlocked(): Promise<void> {

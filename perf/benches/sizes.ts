@@ -9,8 +9,8 @@ import { do_not_optimize } from "mitata";
 import { formatBytes } from "../../src/base/size-text.ts";
 import { destroyStore, newStore, quick } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
+import { report } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 /**

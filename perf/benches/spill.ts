@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, openSync, readSync, unlinkSync, writeSync } from 
 import { join } from "node:path";
 import type { ObjectRef } from "../../src/index.ts";
 import { destroyStore, diskDirectory as directory, newStore, quick, times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 1 << 20;
@@ -74,6 +74,5 @@ report({
   measured: sampleOf(ours),
   limit: { what: "plain reads and writes", measured: sampleOf(theirs) },
   ratio,
-  goal: "speed at least 0.7 of theirs",
-  reached: ratio.median >= 0.7,
+  goal: 0.7,
 });

@@ -12,8 +12,8 @@ import { Segment } from "../../src/native/segment.ts";
 import { openSettings } from "../../src/store/options.ts";
 import { directory } from "../run/bench.ts";
 import { nothing } from "../run/limits.ts";
+import { report } from "../run/report.ts";
 import { inRounds } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly, sampleOf } from "../stats/sample.ts";
 

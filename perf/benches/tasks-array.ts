@@ -2,7 +2,7 @@
 import { ptr } from "bun:ffi";
 import { times } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 import { lastOf, same } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
@@ -48,8 +48,7 @@ report({
   measured: perCall(ms.large),
   limit: { what: "with a 1 KB argument", measured: perCall(ms.small) },
   ratio,
-  goal: "no cost that grows with the size: within 10%",
-  reached: ratio.median >= 0.9,
+  goal: 0.9,
 });
 const copies = sampleOf(quotients(ms.copy, ms.same));
 const returned = { what: "task that returns its 100 MB argument", unit: "ms", measured: sampleOf(ms.same) };
@@ -57,8 +56,7 @@ report({
   ...returned,
   limit: { what: "a copy by non-temporal stores", measured: sampleOf(ms.copy) },
   ratio: copies,
-  goal: "one copy: at least 0.8 of it",
-  reached: copies.median >= 0.8,
+  goal: 0.8,
 });
 report({
   ...returned,

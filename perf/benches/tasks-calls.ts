@@ -1,8 +1,8 @@
 /** Call rates of a no-op task and a no-op actor method, with results in the store, compared with other pools. */
-import { times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
+import { rounds } from "../run/bench.ts";
+import { against, report } from "../run/report.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
-import { exactly, quotients, sampleOf } from "../stats/sample.ts";
+import { exactly, sampleOf } from "../stats/sample.ts";
 import { Nothing, nothing } from "../tasks/defined.ts";
 import { type Caller, MessageWorkers, startPeers } from "../tasks/peers.ts";
 import { openPool } from "../tasks/pool.ts";
@@ -40,20 +40,20 @@ await using worker = new MessageWorkers("one Worker, postMessage", 1);
 const callers = [task, runTask, method, worker, ...peers];
 const rates = new Map(callers.map(caller => [caller, { one: [] as number[], many: [] as number[] }]));
 const random = randomFrom(1);
-for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
+for (const round of rounds(40, WARM_UPS)) {
   for (const caller of shuffle([...callers], random)) {
     for (const mode of ["one", "many"] as const) {
       const start = performance.now();
       await run(caller, mode);
-      if (round >= WARM_UPS) rates.get(caller)![mode].push((caller.counts[mode] / (performance.now() - start)) * 1000);
+      if (round >= 0) rates.get(caller)![mode].push((caller.counts[mode] / (performance.now() - start)) * 1000);
     }
   }
 }
 for (const peer of peers) await peer[Symbol.asyncDispose]();
 
-reportAll("null task", task, RAY.task, { one: 4000, many: 40_000 }, peers, { many: 2 });
-reportAll("null task by pool.run", runTask, RAY.task, { one: 4000, many: 40_000 }, peers, { one: 0.8, many: 2 });
-reportAll("actor call", method, RAY.actor, { one: 15_000, many: 80_000 }, [worker]);
+reportAll("null task", task, RAY.task, peers, { piscina: { one: 0.18, many: 2 } });
+reportAll("null task by pool.run", runTask, RAY.task, peers, { piscina: { one: 0.8, many: 2 } });
+reportAll("actor call", method, RAY.actor, [worker], { [worker.name]: { one: 0.355, many: 0.22 } });
 
 async function run(caller: Caller, mode: Mode): Promise<void> {
   const count = caller.counts[mode];
@@ -66,29 +66,14 @@ function reportAll(
   what: string,
   caller: Caller,
   ray: Record<Mode, number>,
-  goals: Record<Mode, number>,
   baselines: readonly Caller[],
-  piscinaRatios: Partial<Record<Mode, number>> = {},
+  goals: Record<string, Record<Mode, number>>,
 ): void {
   for (const mode of ["one", "many"] as const) {
     const found = rates.get(caller)![mode];
     const row = { what: `${what}, ${MODES[mode]}`, unit: "/s", measured: sampleOf(found) };
-    report({
-      ...row,
-      limit: { what: "Ray, as published", measured: exactly(ray[mode]) },
-      goal: `at least ${goals[mode].toLocaleString("en")}/s`,
-      reached: row.measured.median >= goals[mode],
-    });
-    for (const peer of baselines) {
-      const others = rates.get(peer)![mode];
-      const limit = { what: peer.name, measured: sampleOf(others) };
-      const ratio = sampleOf(quotients(found, others));
-      const minRatio = peer.name === "piscina" ? piscinaRatios[mode] : undefined;
-      const goal = minRatio !== undefined && {
-        goal: `at least ${minRatio} times its rate`,
-        reached: ratio.median >= minRatio,
-      };
-      report({ ...row, limit, ratio, ...goal });
-    }
+    report({ ...row, limit: { what: "Ray, as published", measured: exactly(ray[mode]) } });
+    for (const peer of baselines)
+      report({ ...row, ...against(peer.name, "/s", found, rates.get(peer)![mode]), goal: goals[peer.name]?.[mode] });
   }
 }

@@ -5,7 +5,7 @@
  */
 import { times } from "../run/bench.ts";
 import { flightColumns } from "../run/flights.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 import { findLateAirports } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
@@ -50,16 +50,14 @@ function reportMap(what: string, elapsed: number[]): void {
     ...row,
     limit: { what: "one process", measured: sampleOf(ms.here) },
     ratio,
-    goal: "1.8 times as fast",
-    reached: ratio.median >= 1.8,
+    goal: 1.8,
   });
   const ofThreads = sampleOf(quotients(ms.threads, elapsed));
   report({
     ...row,
     limit: { what: "two threads that already hold the chunks", measured: sampleOf(ms.threads) },
     ratio: ofThreads,
-    goal: "at least 0.9 times their speed",
-    reached: ofThreads.median >= 0.9,
+    goal: 0.9,
   });
 }
 

@@ -1,7 +1,6 @@
 /** A tree reduction of 10,000 tasks, whose arguments are pending results of other tasks. */
-import { times } from "../run/bench.ts";
-import { report } from "../run/row.ts";
-import { sampleOf } from "../stats/sample.ts";
+import { rounds } from "../run/bench.ts";
+import { against, report } from "../run/report.ts";
 import { add } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
 
@@ -9,8 +8,8 @@ const TASKS = 10_000;
 const WARM_UPS = 3;
 
 await using pool = await openPool({ capacity: "256MiB" });
-const rates: number[] = [];
-for (let round = 0; round < WARM_UPS + times(30, 5); round++) {
+const rates = { tree: [] as number[], independent: [] as number[] };
+for (const round of rounds(30, WARM_UPS)) {
   const start = performance.now();
   const level = Array.from({ length: TASKS / 2 }, (_, i) => add.submit(i, 1));
   // Each task consumes two refs and appends one, until only the root is left.
@@ -19,13 +18,14 @@ for (let round = 0; round < WARM_UPS + times(30, 5); round++) {
   const ms = performance.now() - start;
   const half = TASKS / 2;
   if (sum !== (half * (half + 1)) / 2) throw new Error(`the sum is ${sum}`);
-  if (round >= WARM_UPS) rates.push((level.length / ms) * 1000);
+  const independentStart = performance.now();
+  await pool.store.get(Array.from({ length: TASKS }, (_, i) => add.submit(i, 1)));
+  if (round < 0) continue;
+  rates.independent.push((TASKS / (performance.now() - independentStart)) * 1000);
+  rates.tree.push((level.length / ms) * 1000);
 }
-const measured = sampleOf(rates);
 report({
   what: "tasks of a tree of 10,000, with futures as arguments",
-  unit: "/s",
-  measured,
-  goal: "at least 10,000/s",
-  reached: measured.median >= 10_000,
+  ...against("as many independent tasks", "/s", rates.tree, rates.independent),
+  goal: 0.16,
 });

@@ -5,7 +5,7 @@
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { quotients, type Sample, sampleOf } from "../stats/sample.ts";
 
 type Operation = "get" | "put" | "compute";
@@ -51,8 +51,7 @@ for (const [what, goal] of [
     measured: sampleOf(both),
     limit: { what: "one process", measured: alone },
     ratio: times,
-    goal: `${goal} times one`,
-    reached: times.median >= goal,
+    goal,
   });
 }
 report({

@@ -1,8 +1,8 @@
 /** A wait for 1,000 refs that are all ready, or all but one, compared with `Promise.all` of 1,000 promises. */
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore } from "../run/bench.ts";
+import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
-import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const store = newStore({ capacity: "64MiB" });
@@ -41,8 +41,7 @@ report({
   measured,
   limit: { what: "Promise.all of 1,000 settled promises", measured: sampleOf(perSecond(allSettled)) },
   ratio: sampleOf(quotients(allSettled, allReady)),
-  goal: "over 2,000/s",
-  reached: measured.median > 2_000,
+  goal: 0.1,
 });
 report({
   what: "  the same, one sealed meanwhile",

@@ -1,6 +1,6 @@
 /**
- * Measures the latency from sealing an object until a waiting process has its value. `get` is compared with Bun's IPC,
- * `getSync` with a FIFO read, and `follow` with `get`. Each message contains the time at which it was sent. Measured
+ * Measures the latency from sealing an object until a waiting process has its value. `get` and `follow` are compared
+ * with Bun's IPC, and `getSync` with a FIFO read. Each message contains the time at which it was sent. Measured
  * messages are 1 to 3 ms apart, so the receiver sleeps in between. Latency is measured both before (cold) and after
  * (warm) a burst of warm-up messages.
  */
@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
-import { report } from "../run/row.ts";
+import { report } from "../run/report.ts";
 import { timeText } from "../stats/format.ts";
 import { Histogram } from "../stats/histogram.ts";
 import { sampleOf } from "../stats/sample.ts";
@@ -114,7 +114,7 @@ for (let round = 0; round < ROUNDS; round++) {
 }
 destroyStore(store);
 
-function reportLatency(what: string, ours: Latencies, peer: string, peers: Latencies, goalUs: number): void {
+function reportLatency(what: string, ours: Latencies, peer: string, peers: Latencies, goal: number): void {
   const measured = sampleOf(ours.warm);
   const baseline = sampleOf(peers.warm);
   const cold = [ours, peers].map(transport => timeText(sampleOf(transport.cold).median * 1e3));
@@ -126,19 +126,17 @@ function reportLatency(what: string, ours: Latencies, peer: string, peers: Laten
     unit: "µs",
     measured,
     limit: { what: peer, measured: baseline },
-    ratio: { ...sampleOf([baseline.median / measured.median]), count: 1 },
-    goal: `median under ${goalUs} µs`,
-    reached: measured.median < goalUs,
+    goal,
     note: `cold ${cold.join(" vs ")}; p99 ${at(0.99)}, p99.9 ${at(0.999)}, max ${timeText(latencies.max)}`,
     latencies: latencies.toJSON(),
   });
 }
-reportLatency("seal to get in another process, event loop", results.get, "a message of Bun's IPC", results.ipc, 60);
-reportLatency("seal to getSync in another process", results.getSync, "a read from a FIFO", results.fifo, 15);
+reportLatency("seal to get in another process, event loop", results.get, "a message of Bun's IPC", results.ipc, 1.23);
+reportLatency("seal to getSync in another process", results.getSync, "a read from a FIFO", results.fifo, 3.03);
 reportLatency(
   "replace until a follower in another process sees it",
   results.follow,
-  "a get that waits",
-  results.get,
-  60,
+  "a message of Bun's IPC",
+  results.ipc,
+  1.23,
 );

@@ -26,7 +26,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 
 function help(): string {
   const commands = Object.entries(COMMANDS).map(([name, { about }]) => `  bun perf ${name.padEnd(10)} ${about}`);
-  return `${suiteCommand.help}\n\nMore:\n${commands.join("\n")}\n\nUse --help with any command for details. docs/performance.md explains the output.`;
+  return `${suiteCommand.help}\n\nMore:\n${commands.join("\n")}\n\nUse --help with any command for details. docs/internals/benchmark-harness.md explains the output.`;
 }
 
 const [first = "", ...rest] = process.argv.slice(2);

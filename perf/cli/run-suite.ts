@@ -2,10 +2,11 @@ import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
 import { currentEnvironment } from "../history/environment.ts";
 import { publish, publishBlocker } from "../history/published.ts";
-import { mergeRuns, QUICK_RUN, RECORDING, type Recording } from "../history/recording.ts";
+import { mergeRuns, type Recording } from "../history/recording.ts";
+import { kindOf, lastRun, saveRun } from "../history/saved-runs.ts";
+import { missingResults, publishedBenches } from "../history/showcase.ts";
 import { installedVersions } from "../peers/versions.ts";
 import { RATIO } from "../run/row.ts";
-import { readSaved, save } from "../run/saved.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { contentionText } from "./contention-text.ts";
 import { Progress } from "./progress.ts";
@@ -14,26 +15,27 @@ import { runBench } from "./run-bench.ts";
 import { writeDashboard } from "./run-dashboard.ts";
 import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
-import { allBenches } from "./suite.ts";
+import { allBenches, quickBenches } from "./suite.ts";
 import { summaryOf } from "./summary.ts";
 
-const HELP = `bun perf [PATTERN...] [--quick | --full] [--json]
+const HELP = `bun perf [PATTERN...] [--quick | --full | --published] [--json]
 
 Runs all benchmarks, or those whose names contain a pattern. An exact name selects only that benchmark. Each result is
-shown next to a limit or peer measured in the same run. Without a pattern it is a quick run of about 3 minutes, with
-fewer codec peers.
+shown next to a limit or peer measured in the same run. Without a pattern it is a quick run of about 3 minutes, which
+leaves the slowest benchmarks to --full.
 
 The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
 shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.
 
   --quick     few repetitions, for an overview
-  --full      all repetitions and all peers, for reliable results
+  --full      all benchmarks, repetitions and peers, for reliable results
+  --published like --full, but only the benchmarks that the documentation shows
   --all       print every row of a whole-suite run, not only the summary
   --keep      save the rows of the selected benchmarks; a whole-suite run always does
-  --readme    update the results in README.md and docs/performance.md from build/perf/run.json, without measuring
+  --readme    update the results and the chart in the documentation from build/perf/run.json, without measuring
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --json      print JSON lines: the environment, then each row and each failed benchmark
-  --list      list the benchmarks`;
+  --list      list the benchmarks; with --quick or --published, those of that run`;
 
 /** The name of the one benchmark whose results are printed in their own tables instead of the main one. */
 const CONTENTION = "contention";
@@ -47,6 +49,7 @@ export const suiteCommand: Command = {
     json: { type: "boolean" },
     quick: { type: "boolean" },
     full: { type: "boolean" },
+    published: { type: "boolean" },
     all: { type: "boolean" },
     list: { type: "boolean" },
     only: { type: "string" },
@@ -54,7 +57,7 @@ export const suiteCommand: Command = {
     readme: { type: "boolean" },
   },
   async run(call) {
-    const benches = benchesOf(call.names);
+    const benches = benchesOf(call);
     if (call.options.list) {
       console.log(call.options.json ? JSON.stringify(benches) : benches.join("\n"));
       return 0;
@@ -70,7 +73,9 @@ export const suiteCommand: Command = {
       );
     const isWholeSuite = call.names.length === 0;
     // Read the previous run now, so that an unreadable file fails before minutes of measuring.
-    const before = isWholeSuite || call.options.keep ? readSaved<Recording>(fileOf(isQuick(call))) : undefined;
+    const before = isWholeSuite || call.options.keep ? lastRun(kindOf({ quick: isQuick(call) })) : undefined;
+    if (isWholeSuite && isQuick(call))
+      console.error(`a quick run of ${benches.length} of ${allBenches().length} benchmarks; bun perf --full runs all`);
     const recording = await runSuite(benches, call);
     if (isWholeSuite || call.options.keep) saveRecording(recording, before, isWholeSuite);
     if (!call.options.json && (!isWholeSuite || call.options.all)) show(recording);
@@ -81,9 +86,16 @@ export const suiteCommand: Command = {
   },
 };
 
-function benchesOf(parts: readonly string[]): string[] {
+function benchesOf({ names, options }: Call): string[] {
+  if (options.published) {
+    if (names.length > 0 || options.quick)
+      throw new UsageError("--published selects its own benchmarks, and cannot be combined with names or --quick");
+    return allBenches().filter(bench => publishedBenches().includes(bench));
+  }
+  // `--list` alone lists everything, although a run without options is a quick one.
+  if (names.length === 0 && (options.quick || !(options.full || options.list))) return quickBenches();
   const all = allBenches();
-  return selectNames(all, parts, pattern => `unknown benchmark ${pattern}; choose from ${all.join(", ")}`);
+  return selectNames(all, names, pattern => `unknown benchmark ${pattern}; choose from ${all.join(", ")}`);
 }
 
 /** Sorts the rows in the order of the suite. */
@@ -95,31 +107,27 @@ function inOrder(recording: Recording): Recording {
   };
 }
 
-/** Returns the file that a run is saved in. Quick runs have their own, so that they never replace a full run. */
-function fileOf(quick: boolean): string {
-  return quick ? QUICK_RUN : RECORDING;
-}
-
 /**
  * Saves a run's results. If the whole suite completed, they replace the saved results. Otherwise only the benchmarks
  * that finished are updated.
  */
 function saveRecording(recording: Recording, before: Recording | undefined, isWholeSuite: boolean): void {
   const isComplete = isWholeSuite && recording.partial === undefined;
-  save(fileOf(recording.quick), isComplete ? recording : inOrder(mergeRuns(before, recording)));
+  saveRun(isComplete ? recording : inOrder(mergeRuns(before, recording)), before);
 }
 
 /** Writes the last full run's results into the documentation, and returns the paths written. */
 function publishSavedRun(): string[] {
-  const recording = readSaved<Recording>(RECORDING);
+  const recording = lastRun("full");
   const blocker = recording === undefined ? "nothing was measured yet with all repetitions" : publishBlocker(recording);
-  if (blocker !== undefined) throw new UsageError(`${blocker}. Run bun perf --full, and then bun perf --readme`);
+  if (blocker !== undefined) throw new UsageError(`${blocker}. Run bun perf --published, and then bun perf --readme`);
+  for (const result of missingResults(recording!.rows)) console.error(`missing from the run: ${result}`);
   return publish(recording!);
 }
 
 /** Whether to run few repetitions, which is the default when running the whole suite. */
 function isQuick({ names, options }: Call): boolean {
-  return options.quick === true || (names.length === 0 && options.full !== true);
+  return options.quick === true || (names.length === 0 && !options.full && !options.published);
 }
 
 /** Runs benchmarks sequentially, each in its own process. */
@@ -166,7 +174,7 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
     // For the whole suite on a terminal, the progress bar and the summary are enough.
     if (why === undefined && names.length === 0 && progress.isShown) continue;
     const seconds = ((performance.now() - start) / 1000).toFixed(1);
-    console.error(`${bench.padEnd(14)} ${seconds} s${why === undefined ? "" : `, failed: ${why}`}`);
+    console.error(`${bench.padEnd(24)} ${seconds} s${why === undefined ? "" : `, failed: ${why}`}`);
   }
   const partial = benches.filter(bench => !completed.has(bench));
   return { ...recording, ...(partial.length > 0 && { partial }) };

@@ -1,7 +1,9 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { DATA } from "../codec/data.ts";
+import { NPM_DATA } from "../codec/npm-data.ts";
 import { DATA_SETS } from "../collections/data.ts";
+import { HEADLINES } from "../history/overview.ts";
 
 export const BENCH_DIRECTORY = join(import.meta.dir, "../benches");
 
@@ -25,7 +27,9 @@ const ORDER = [
   "steps",
   "wake",
   "peers",
+  "ycsb",
   "contention",
+  "fairness",
   "two-processes",
   "overhead",
   "heap",
@@ -33,13 +37,28 @@ const ORDER = [
   "preload",
 ];
 
+/** What the quick run measures besides the headlines. New benchmarks are not in it, so that it stays within 3 minutes. */
+const QUICK = [
+  "sizes",
+  "seal",
+  "get-large",
+  "peek",
+  "get-await",
+  "peek-held",
+  "put-small",
+  "names",
+  "wait",
+  "latency",
+  "two-processes",
+];
+
 /** Benchmarks that run once per variant, such as once per data set. Each run is named `benchmark:variant`. */
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
-  codec: Object.keys(DATA),
+  codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
 };
 
-/** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:a`. */
+/** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:small-object`. */
 export function allBenches(): string[] {
   const files = readdirSync(BENCH_DIRECTORY)
     .filter(file => file.endsWith(".ts"))
@@ -49,4 +68,10 @@ export function allBenches(): string[] {
   return files
     .sort((a, b) => position(a) - position(b))
     .flatMap(file => VARIANTS[file]?.map(name => `${file}:${name}`) ?? [file]);
+}
+
+/** Lists the benchmarks of the quick run. */
+export function quickBenches(): string[] {
+  const chosen = new Set([...QUICK, ...HEADLINES.map(({ bench }) => bench)]);
+  return allBenches().filter(bench => chosen.has(bench));
 }

@@ -1,5 +1,6 @@
 import { relative } from "node:path";
 import { changesOf } from "../history/changes.ts";
+import { changeText, overviewOf } from "../history/overview.ts";
 import type { RecordedRow, Recording } from "../history/recording.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
@@ -7,21 +8,10 @@ import { columns } from "./columns.ts";
 
 const WIDTH = 100;
 /** Line limits for missed goals and changed rows, so that the summary and the prompt fit on a 40-line screen. */
-const MAX_MISSED_LINES = 12;
-const MAX_CHANGED_LINES = 8;
+const MAX_MISSED_LINES = 9;
+const MAX_CHANGED_LINES = 5;
 /** The width of a row's description in the list of missed goals. */
-const DESCRIPTION_WIDTH = 36;
-
-/** The results shown at the top of the summary. Each entry is a benchmark, a prefix of a row's name, and a label. */
-const HEADLINES: readonly (readonly [bench: string, what: string, name: string])[] = [
-  ["peek", "peek of 10 bytes: an object", "peek of 10 bytes"],
-  ["put-small", "put(0)", "put(0), ref dropped"],
-  ["put-warm", "put of 800 MB", "put of 800 MB"],
-  ["get-large", "get of an array not held, 256 MiB", "get of 256 MiB"],
-  ["peers", "1 MiB to a process", "1 MiB to a waiting process"],
-  ["contention", "peek by name, unpinned: 2 processes", "peek in two processes"],
-  ["codec:b", "b: 10,000 records with a Date, encode", "encode 10,000 records"],
-];
+const DESCRIPTION_WIDTH = 42;
 
 export interface SummaryOptions {
   recording: Recording;
@@ -37,7 +27,7 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
   const code = `${revision.slice(0, 7)}${dirty ? " and changes" : ""}`;
   const lines = [
     `${machine}, Bun ${bun}, ${code}, load ${load[0]!.toFixed(1)}${quick ? ", quick run" : ""}`,
-    ...headlines(recording.rows),
+    ...aligned(overviewOf(recording, before).map(line => [line.label, line.measured, line.comparison, line.change])),
     ...incomplete(recording),
     "",
     ...missed(recording.rows),
@@ -47,16 +37,6 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
   ];
   // The last line is not truncated, so that the dashboard's path stays usable.
   return [...lines.map(line => truncate(line)), `all rows: ${pathFromHere(dashboard)}, or bun perf --all`].join("\n");
-}
-
-function headlines(rows: readonly RecordedRow[]): string[] {
-  const cells = HEADLINES.flatMap(([bench, what, name]) => {
-    const found = rows.filter(row => row.bench === bench && row.what.startsWith(what));
-    // Prefer a row with a comparison result. There is none if the competing library is not installed.
-    const row = found.find(one => speedUp(one) !== undefined) ?? found[0];
-    return row === undefined ? [] : [[name, measuredText(row), comparisonText(row)]];
-  });
-  return aligned(cells);
 }
 
 /** Lists the failed benchmarks, and counts those skipped by an interruption. */
@@ -90,7 +70,7 @@ function missed(rows: readonly RecordedRow[]): string[] {
     return [
       `  ${bench}${group.length > 1 ? ` (${group.length})` : ""}`,
       truncate(row.what.trim(), DESCRIPTION_WIDTH),
-      reachedOf(row),
+      formatNumber(speedUp(row) ?? Number.NaN),
       `goal: ${row.goal}`,
     ];
   });
@@ -105,10 +85,7 @@ function missed(rows: readonly RecordedRow[]): string[] {
 function changed(recording: Recording, before: Recording | undefined): string[] {
   if (before === undefined) return ["no earlier run to compare with"];
   const changes = changesOf(before, recording);
-  const cells = changes.map(({ bench, what, times }) => [
-    `  ${formatNumber(Math.max(times, 1 / times))} times ${times > 1 ? "better" : "worse"}`,
-    `${bench}: ${what}`,
-  ]);
+  const cells = changes.map(({ bench, what, times }) => [`  ${changeText(times)}`, `${bench}: ${what}`]);
   const run = `the run of ${before.at.slice(0, 16).replace("T", " ")} UTC (${before.revision.slice(0, 7)})`;
   if (cells.length === 0) return [`no row clearly differs from ${run}`];
   const count = cells.length === 1 ? "1 row differs" : `${cells.length} rows differ`;
@@ -124,31 +101,6 @@ function limitLines(lines: readonly string[], benches: readonly string[], max: n
   if (lines.length <= max) return [...lines];
   const others = new Set(benches.slice(max - 1));
   return [...lines.slice(0, max - 1), `  and ${lines.length - max + 1} more: ${[...others].join(", ")}`];
-}
-
-/**
- * Formats a row's result in the terms of its goal: as the measured value if the goal is absolute, otherwise as the
- * ratio to the baseline.
- */
-function reachedOf(row: RecordedRow): string {
-  const times = speedUp(row);
-  const isMeasured = row.unit === "" || new RegExp(`\\d ?${RegExp.escape(row.unit)}(?!\\w)`).test(row.goal!);
-  if (times === undefined || isMeasured) return measuredText(row);
-  return formatNumber(row.goal!.includes("times as long") ? 1 / times : times);
-}
-
-function measuredText({ measured, unit }: RecordedRow): string {
-  // On a busy machine a row can have no result.
-  if (!(measured.median > 0)) return "not measured";
-  return `${formatNumber(measured.median)}${unit.startsWith("/") || unit === "" ? "" : " "}${unit}`;
-}
-
-function comparisonText(row: RecordedRow): string {
-  const times = speedUp(row);
-  if (times === undefined) return "";
-  const factor = formatNumber(Math.max(times, 1 / times));
-  if (factor === "1.00") return `as fast as ${row.limit!.what}`;
-  return `${factor} times ${times > 1 ? "faster" : "slower"} than ${row.limit!.what}`;
 }
 
 function pathFromHere(path: string): string {

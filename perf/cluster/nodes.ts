@@ -12,25 +12,30 @@ const SAMPLE_INTERVAL_MS = 2;
 
 /** A `plasmid serve` subprocess and its store, which this process opens as a local client. */
 export class BenchNode implements AsyncDisposable {
-  readonly #directory: string;
+  readonly directory: string;
   readonly #arguments: readonly string[];
   #server: Bun.Subprocess<"ignore", "ignore", "pipe"> | undefined;
   #store: Store | undefined;
 
-  private constructor(name: string, capacity: string) {
-    this.#directory = join(runDirectory, name);
-    mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-    const tokens = join(this.#directory, "tokens");
+  private constructor(name: string, capacity: string, options: readonly string[]) {
+    this.directory = join(runDirectory, name);
+    mkdirSync(this.directory, { recursive: true, mode: 0o700 });
+    const tokens = join(this.directory, "tokens");
     writeFileSync(tokens, "write only-known-in-this-run\n", { mode: 0o600 });
     const listen = ["--listen", "127.0.0.1:0", "--token-file", tokens];
-    this.#arguments = ["serve", STORE, "--directory", this.#directory, "--capacity", capacity, ...listen];
+    this.#arguments = ["serve", STORE, "--directory", this.directory, "--capacity", capacity, ...listen, ...options];
   }
 
   /** Starts a node, or a standalone server if no cluster directory is given. */
-  static async start(name: string, capacity: string, directory?: RedisServer): Promise<BenchNode> {
-    const node = new BenchNode(name, capacity);
+  static async start(
+    name: string,
+    capacity: string,
+    directory?: RedisServer,
+    options: readonly string[] = [],
+  ): Promise<BenchNode> {
+    const node = new BenchNode(name, capacity, options);
     await node.serve(directory);
-    node.#store = Store.open(STORE, { directory: node.#directory, mustExist: true });
+    node.#store = Store.open(STORE, { directory: node.directory, mustExist: true });
     return node;
   }
 
@@ -47,22 +52,26 @@ export class BenchNode implements AsyncDisposable {
     const log = this.#server.stderr.pipeThrough(new TextDecoderStream())[Symbol.asyncIterator]();
     for (let text = ""; !text.includes(" ready "); ) {
       const { value, done } = await log.next();
-      if (done) throw new Error(`the server of ${this.#directory} failed to start: ${text}`);
+      if (done) throw new Error(`the server of ${this.directory} failed to start: ${text}`);
       text += value;
     }
   }
 
   /** The server's peak additional private memory while `work` runs. */
   async extraBytes(work: Promise<unknown>): Promise<number> {
+    const before = ownBytes(this.#server!.pid);
+    return (await this.peakBytes(work)) - before;
+  }
+
+  /** The server's peak private memory while `work` runs. */
+  async peakBytes(work: Promise<unknown>): Promise<number> {
     const { pid } = this.#server!;
-    const before = ownBytes(pid);
-    let peak = before;
+    let peak = ownBytes(pid);
     const timer = setInterval(() => {
       peak = Math.max(peak, ownBytes(pid));
     }, SAMPLE_INTERVAL_MS);
-    await work;
-    clearInterval(timer);
-    return peak - before;
+    await work.finally(() => clearInterval(timer));
+    return peak;
   }
 
   async #stop(): Promise<void> {
@@ -74,7 +83,7 @@ export class BenchNode implements AsyncDisposable {
     this.#store?.close();
     await this.#stop();
     // Free the memory for the next benchmark.
-    rmSync(this.#directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 
@@ -88,15 +97,15 @@ export class BenchCluster implements AsyncDisposable {
     this.nodes = nodes;
   }
 
-  /** Starts a connected cluster. Exits the benchmark without results if redis-server is missing. */
-  static async start(count: number, capacity: string): Promise<BenchCluster> {
+  /** Starts a connected cluster. `options` are flags of `plasmid serve`. Exits without results if Redis is missing. */
+  static async start(count: number, capacity: string, options: readonly string[] = []): Promise<BenchCluster> {
     const directory = await RedisServer.start(runDirectory);
     if (directory === undefined) {
       console.error("a cluster needs redis-server, which is not installed");
       process.exit(0);
     }
     const nodes = await Promise.all(
-      Array.from({ length: count }, (_, i) => BenchNode.start(`node-${i}`, capacity, directory)),
+      Array.from({ length: count }, (_, i) => BenchNode.start(`node-${i}`, capacity, directory, options)),
     );
     const cluster = new BenchCluster(directory, nodes);
     await cluster.#awaitDiscovery();

@@ -16,17 +16,17 @@ export interface DataSet {
  * machine.
  */
 export const DATA: Readonly<Record<string, DataSet>> = {
-  a: { about: "an object of 10 fields", make: flatObject },
-  b: { about: "10,000 records with a Date", make: () => list(10_000, record) },
-  c: { about: "a graph of 10,000 nodes, with cycles", make: () => graph(10_000) },
+  "small-object": { about: "an object of 10 fields", make: flatObject },
+  records: { about: "10,000 records with a Date", make: () => list(10_000, record) },
+  graph: { about: "a graph of 10,000 nodes, with cycles", make: () => graph(10_000) },
   chain: { about: "a ring of 10,000 linked nodes", make: () => nodes(10_000) },
-  d: { about: "100 Float64Array of 10,000", make: () => list(100, i => doubles(10_000, i)) },
-  e: { about: "a Map of 10,000 strings to numbers", make: () => new Map(list(10_000, i => [`key ${i}`, i])) },
-  f: { about: "100,000 doubles in an array", make: () => Array.from(doubles(100_000)) },
-  g1: { about: "10,000 short ASCII strings", make: () => list(10_000, i => `name ${i * 7919}`) },
-  g2: { about: "10,000 short non-ASCII strings", make: () => list(10_000, i => `náme ${i * 7919} ☃`) },
-  h: { about: "128 KB of package.json objects", make: manifests },
-  h2: { about: "5,000 rows of a package list", make: () => list(5000, packageRow) },
+  "typed-arrays": { about: "100 Float64Array of 10,000", make: () => list(100, i => doubles(10_000, i)) },
+  map: { about: "a Map of 10,000 strings to numbers", make: () => new Map(list(10_000, i => [`key ${i}`, i])) },
+  doubles: { about: "100,000 doubles in an array", make: () => Array.from(doubles(100_000)) },
+  "ascii-strings": { about: "10,000 short ASCII strings", make: () => list(10_000, i => `name ${i * 7919}`) },
+  "unicode-strings": { about: "10,000 short non-ASCII strings", make: () => list(10_000, i => `náme ${i * 7919} ☃`) },
+  manifests: { about: "128 KB of package.json objects", make: manifests },
+  "table-rows": { about: "5,000 rows of a package list", make: () => list(5000, packageRow) },
   flights: { about: "20,000 flights, as objects", make: () => vega("flights-20k.json") },
   "flights-arrow": { about: "200,000 flights, as three columns", make: arrowColumns },
   "flights-parquet": { about: "3,000,000 flights, as five columns", binaryOnly: true, make: flightColumns },
@@ -170,7 +170,7 @@ function tree(depth: number): Branch {
   return { depth, name: `level ${depth}`, children: depth === 0 ? [] : list(3, () => tree(depth - 1)) };
 }
 
-function vega(name: string): unknown {
+export function vega(name: string): unknown {
   const directory = dirname(Bun.resolveSync("vega-datasets/package.json", import.meta.dir));
   return JSON.parse(readFileSync(join(directory, "data", name), "utf8"));
 }

@@ -8,6 +8,7 @@ import { inRounds } from "../run/rounds.ts";
 import { sampleOf } from "../stats/sample.ts";
 import { DATA } from "./data.ts";
 import { COPIES, type Implementation, OURS, PEERS } from "./implementations.ts";
+import { NPM_DATA } from "./npm-data.ts";
 import { isSame } from "./same.ts";
 
 /**
@@ -26,7 +27,7 @@ export interface Outcome {
 const ROUNDS = 30;
 
 export async function headToHead(data: string, oursName: string, peerName: string): Promise<Outcome> {
-  const value = await DATA[data]!.make();
+  const value = await (NPM_DATA[data] ?? DATA[data])!.make();
   const ours = OURS[oursName]!();
   if (check(ours, value) !== "right") throw new Error(`${oursName} does not round-trip ${data}`);
   const peer = await loadPeer(peerName);

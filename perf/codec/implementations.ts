@@ -15,6 +15,10 @@ const target = new Uint8Array(1 << 24);
 /** Configurations of our own codec. */
 export const OURS: Readonly<Record<string, () => Implementation>> = {
   plasmid: () => ({ encode: value => encode(value), decode: (bytes: Uint8Array) => decode(bytes) }),
+  "plasmid, without identity": () => {
+    const options = { identity: false };
+    return { encode: value => encode(value, options), decode: (bytes: Uint8Array) => decode(bytes) };
+  },
   "plasmid, into a kept buffer": () => {
     const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     return { encode: value => target.subarray(0, encoder.encodeInto(value, target)), decode };
@@ -36,6 +40,7 @@ export const OURS: Readonly<Record<string, () => Implementation>> = {
 export const PEERS: Readonly<Record<string, () => Implementation | Promise<Implementation>>> = {
   msgpackr: () => msgpackr({}),
   "msgpackr, shared structures": () => msgpackr({ structures: [] }),
+  "msgpackr, records": () => msgpackr({ structuredClone: false }),
   "bun:jsc": () => ({ encode: value => serialize(value), decode: (bytes: SharedArrayBuffer) => deserialize(bytes) }),
   JSON: () => ({ encode: value => JSON.stringify(value), decode: (text: string) => JSON.parse(text) }),
   structuredClone: () => ({ encode: value => structuredClone(value) }),
@@ -81,7 +86,7 @@ export const COPIES: readonly string[] = ["copy, warm", "copy, fresh", "nobody"]
 /** The text-based serializers. They reject typed arrays, or expand them into objects with one field per element. */
 export const TEXT_PEERS: readonly string[] = ["JSON", "seroval", "devalue"];
 
-async function msgpackr(options: { structures?: [] }): Promise<Implementation> {
+async function msgpackr(options: { structures?: []; structuredClone?: false }): Promise<Implementation> {
   const { Packr } = await installed("msgpackr", () => import("msgpackr"));
   return packer(new Packr({ structuredClone: true, ...options }));
 }

@@ -1,4 +1,5 @@
-import type { Row, ScalingResult } from "../run/row.ts";
+import type { Result } from "../run/report.ts";
+import type { ScalingResult } from "../run/row.ts";
 import { median } from "../stats/median.ts";
 import type { Sample } from "../stats/sample.ts";
 import type { Task } from "./contender.ts";
@@ -31,7 +32,7 @@ export class ContentionRows {
   }
 
   /** Returns the rows of the CPU-only arithmetic loop, the baseline against which the store workloads are scaled. */
-  arithmetic(): Row[] {
+  arithmetic(): Result[] {
     const load = this.#backgroundLoad();
     const note = `other processes took ${Math.round(100 * load)}% of the cores: rows with more processes than cores are inconclusive`;
     return this.#teams.map(team => ({
@@ -42,9 +43,9 @@ export class ContentionRows {
   }
 
   /** Returns a workload's rows: one per number of processes or Workers, and one for the slowest of 8 processes. */
-  of(work: WorkloadName): Row[] {
+  of(work: WorkloadName): Result[] {
     const { about, isControl }: Workload = WORKLOADS[work];
-    const rows = this.#teams.map((team): Row => {
+    const rows = this.#teams.map((team): Result => {
       const row = this.#row(work, about, team);
       if (team === ONE) return row;
       if (team === EIGHT) return { ...row, ...this.#eightVsTwo(work) };
@@ -52,14 +53,14 @@ export class ContentionRows {
       return {
         ...row,
         ...this.#vsOne(work, ratio),
-        ...(team === TWO && goalFields(ratio, TWO_VS_ONE[work], "times one")),
+        goal: team === TWO ? TWO_VS_ONE[work] : undefined,
       };
     });
-    if (isControl) return rows.map(({ goal: _goal, reached: _reached, ...row }) => row);
+    if (isControl) return rows.map(({ goal: _goal, ...row }) => row);
     return [...rows, this.#slowest(work)];
   }
 
-  #row(task: Task, about: string, team: Team): Row {
+  #row(task: Task, about: string, team: Team): Result {
     const { evenness, waits } = this.#windows.of(task, team);
     const arithmetic = this.#windows.of("arithmetic", team);
     const scaled = () =>
@@ -80,18 +81,18 @@ export class ContentionRows {
     };
   }
 
-  #vsOne(task: Task, ratio: Sample): Partial<Row> {
+  #vsOne(task: Task, ratio: Sample): Partial<Result> {
     return { limit: { what: "one process", measured: sampleOfKnown(this.#totals(task, ONE)) }, ratio };
   }
 
-  #eightVsTwo(work: WorkloadName): Partial<Row> {
+  #eightVsTwo(work: WorkloadName): Partial<Result> {
     const two = this.#totals(work, TWO);
     const ratio = sampleOfKnown(relativeToMedian(this.#totals(work, EIGHT), two));
     const limit = { what: "two processes", measured: sampleOfKnown(two) };
-    return { limit, ratio, ...goalFields(ratio, EIGHT_VS_TWO, "times two", this.#isUnsure(EIGHT)) };
+    return { limit, ratio, goal: EIGHT_VS_TWO, isInconclusive: this.#isUnsure(EIGHT) };
   }
 
-  #slowest(work: WorkloadName): Row {
+  #slowest(work: WorkloadName): Result {
     const { slowest, fastest, evenness } = this.#windows.of(work, EIGHT);
     const ratio = sampleOfKnown(relativeToMedian(evenness, this.#windows.of("arithmetic", EIGHT).evenness));
     return {
@@ -100,7 +101,8 @@ export class ContentionRows {
       measured: sampleOfKnown(slowest),
       limit: { what: "the fastest", measured: sampleOfKnown(fastest) },
       ratio,
-      ...goalFields(ratio, SLOWEST_VS_FASTEST, "of the fastest", this.#isUnsure(EIGHT)),
+      goal: SLOWEST_VS_FASTEST,
+      isInconclusive: this.#isUnsure(EIGHT),
     };
   }
 
@@ -134,13 +136,6 @@ export class ContentionRows {
   #isUnsure({ count }: Team): boolean {
     return count > this.#cores && this.#backgroundLoad() >= BUSY;
   }
-}
-
-/** The goal fields of a row. `reached` is omitted if the result is inconclusive. */
-function goalFields(ratio: Sample, goal: number | undefined, of: string, isUnsure = false): Partial<Row> {
-  if (goal === undefined) return {};
-  const known = !isUnsure && Number.isFinite(ratio.median);
-  return { goal: `${goal} ${of}`, ...(known && { reached: ratio.median >= goal }) };
 }
 
 function waitsOf(waits: Series["waits"]): ScalingResult["waits"] {

@@ -1,5 +1,5 @@
 import type { Store } from "../../src/index.ts";
-import type { Row } from "../run/row.ts";
+import type { Result } from "../run/report.ts";
 import { median } from "../stats/median.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -39,7 +39,7 @@ export function measureWrites(
   return { second, warm };
 }
 
-export function secondWriteRow(rounds: readonly Writes[]): Row {
+export function secondWriteRow(rounds: readonly Writes[]): Result {
   const second = rounds.map(writes => writes.second);
   const warm = rounds.map(writes => writes.warm);
   const ratio = sampleOf(quotients(second, warm));
@@ -49,7 +49,6 @@ export function secondWriteRow(rounds: readonly Writes[]): Row {
     measured: sampleOf(second),
     limit: { what: "warm pages", measured: sampleOf(warm) },
     ratio,
-    goal: `${GOAL} of warm`,
-    reached: ratio.median >= GOAL,
+    goal: GOAL,
   };
 }

@@ -8,6 +8,8 @@ export interface DashboardData {
   /** When the page was generated, in ISO 8601. */
   madeAt: string;
   recording?: Recording | undefined;
+  /** The run of the same kind before `recording`. */
+  previous?: Recording | undefined;
   comparison?: SavedComparison | undefined;
   trends: Trend[];
   noise: Noise;

@@ -27,7 +27,7 @@ export function changesOf(before: Recording, after: Recording): RowChange[] {
   return [...groups.values()]
     .flatMap((rows): RowChange[] => {
       const times = rows.map(row => timesOf(earlier.get(keyOf(row)), row));
-      if (!times.every(value => value >= MIN_FACTOR) && !times.every(value => value <= 1 / MIN_FACTOR)) return [];
+      if (!times.every(value => value > 1) && !times.every(value => value < 1)) return [];
       return [{ bench: rows[0]!.bench, what: rows[0]!.what.trim(), times: median(times) }];
     })
     .sort((a, b) => Math.abs(Math.log(b.times)) - Math.abs(Math.log(a.times)));
@@ -39,14 +39,15 @@ function keyOf({ bench, what, limit }: RecordedRow): string {
 
 /**
  * Returns the factor by which a row has improved. Returns 1 (no change) if the two runs' ranges of measurements
- * overlap, or if either run has too few measurements.
+ * overlap, if the factor is small, or if either run has too few measurements.
  */
-function timesOf(before: RecordedRow | undefined, after: RecordedRow): number {
+export function timesOf(before: RecordedRow | undefined, after: RecordedRow): number {
   if (before === undefined) return 1;
   const isRatio = hasSpread(before.ratio) && hasSpread(after.ratio);
   const [old, now] = isRatio ? [before.ratio!, after.ratio!] : [before.measured, after.measured];
   if (!hasSpread(old) || !hasSpread(now) || overlap(old, now)) return 1;
   const times = now.median / old.median;
+  if (Math.max(times, 1 / times) < MIN_FACTOR) return 1;
   return isRatio || directionOf(after) === "more" ? times : 1 / times;
 }
 

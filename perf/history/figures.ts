@@ -1,5 +1,10 @@
+/** Formats a run as Markdown, for the README and the benchmarks page. */
+import type { Row } from "../run/row.ts";
+import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
+import type { Sample } from "../stats/sample.ts";
 import type { RecordedRow, Recording } from "./recording.ts";
+import { CODEC_JSON, CODEC_SETS, findRow, headlineRows, SECTIONS, type Selection } from "./showcase.ts";
 
 /** Markers around the generated results in a page. */
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
@@ -7,27 +12,30 @@ export const END = "<!-- end of the figures -->";
 
 /** The competing serializers shown in the codec's table. */
 const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
+const DIRECTIONS = ["encode", "decode"];
 
 /** The competitors whose versions are listed with the results. */
-const WITH_VERSION = ["msgpackr", "lmdb", "Redis"];
+const WITH_VERSION = ["Redis", "lmdb", "piscina", "bullmq", "msgpackr"];
 
-/** Benchmarks whose rows are shown even without a goal, because they compare Plasmid with alternatives. */
-const SHOWN_FOR_PEERS = ["sizes", "names", "eviction", "peers", "tasks-calls"];
+/** Formats the README's table. @throws if the run lacks a headline */
+export function headlinesOf(recording: Recording): string {
+  const cells = headlineRows(recording.rows).map(([selection, row]) => [
+    selection.label,
+    medianText(row.measured, row.unit),
+    baselineText(selection, row),
+  ]);
+  return `${table(["Operation", "Plasmid", "Compared with"], cells)}\n\n${captionOf(recording)}`;
+}
 
-/** Formats the results for docs/performance.md: the environment, the benchmarks' table and the codec's table. */
+/** Formats the tables of the benchmarks page, and the environment. Results that the run lacks are left out. */
 export function figuresOf(recording: Recording): string {
-  const { at, revision, dirty, machine, bun, compiler, rows, load, versions = {} } = recording;
-  const others = WITH_VERSION.flatMap(name => (versions[name] === undefined ? [] : [`${name} ${versions[name]}`]));
-  return [
-    `${at.slice(0, 10)}, ${revision.slice(0, 10)}${dirty ? " and changes" : ""}: ${machine}; Bun ${bun}, ${compiler};`,
-    `${others.length > 0 ? `${others.join(", ")}. ` : ""}Medians of one run, with their spread; the load was ${load[0]!.toFixed(1)} when it began.`,
-    "",
-    ...table(["bench", "what", "measured", "compared with", "goal", ""], rows.filter(isShown).map(cellsOf)),
-    "",
-    `The codec's speed as a multiple of ${CODEC_PEERS.join(" / ")} ("-": that peer fails, or returns a different value):`,
-    "",
-    ...table(["bench", "data", "encode", "decode"], codecRows(rows)),
-  ].join("\n");
+  const { rows } = recording;
+  const sections = [
+    ...Object.entries(SECTIONS).map(([heading, selections]) => [heading, resultTable(rows, selections)]),
+    ["Serialization", [codecTable(rows), jsonTable(rows)].filter(Boolean).join("\n\n")],
+    ["Hardware and versions", environmentText(recording)],
+  ];
+  return sections.flatMap(([heading, body]) => (body ? [`## ${heading}`, body] : [])).join("\n\n");
 }
 
 /** Replaces the generated results in a page. @throws if the markers are missing */
@@ -37,45 +45,83 @@ export function withFigures(page: string, figures: string): string {
   return `${page.slice(0, from + BEGIN.length)}\n\n${figures}\n\n${page.slice(to)}`;
 }
 
-/** The benchmarks listed in a page's generated results. */
-export function benchesNamed(readme: string): string[] {
-  const part = readme.slice(readme.indexOf(BEGIN), readme.indexOf(END));
-  return [...part.matchAll(/^\| `([^`]+)` \|/gm)].map(([, bench]) => bench!);
+/** Names the machine of the headline results. */
+export function captionOf({ machine, bun }: Recording): string {
+  return `Medians of one run on ${machine.split(",")[0]} with Bun ${bun}.`;
 }
 
-/** Whether a row appears in the published tables. */
-export function isPublished(row: RecordedRow): boolean {
-  return isShown(row) || (row.bench.startsWith("codec:") && CODEC_PEERS.includes(row.limit?.what ?? ""));
+/** Names the baseline of a selected row. */
+export function peerName({ peerLabel }: Selection, { limit }: Row): string {
+  return peerLabel ?? limit!.what;
 }
 
-function isShown({ bench, goal, point, limit }: RecordedRow): boolean {
-  if (bench.startsWith("codec:") || point !== undefined) return false;
-  return goal !== undefined || (SHOWN_FOR_PEERS.includes(bench) && Number.isFinite(limit?.measured.median));
+/** Describes a speed-up, such as "2.5× faster". It has two significant digits, because runs differ in the third. */
+export function factorText(times: number): string {
+  const factor = Number(Math.max(times, 1 / times).toPrecision(2));
+  if (factor === 1) return "same speed";
+  return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? "faster" : "slower"}`;
 }
 
-function cellsOf(row: RecordedRow): string[] {
-  const { bench, what, measured, limit, unit, goal = "", reached } = row;
-  const baseline = limit === undefined ? "" : `${limit.what}: ${textOf({ ...limit.measured, count: 1 }, unit)}`;
-  const verdict = reached === undefined ? "" : reached ? "reached" : "not reached";
-  return [`\`${bench}\``, what.trim(), textOf(measured, unit), baseline, goal, verdict];
-}
-
-function codecRows(rows: readonly RecordedRow[]): string[][] {
-  const benches = [...new Set(rows.map(row => row.bench).filter(bench => bench.startsWith("codec:")))];
-  return benches.map(bench => {
-    const mine = rows.filter(row => row.bench === bench);
-    const times = (direction: string) =>
-      CODEC_PEERS.map(peer => {
-        const row = mine.find(({ what, limit }) => limit?.what === peer && what.endsWith(`, ${direction}`));
-        return row?.ratio === undefined ? "-" : formatNumber(row.ratio.median);
-      }).join(" / ");
-    const about = mine[0]!.what.replace(/^\w+: /, "").replace(/, (encode|decode|both ways).*$/, "");
-    return [`\`${bench}\``, about, times("encode"), times("decode")];
+function resultTable(rows: readonly RecordedRow[], selections: readonly Selection[]): string {
+  const cells = selections.flatMap(selection => {
+    const row = findRow(rows, selection);
+    if (row === undefined) return [];
+    const comparison =
+      selection.peer === undefined ? ["", ""] : [baselineText(selection, row), factorText(speedUp(row)!)];
+    return [[selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``]];
   });
+  return table(["Operation", "Plasmid", "Compared with", "Plasmid is", "Benchmark"], cells);
 }
 
-/** The lines of a Markdown table. */
-export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string[] {
+function codecTable(rows: readonly RecordedRow[]): string {
+  const cells = Object.entries(CODEC_SETS).flatMap(([bench, label]) => {
+    const own = rows.filter(row => row.bench === bench);
+    if (own.length === 0) return [];
+    return DIRECTIONS.map(direction => [
+      `${label}, ${direction}`,
+      ...CODEC_PEERS.map(peer => {
+        const row = own.find(({ what, limit }) => limit?.what === peer && what.endsWith(`, ${direction}`));
+        return row?.ratio === undefined ? "n/a" : factorText(row.ratio.median);
+      }),
+      `\`${bench}\``,
+    ]);
+  });
+  return table(["Data", ...CODEC_PEERS.map(peer => `vs. ${peer}`), "Benchmark"], cells);
+}
+
+function jsonTable(rows: readonly RecordedRow[]): string {
+  const cells = rows
+    .filter(({ bench }) => bench === CODEC_JSON)
+    .map(({ bench, what, measured }) => [what, factorText(measured.median), `\`${bench}\``]);
+  return table(["Real JSON documents", "vs. JSON", "Benchmark"], cells);
+}
+
+function environmentText({ at, revision, dirty, machine, bun, compiler, load, versions = {} }: Recording): string {
+  const peers = WITH_VERSION.flatMap(name => (name in versions ? [`${name} ${versions[name]}`] : []));
+  return [
+    `- Machine: ${machine}. The load average was ${formatNumber(load[0]!)} at the start.`,
+    `- Plasmid: commit ${revision.slice(0, 10)}${dirty ? " with uncommitted changes" : ""}, measured on ${at.slice(0, 10)}.`,
+    `- Software: ${[`Bun ${bun}`, compiler, ...peers].join(", ")}.`,
+  ].join("\n");
+}
+
+function baselineText(selection: Selection, row: Row): string {
+  return `${peerName(selection, row)}: ${medianText(row.limit!.measured, row.unit)}`;
+}
+
+function medianText(sample: Sample, unit: string): string {
+  return textOf(...scaled({ ...sample, count: 1 }, unit));
+}
+
+/** Converts thousands of microseconds to milliseconds. */
+function scaled(sample: Sample, unit: string): [Sample, string] {
+  if (unit !== "µs" || sample.median < 1000) return [sample, unit];
+  return [{ ...sample, median: sample.median / 1000, low: sample.low / 1000, high: sample.high / 1000 }, "ms"];
+}
+
+/** A Markdown table, or an empty string if it has no rows. */
+function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
+  if (rows.length === 0) return "";
   const line = (cells: readonly string[]) => `| ${cells.map(cell => cell.replaceAll("|", "\\|")).join(" | ")} |`;
-  return [line(heads), line(heads.map(() => "---")), ...rows.map(line)];
+  return [heads, heads.map(() => "---"), ...rows].map(line).join("\n");
 }

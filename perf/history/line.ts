@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { currentName } from "../run/former-names.ts";
 import type { Environment } from "./recording.ts";
 
 /** The current format version. Lines with any other version are rejected. */
@@ -8,7 +9,7 @@ export const SCHEMA = 1;
 
 /**
  * A line of perf/history.jsonl: a probe compared with a fixed reference revision (the anchor), or a benchmark row
- * compared with its baseline. docs/performance.md describes the fields.
+ * compared with its baseline. docs/internals/benchmark-harness.md describes the fields.
  */
 export interface HistoryLine extends Omit<Environment, "load"> {
   schema: number;
@@ -85,5 +86,5 @@ function parseLine(text: string, location: string): HistoryLine {
     if (typeof line[field] !== type)
       throw new HistoryError(`${location} has a missing or invalid ${field}: expected a ${type}`);
   }
-  return line;
+  return { ...line, probe: currentName(line.probe) };
 }

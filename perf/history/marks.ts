@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { currentName } from "../run/former-names.ts";
 
 /** Explains a known, lasting change in a probe's speed, so that the change is no longer reported as new. */
 export interface Mark {
@@ -14,7 +15,8 @@ export const MARKS = join(root, "perf", "marks.json");
 
 export function readMarks(file = MARKS): Mark[] {
   try {
-    return JSON.parse(readFileSync(file, "utf8"));
+    const marks: Mark[] = JSON.parse(readFileSync(file, "utf8"));
+    return marks.map(mark => ({ ...mark, probe: currentName(mark.probe) }));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
     throw error;

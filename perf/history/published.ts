@@ -1,21 +1,25 @@
-/** The file with the benchmark run that README.md and docs/performance.md quote. A test checks that both match it. */
+/** The benchmark run that the documentation quotes. A test checks that the pages and the chart match it. */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { figuresOf, isPublished, withFigures } from "./figures.ts";
-import { headlinesOf } from "./headlines.ts";
+import { chartOf } from "./chart.ts";
+import { figuresOf, headlinesOf, withFigures } from "./figures.ts";
 import type { Recording } from "./recording.ts";
+import { withCurrentNames } from "./saved-runs.ts";
+import { publishedBenches } from "./showcase.ts";
 
 const RUN = "perf/published.json";
+export const CHART = "docs/images/benchmarks.svg";
 
 /** The pages with generated results, and their formatters. */
 export const PAGES: Readonly<Record<string, (recording: Recording) => string>> = {
   "README.md": headlinesOf,
-  "docs/performance.md": figuresOf,
+  "docs/compare/benchmarks.md": figuresOf,
 };
 
 export function publishedRun(tree = root): Recording {
-  return JSON.parse(readFileSync(join(tree, RUN), "utf8")) as Recording;
+  return withCurrentNames(JSON.parse(readFileSync(join(tree, RUN), "utf8")));
 }
 
 /** Returns why a run may not be published, or undefined if it may. */
@@ -26,12 +30,14 @@ export function publishBlocker({ partial, earlier = [] }: Recording): string | u
   return undefined;
 }
 
-/** Saves a run as the published one, and rewrites the pages. Returns the paths that it wrote. */
+/** Saves a run as the published one, and rewrites the pages and the chart. Returns the paths that it wrote. */
 export function publish({ rows, ...environment }: Recording, tree = root): string[] {
+  // Retain every row of these benchmarks, so that a reader can check what the pages leave out.
+  const benches = publishedBenches();
   const lines = rows
-    .filter(isPublished)
-    .map(({ bench, what, unit, measured, limit, ratio, goal, reached }) =>
-      JSON.stringify({ bench, what, unit, measured, limit, ratio, goal, reached }, withSixDigits),
+    .filter(({ bench }) => benches.includes(bench))
+    .map(({ bench, what, unit, better, measured, limit, ratio }) =>
+      JSON.stringify({ bench, what, unit, better, measured, limit, ratio }, withSixDigits),
     );
   const json = `${JSON.stringify(environment).slice(0, -1)},"rows":[\n${lines.join(",\n")}\n]}\n`;
   // Format the pages from the rounded values in the JSON, because a test compares them with that file. Write nothing
@@ -40,7 +46,7 @@ export function publish({ rows, ...environment }: Recording, tree = root): strin
   const pages = Object.entries(PAGES).map(
     ([page, format]) => [page, withFigures(readFileSync(join(tree, page), "utf8"), format(saved))] as const,
   );
-  const files = [...pages, [RUN, json] as const];
+  const files = [...pages, [CHART, chartOf(saved)] as const, [RUN, json] as const];
   for (const [path, text] of files) writeFileSync(join(tree, path), text);
   return files.map(([path]) => join(tree, path));
 }

@@ -41,12 +41,6 @@ export function environmentOf(recording: Recording, bench: string): Environment 
   return recording.settings?.[bench] ?? recording;
 }
 
-/** The file that stores the last full run, from which the README's results are generated. */
-export const RECORDING = "run.json";
-
-/** The file that stores the last quick run. */
-export const QUICK_RUN = "quick.json";
-
 /** Returns whichever of the two runs is newer. The dashboard shows that one. */
 export function newer(full: Recording | undefined, quick: Recording | undefined): Recording | undefined {
   return full === undefined || (quick !== undefined && quick.at > full.at) ? quick : full;

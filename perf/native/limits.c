@@ -1,6 +1,7 @@
 /* Baselines that JavaScript cannot express: raw copies, the first touch of fresh pages, and a no-op FFI call. */
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -46,32 +47,41 @@ static void stream(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 	memcpy(to + at, from + at, bytes - at);
 }
 
-static void *copy_half(void *argument) {
-	span *half = argument;
-	stream(half->to, half->from, half->bytes);
+static void *copy_part(void *argument) {
+	span *part = argument;
+	memcpy(part->to, part->from, part->bytes);
 	return NULL;
+}
+
+static void copy_on_all_cores(uint8_t *to, const uint8_t *from, uint64_t bytes) {
+	cpu_set_t allowed;
+	int cores = sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1, started = 0;
+	const uint64_t share = bytes / (uint64_t)cores & ~63ull;
+	pthread_t threads[CPU_SETSIZE];
+	span parts[CPU_SETSIZE];
+	for (; started < cores - 1; started++, to += share, from += share, bytes -= share) {
+		parts[started] = (span){to, from, share};
+		if (pthread_create(&threads[started], NULL, copy_part, &parts[started]) != 0)
+			break;
+	}
+	memcpy(to, from, bytes);
+	while (started > 0)
+		pthread_join(threads[--started], NULL);
 }
 
 enum copy {
 	COPY_MEMCPY,
 	COPY_STREAM,
-	COPY_TWO_THREADS
+	COPY_ALL_CORES
 };
 
 API void limits_copy(void *to, const void *from, uint64_t bytes, int32_t method) {
-	if (method == COPY_MEMCPY) {
+	if (method == COPY_MEMCPY)
 		memcpy(to, from, bytes);
-		return;
-	}
-	uint64_t half = method == COPY_TWO_THREADS ? bytes / 2 & ~63ull : 0;
-	span first = {to, from, half};
-	pthread_t thread;
-	int threaded = half > 0 && pthread_create(&thread, NULL, copy_half, &first) == 0;
-	if (!threaded)
-		half = 0;
-	stream((uint8_t *)to + half, (const uint8_t *)from + half, bytes - half);
-	if (threaded)
-		pthread_join(thread, NULL);
+	else if (method == COPY_STREAM)
+		stream(to, from, bytes);
+	else
+		copy_on_all_cores(to, from, bytes);
 }
 
 /* ---- fresh pages ------------------------------------------------------------------------------------ */

@@ -32,7 +32,7 @@ function decodes({ about, make }: DataSet): Probe {
   };
 }
 
-/** The codec's probes: `encode:a`, `decode:a` and so on for each data set. */
+/** The codec's probes: `encode:small-object`, `decode:small-object` and so on for each data set. */
 export const CODEC: Readonly<Record<string, Probe>> = Object.fromEntries(
   Object.entries(DATA).flatMap(([name, data]) => [
     [`encode:${name}`, encodes(data)],

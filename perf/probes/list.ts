@@ -6,4 +6,4 @@ import { STORE } from "./store.ts";
 export const PROBES: Readonly<Record<string, Probe>> = { ...STORE, ...CODEC };
 
 /** Probes that start quickly and do little, for tests that repeat them often. */
-export const CHEAP: readonly string[] = ["peek", "get", "put", "encode:a"];
+export const CHEAP: readonly string[] = ["peek", "get", "put", "encode:small-object"];

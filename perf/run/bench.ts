@@ -15,6 +15,21 @@ export function times(count: number, min = 3): number {
   return quick ? Math.max(min, Math.ceil(count / 10)) : count;
 }
 
+/** In a quick run, each loop over `rounds` tries to stay within this time. */
+const QUICK_BUDGET_MS = 4000;
+const MIN_ROUNDS = 3;
+
+/**
+ * Yields the numbers of `count` rounds, after negative ones for `warmUps`. A quick run adapts both to the machine: it
+ * ends the warm-up after half of its time budget, and the rounds after all of it, once there are enough for a spread.
+ */
+export function* rounds(count: number, warmUps: number): Generator<number, void> {
+  const start = performance.now();
+  const hasTime = (share: number) => !quick || performance.now() - start < share * QUICK_BUDGET_MS;
+  for (let round = -warmUps; round < 0 && hasTime(0.5); round++) yield round;
+  for (let round = 0; round < count && (round < MIN_ROUNDS || hasTime(1)); round++) yield round;
+}
+
 /** Creates a store for this run. */
 export function newStore(options: OpenOptions): Store {
   return Store.open(`bench-${randomUUID()}`, { directory, ...options });

@@ -22,8 +22,9 @@ export interface Row {
    * it is computed round by round, so that noise affecting both cancels.
    */
   ratio?: Sample;
-  /** A description of the goal. A row without one is informational. */
+  /** The goal for `ratio`, as text. A row without one is informational. */
   goal?: string;
+  /** Missing if the result is inconclusive. */
   reached?: boolean;
   /** Printed below the row. */
   note?: string;
@@ -54,9 +55,4 @@ export interface ScalingResult {
   evenness?: Sample;
   /** Call latency in ns: the median, the 99.9th percentile and the maximum. */
   waits: { p50: number; p999: number; max: number };
-}
-
-/** Reports a result to the parent `bun perf` process, as a JSON line on stdout. */
-export function report(row: Row): void {
-  process.stdout.write(`${JSON.stringify(row)}\n`);
 }

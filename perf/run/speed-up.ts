@@ -10,6 +10,6 @@ export function speedUp(row: Row): number | undefined {
 }
 
 /** Which direction is better. The default is more for rates, and less for times and bytes. */
-export function directionOf({ better, unit }: Row): "more" | "less" {
+export function directionOf({ better, unit }: Pick<Row, "better" | "unit">): "more" | "less" {
   return better ?? (unit.endsWith("/s") ? "more" : "less");
 }

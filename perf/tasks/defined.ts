@@ -19,6 +19,9 @@ export const Nothing = actor(
   },
 );
 
+/** Identifies the node that runs it. */
+export const serverPid = task(import.meta, "serverPid", () => process.ppid);
+
 export const add = task(import.meta, "add", (a: number, b: number) => a + b);
 
 /** Reads one number of an array. */

@@ -5,6 +5,7 @@ export interface Bar {
   name: string;
   note?: string;
   value: string;
+  valueNote?: string;
   /** The bar extends from `from` to `to`. `color` is the name of a theme colour. */
   from: number;
   to: number;
@@ -34,7 +35,9 @@ export function bar(shown: Bar): HTMLElement {
   if (mark !== undefined) put("mark", mark, mark, markColor);
   const label = el("div", { class: "name" }, name);
   if (note !== undefined) label.append(el("small", {}, note));
-  return el("div", { class: "bar" }, label, track, el("div", { class: `value ${valueClass}` }, value));
+  const result = el("div", { class: `value ${valueClass}` }, value);
+  if (shown.valueNote) result.append(el("small", {}, shown.valueNote));
+  return el("div", { class: "bar" }, label, track, result);
 }
 
 function clamp(value: number): number {

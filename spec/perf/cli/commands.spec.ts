@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
+import { publishedBenches } from "../../../perf/history/showcase.ts";
 import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
@@ -212,6 +213,12 @@ describe("bun perf", () => {
     expect(JSON.parse((await perf("dashboard", "--json")).out).recording.rows[0].bench).toBe("peek-held");
   }, 30_000);
 
+  test("--published selects the benches that the documentation shows", async () => {
+    const { out } = await perf("--published", "--list", "--json");
+    expect(JSON.parse(out).sort()).toEqual(publishedBenches().sort());
+    expect(await perf("--published", "--quick")).toMatchObject({ code: 2, err: expect.stringContaining("combined") });
+  });
+
   test("--readme fails if nothing was measured yet", async () => {
     expect(await perf("--readme")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
   });
@@ -232,7 +239,7 @@ describe("bun perf compare", () => {
     expect(code).toBe(0);
     const found = JSON.parse(out);
     expect(found.failed).toEqual({});
-    const names = Object.keys(PROBES).filter(name => name.includes("peek") || name === "encode:a");
+    const names = Object.keys(PROBES).filter(name => name.includes("peek") || name === "encode:small-object");
     expect(found.judgements.map((one: { probe: string }) => one.probe)).toEqual(names);
     for (const one of found.judgements) {
       expect(one).toMatchObject({ verdict: "unsure", pairs: 2, detectable: null });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { summaryOf } from "../../../perf/cli/summary.ts";
+import { HEADLINES } from "../../../perf/history/overview.ts";
 import type { RecordedRow, Recording } from "../../../perf/history/recording.ts";
 import { exactly, sampleOf } from "../../../perf/stats/sample.ts";
 
@@ -38,46 +39,44 @@ const summary = (rows: RecordedRow[], before?: RecordedRow[], more: Partial<Reco
 describe("the summary of a run", () => {
   test("contains the headline results, the missed goals, the changes and the dashboard", () => {
     const rows = [
-      row("peek", "peek of 10 bytes: an object of 2 fields", 0.1, { goal: "under 1 µs", reached: false }),
-      row("put-warm", "put of 800 MB, warm pages", 1, { goal: "at least 1.2", reached: false }),
+      row("peek", "peek of 10 bytes: an object of 2 fields", 0.1, { goal: "at least 0.2", reached: false }),
+      row("put-warm", "put of 256 MiB, warm pages", 1, { goal: "at least 1.2", reached: false }),
       row("codec:a", "a: an object, encode", 0.5, { goal: "at least 0.95", reached: false }),
       row("codec:b", "b: records, encode", 0.5, { goal: "at least 0.95", reached: false }),
-      row("wait", "wait on 1,000 refs", 2, { goal: "over 1", reached: true }),
+      row("wait", "wait on 1,000 refs", 2, { goal: "at least 1", reached: true }),
+      row("ycsb", "YCSB A, 4 clients", 0.1),
+      row("ycsb", "YCSB C, 4 clients", 3),
     ];
     const before = [
       row("wait", "wait on 1,000 refs", 1),
       row("peek", "peek of 10 bytes: an object of 2 fields", 0.101),
+      row("ycsb", "YCSB A, 4 clients", 0.101),
+      row("ycsb", "YCSB C, 4 clients", 2),
     ];
     const lines = summary(rows, before)
       .split("\n")
       .map(line => line.trim().split(/ {2,}/));
     expect(lines).toEqual([
       ["2 x a processor with quite a long name, Linux 6.18.44, Bun 1.4.5, 1234567, load 0.5, quick run"],
-      ["peek of 10 bytes", "2.00 µs", "10.0 times slower than one process"],
-      ["put of 800 MB", "2.00 µs", "as fast as one process"],
+      ["YCSB A, 4 clients", "2.00 µs", "10.0 times slower than one process", "no clear change"],
+      ["YCSB C, 4 clients", "2.00 µs", "3.00 times faster than one process", "1.50 times better"],
+      ["put of 256 MiB", "2.00 µs", "as fast as one process"],
       [""],
       ["4 of 5 goals missed, showing the first per benchmark:"],
-      ["peek", "peek of 10 bytes: an object of 2 fi…", "2.00 µs", "goal: under 1 µs"],
-      ["put-warm", "put of 800 MB, warm pages", "1.00", "goal: at least 1.2"],
+      ["peek", "peek of 10 bytes: an object of 2 fields", "0.100", "goal: at least 0.2"],
+      ["put-warm", "put of 256 MiB, warm pages", "1.00", "goal: at least 1.2"],
       ["codec (2)", "a: an object, encode", "0.500", "goal: at least 0.95"],
       [""],
-      ["1 row differs from the run of 2026-11-22 10:30 UTC (fedcba9); to test the code: bun perf compare"],
+      ["2 rows differ from the run of 2026-11-22 10:30 UTC (fedcba9); to test the code: bun perf compare"],
       ["2.00 times better", "wait: wait on 1,000 refs"],
+      ["1.50 times better", "ycsb: YCSB C, 4 clients"],
       [""],
       ["all rows: build/perf/dashboard.html, or bun perf --all"],
     ]);
   });
 
   test("fits on a screen of 40 lines and 100 columns, however many rows there are", () => {
-    const headlines = [
-      ["peek", "peek of 10 bytes: an object"],
-      ["put-small", "put(0), ref dropped"],
-      ["put-warm", "put of 800 MB"],
-      ["get-large", "get of an array not held, 256 MiB"],
-      ["peers", "1 MiB to a process that waits"],
-      ["contention", "peek by name, unpinned: 2 processes"],
-      ["codec:b", "b: 10,000 records with a Date, encode"],
-    ].map(([bench, what]) => row(bench!, what!, 1));
+    const headlines = HEADLINES.map(({ bench, what }) => row(bench, what, 1));
     const many = Array.from({ length: 30 }, (_, i) =>
       row(`bench-${i}`, `a row whose description is longer than any screen is wide, or nearly so: ${i}`, 1, {
         goal: "5 times as fast as the fastest of all peers",
@@ -91,7 +90,7 @@ describe("the summary of a run", () => {
     expect(lines.length).toBeLessThanOrEqual(36);
     expect(Math.max(...lines.map(line => line.length))).toBe(100);
     const others = lines.filter(line => line.startsWith("  and")).map(line => line.split(", ")[0]!);
-    expect(others).toEqual(["  and 19 more: bench-11", "  and 23 more: bench-7"]);
+    expect(others).toEqual(["  and 22 more: bench-8", "  and 26 more: bench-4"]);
   });
 
   test("reports that there is no earlier run", () => {
@@ -105,18 +104,18 @@ describe("the summary of a run", () => {
     expect(lines).toContain("no row with a goal was measured");
   });
 
-  test("shows a missed goal in the goal's own terms, and compares headlines only with measured peers", () => {
+  test("shows a missed goal with its ratio, and compares headlines only with measured peers", () => {
     const text = summary([
       row("peers", "1 MiB to a process that waits", 1, {
         limit: { what: "Redis: not installed", measured: exactly(Number.NaN) },
       }),
       row("peers", "1 MiB to a process that waits", 3, { limit: { what: "LMDB", measured: exactly(6) } }),
       // JSON turns NaN into null.
-      row("put-warm", "put of 800 MB", 1, { measured: JSON.parse(JSON.stringify(exactly(Number.NaN))) }),
-      row("preload", "start", 0.5, { goal: "at most 1.3 times as long", reached: false }),
+      row("put-warm", "put of 256 MiB", 1, { measured: JSON.parse(JSON.stringify(exactly(Number.NaN))) }),
+      row("preload", "start", 0.5, { goal: "at least 0.77", reached: false }),
     ]);
     expect(text).toContain("3.00 times faster than LMDB");
-    expect(text).toMatch(/put of 800 MB +not measured$/m);
-    expect(text).toMatch(/start {2}2\.00 {2}goal: at most 1\.3 times as long/);
+    expect(text).toMatch(/put of 256 MiB +not measured$/m);
+    expect(text).toMatch(/start {2}0\.500 {2}goal: at least 0\.77/);
   });
 });

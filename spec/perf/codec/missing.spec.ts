@@ -34,10 +34,12 @@ test("a peer that is not installed is reported as such, and the others are measu
     expect(await child.exited).toBe(0);
     return text;
   };
-  expect(JSON.parse(await outputOf("perf/codec/head-to-head.ts", "a", "plasmid", "msgpackr"))).toMatchObject({
-    peer: "not installed",
-  });
-  expect(JSON.parse(await outputOf("perf/codec/head-to-head.ts", "a", "plasmid", "JSON"))).toMatchObject({
+  expect(JSON.parse(await outputOf("perf/codec/head-to-head.ts", "small-object", "plasmid", "msgpackr"))).toMatchObject(
+    {
+      peer: "not installed",
+    },
+  );
+  expect(JSON.parse(await outputOf("perf/codec/head-to-head.ts", "small-object", "plasmid", "JSON"))).toMatchObject({
     peer: "right",
   });
   const lines = (await outputOf("perf/benches/peers.ts")).trim().split("\n");

@@ -3,6 +3,7 @@ import type { WindowResult } from "../../../perf/contention/contender.ts";
 import { besideOne, coresUsed, evenness, relativeToMedian, sampleOfKnown } from "../../../perf/contention/ratios.ts";
 import { ContentionRows, EIGHT, ONE, TWO } from "../../../perf/contention/rows.ts";
 import { Windows } from "../../../perf/contention/series.ts";
+import { judge } from "../../../perf/run/report.ts";
 import { Histogram } from "../../../perf/stats/histogram.ts";
 
 const waits = new Histogram();
@@ -52,7 +53,7 @@ describe("the rows of a task on two cores", () => {
     };
     add("arithmetic", { 1: [100], 2: [75, 75], 8: Array(8).fill(18) });
     add("put", { 1: [100], 2: [75, 75], 8: [5, ...Array(7).fill(15)] });
-    return new ContentionRows(windows, [ONE, TWO, EIGHT], 2).of("put");
+    return new ContentionRows(windows, [ONE, TWO, EIGHT], 2).of("put").map(judge);
   }
 
   test("say whether each goal is reached", () => {
@@ -66,9 +67,9 @@ describe("the rows of a task on two cores", () => {
     ]);
     expect(rows.map(({ goal, reached }) => [goal, reached])).toEqual([
       [undefined, undefined],
-      ["1.6 times one", true],
-      ["0.9 times two", false],
-      ["0.7 of the fastest", false],
+      ["at least 1.6", true],
+      ["at least 0.9", false],
+      ["at least 0.7", false],
     ]);
   });
 

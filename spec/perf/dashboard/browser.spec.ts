@@ -171,6 +171,17 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     expect(await textOf(opened.page)).toContain("Not measured: Redis: not installed.");
   }, 30_000);
 
+  test("the first view opens with the headlines, and their changes since the previous run", async () => {
+    await using opened = await open();
+    const [first] = await opened.page.locator(".bar").allInnerTexts();
+    expect(first!.split(/\n+/)).toEqual([
+      "YCSB A, 4 clients",
+      "3.00 times faster than lmdb",
+      "300/s",
+      "1.50 times better",
+    ]);
+  }, 30_000);
+
   test("results of an earlier run are shown with the date and machine of that run", async () => {
     await using opened = await open({ hash: "#suite" });
     const suite = await textOf(opened.page);

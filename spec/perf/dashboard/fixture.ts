@@ -4,6 +4,7 @@ import { machineName } from "../../../perf/compare/machine.ts";
 import type { Judgement, Verdict } from "../../../perf/compare/verdict.ts";
 import type { HistoryLine } from "../../../perf/history/line.ts";
 import type { RecordedRow } from "../../../perf/history/recording.ts";
+import { against } from "../../../perf/run/report.ts";
 import { Histogram } from "../../../perf/stats/histogram.ts";
 import { randomFrom } from "../../../perf/stats/random.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
@@ -67,6 +68,12 @@ function judgement(probe: string, verdict: Verdict, change: number): Judgement {
   };
 }
 
+/** A headline row. */
+function ycsb(rate: number): RecordedRow {
+  const result = against("lmdb", "/s", [rate, rate, rate], [100, 100, 100]);
+  return { bench: "ycsb", what: "YCSB A, 4 clients", ...result };
+}
+
 function rows(): RecordedRow[] {
   const limit = (value: number) => ({ what: "the limit", measured: exactly(value) });
   const latencies = new Histogram();
@@ -100,6 +107,7 @@ function rows(): RecordedRow[] {
     { bench: "slow", what: "thrice as flat", unit: "", better: "less", measured: exactly(1), limit: limit(3) },
     { bench: "slow", what: "thrice as full", unit: "", better: "more", measured: exactly(3), limit: limit(1) },
     { bench: "latency", what: "latency: a call", unit: "ns", measured: exactly(100), latencies: latencies.toJSON() },
+    ycsb(300),
     ...sizes,
   ];
 }
@@ -118,6 +126,7 @@ export function writeFixture(directory: string): { history: string; marks: strin
   const earlier = ["slow", "latency", "sizes"];
   const settings = Object.fromEntries(earlier.map(bench => [bench, EARLIER]));
   write("run.json", { ...SETTING, quick: false, rows: rows(), failed: [], earlier, settings });
+  write("previous-run.json", { ...EARLIER, quick: false, rows: [ycsb(200)], failed: [] });
   const judgements = [
     judgement("peek", "same", 0.01),
     judgement("put", "regressed", 0.12),

@@ -2,9 +2,10 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
-import { BEGIN, benchesNamed, END, figuresOf, withFigures } from "../../../perf/history/figures.ts";
+import { BEGIN, END, figuresOf, withFigures } from "../../../perf/history/figures.ts";
 import { publishBlocker } from "../../../perf/history/published.ts";
 import { environmentOf, mergeRuns, type RecordedRow, type Recording } from "../../../perf/history/recording.ts";
+import { missingResults, publishedBenches } from "../../../perf/history/showcase.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
 
@@ -29,19 +30,38 @@ const recording: Recording = {
     row("wake", "seal to get", { goal: "under 60 µs", reached: false, limit: { what: "IPC", measured: exactly(1) } }),
     row("wake", "nothing to hold it against"),
     row("peers", "64 MiB", { limit: { what: "Redis: not installed", measured: exactly(Number.NaN) } }),
-    row("codec:a", "a: an object, encode", { limit: { what: "JSON", measured: exactly(1) }, ratio: exactly(0.5) }),
+    row("codec:a", "an object, encode", { limit: { what: "JSON", measured: exactly(1) }, ratio: exactly(0.5) }),
   ],
 };
 
 describe("the documented results", () => {
-  test("show the environment, the rows with a goal and the ratios of the codec, and nothing else", () => {
-    const text = figuresOf({ ...recording, versions: { msgpackr: "2.1.3" } });
-    expect(text).toContain("2026-11-22, 1234567890: a machine; Bun 1.4.5, cc 12;");
-    expect(text).toContain("msgpackr 2.1.3");
-    expect(text).toContain("| `wake` | seal to get | 2.00 µs | IPC: 1.00 µs | under 60 µs | not reached |");
-    expect(text).toContain("| `codec:a` | an object | - / - / 0.500 | - / - / - |");
-    expect(text).not.toContain("nothing to hold it against");
+  const selected = [
+    row("peers", "64 MiB to a process", {
+      measured: { median: 2000, low: 1500, high: 3000, count: 9 },
+      limit: { what: "LMDB", measured: exactly(5000) },
+    }),
+    row("codec:records", "records, encode", { limit: { what: "JSON", measured: exactly(1) }, ratio: exactly(0.5) }),
+    row("codec-json", "decode, the worst set", { unit: "times", measured: exactly(1.01) }),
+  ];
+
+  test("show the environment, the selected rows and the ratios of the codec, and nothing else", () => {
+    const text = figuresOf({ ...recording, rows: [...recording.rows, ...selected], versions: { msgpackr: "2.1.3" } });
+    expect(text).toContain("Machine: a machine.");
+    expect(text).toContain("commit 1234567890, measured on 2026-11-22");
+    expect(text).toContain("Bun 1.4.5, cc 12, msgpackr 2.1.3");
+    expect(text).toContain("| 2.00 ms (1.50..3.00) | LMDB: 5.00 ms | 2.5× faster | `peers` |");
+    expect(text).toContain("encode | n/a | n/a | 2.0× slower | `codec:records` |");
+    expect(text).toContain("| decode, the worst set | same speed | `codec-json` |");
+    expect(text).not.toContain("wake");
     expect(text).not.toContain("not installed");
+    expect(text).not.toContain("## Cluster");
+  });
+
+  test("that a run lacks are reported", () => {
+    const missing = missingResults([...recording.rows, ...selected]);
+    expect(missing).toEqual(expect.arrayContaining(['peers, "64 MiB" against Redis', "codec:tree"]));
+    expect(missing).not.toContain('peers, "64 MiB" against LMDB');
+    expect(missing).not.toContain("codec-json");
   });
 
   test("are not taken from several runs, whose rows keep their own date and environment", () => {
@@ -77,14 +97,14 @@ describe("the documented results", () => {
     const both = mergeRuns(recording, broken);
     expect(both.rows.map(({ bench, what }) => `${bench} ${what}`)).toEqual([
       "peers 64 MiB",
-      "codec:a a: an object, encode",
+      "codec:a an object, encode",
       "wake seal to get",
       "new half of it",
     ]);
     expect(both).toMatchObject({ earlier: ["peers", "codec:a"], partial: ["peers", "new", "codec:a"] });
     const mended = mergeRuns(both, { ...late, rows: [row("peers", "64 MiB"), row("new", "all of it")] });
     expect(mended.partial).toEqual(["codec:a"]);
-    expect(mergeRuns(mended, { ...late, rows: [row("codec:a", "a: an object, encode")] }).partial).toBeUndefined();
+    expect(mergeRuns(mended, { ...late, rows: [row("codec:a", "an object, encode")] }).partial).toBeUndefined();
   });
 
   test("replace the old results, and leave the other text unchanged", () => {
@@ -106,12 +126,8 @@ describe("the documented results", () => {
   });
 
   test("name only benches that exist", () => {
-    const readme = readFileSync(join(root, "docs/performance.md"), "utf8");
-    const named = benchesNamed(readme);
+    const named = publishedBenches();
     expect(named.length).toBeGreaterThan(5);
-    const all = allBenches();
-    expect(named.filter(bench => !all.includes(bench))).toEqual([]);
-    const gone = withFigures(readme, figuresOf({ ...recording, rows: [row("gone", "x", { goal: "y" })] }));
-    expect(benchesNamed(gone)).toEqual(["gone"]);
+    expect(allBenches()).toEqual(expect.arrayContaining(named));
   });
 });

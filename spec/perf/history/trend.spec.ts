@@ -103,8 +103,8 @@ describe("the history files", () => {
     expect(readMarks(file).map(({ why }) => why)).toEqual(["two", "three"]);
   });
 
-  test("docs/performance.md documents every field of a history line", () => {
-    const text = readFileSync(join(root, "docs/performance.md"), "utf8");
+  test("docs/internals/benchmark-harness.md documents every field of a history line", () => {
+    const text = readFileSync(join(root, "docs/internals/benchmark-harness.md"), "utf8");
     for (const field of Object.keys(fixtureHistory()[0]!).filter(name => name !== "load"))
       expect(text).toContain(`\`${field}\``);
   });

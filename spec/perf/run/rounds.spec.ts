@@ -56,3 +56,17 @@ test("a quick run that asks for 2 rounds measures 8, so that it has a spread", a
   expect((await child.stdout.text()).trim()).toBe("8");
   expect(await child.exited).toBe(0);
 }, 30_000);
+
+test("a quick run ends its warm-up and its rounds when the time budget is used, but measures at least 3", async () => {
+  const text = `
+    import { rounds } from ${JSON.stringify(join(root, "perf/run/bench.ts"))};
+    let now = 0;
+    performance.now = () => now;
+    const taking = ms => Array.from(rounds(6, 3), round => ((now += ms), round));
+    console.log(JSON.stringify([taking(1), taking(60_000)]));`;
+  const child = Bun.spawn([process.execPath, "-e", text], { env: { ...process.env, PLASMID_PERF_QUICK: "1" } });
+  expect(await child.stdout.json()).toEqual([
+    [-3, -2, -1, 0, 1, 2, 3, 4, 5],
+    [-3, 0, 1, 2],
+  ]);
+}, 30_000);

@@ -1,7 +1,8 @@
+import { overviewOf } from "../../../history/overview.ts";
 import type { RecordedRow, Recording } from "../../../history/recording.ts";
 import { directionOf, speedUp } from "../../../run/speed-up.ts";
 import { type Bar, bar } from "../bars.ts";
-import { el, emptyState, heading, legend } from "../elements.ts";
+import { el, emptyState, heading, legend, timeText } from "../elements.ts";
 import { earlierRunNotes, whereOf } from "../settings.ts";
 import { threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
@@ -13,7 +14,7 @@ const RANGE = Math.log(100);
 export const suite: View = {
   id: "suite",
   title: "Suite",
-  draw(container, { recording }, [part]) {
+  draw(container, { recording, previous }, [part]) {
     const rows = recording?.rows.filter(row => speedUp(row) !== undefined && row.point === undefined) ?? [];
     if (recording === undefined || rows.length === 0) {
       container.append(...emptyState(TITLE, "bun perf"));
@@ -23,6 +24,7 @@ export const suite: View = {
     const where = `${whereOf(recording)}${recording.quick ? ", a quick run" : ""}`;
     container.append(...heading(TITLE, metric, "right of the line is better", where, recording.at));
     container.append(legend({ "at least as good": "mine", worse: "peer", "the limit or peer": "limit" }));
+    container.append(...overview(recording, previous));
     const benches = groups(recording, rows);
     const chips = benches.map(([bench]) =>
       el("a", { href: `#suite/${bench}`, "aria-current": String(bench === part) }, bench),
@@ -36,6 +38,28 @@ export const suite: View = {
     }
   },
 };
+
+/** The headline rows, each with its change since the previous run. */
+function overview(recording: Recording, previous: Recording | undefined): HTMLElement[] {
+  const lines = overviewOf(recording, previous).filter(({ row }) => speedUp(row) !== undefined);
+  if (lines.length === 0) return [];
+  const bars = lines.map(({ label, row, measured, comparison, change, improvement }) =>
+    bar({
+      ...barOf(row),
+      name: label,
+      note: comparison,
+      value: measured,
+      valueNote: change,
+      valueClass: improvement === 1 ? "" : improvement > 1 ? "improved" : "regressed",
+    }),
+  );
+  const since =
+    previous === undefined ? "No earlier run to compare with." : `Changes are since ${timeText(previous.at)}.`;
+  return [
+    el("section", { id: "headlines" }, el("h3", {}, "Headlines"), el("p", { class: "caption" }, since), ...bars),
+    el("h3", {}, "All benchmarks"),
+  ];
+}
 
 function groups(recording: Recording, rows: RecordedRow[]): [string, RecordedRow[]][] {
   const names = [...new Set(recording.rows.map(row => row.bench))];
@@ -58,6 +82,8 @@ function barOf(row: RecordedRow): Bar {
     name: row.what,
     note: `${row.limit!.what}: ${`${threeDigits(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better`,
     value: `${threeDigits(row.measured.median)} ${row.unit} · ${threeDigits(times)}×`,
+    ...(row.goal !== undefined && { valueNote: `goal: ${row.goal}${row.reached === false ? ", missed" : ""}` }),
+    valueClass: row.reached === false ? "regressed" : "",
     from: 0.5,
     to: at,
     color: times >= 1 ? "mine" : "peer",

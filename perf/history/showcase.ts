@@ -1,0 +1,151 @@
+/** Selects the results that the documentation shows. */
+import { speedUp } from "../run/speed-up.ts";
+import type { RecordedRow } from "./recording.ts";
+
+/** Identifies one row of a run. */
+export interface Selection {
+  label: string;
+  bench: string;
+  /** A prefix of the row's name. */
+  what: string;
+  /** A prefix of the baseline's name; empty if the benchmark picks the best of several. Omit it to show no baseline. */
+  peer?: string;
+  /** Replaces the benchmark's own name for the baseline. */
+  peerLabel?: string;
+  /** Whether the README and the chart show it too. */
+  isHeadline?: boolean;
+}
+
+const IPC = "Bun's IPC";
+
+/** The tables of the benchmarks page, by heading. They include the cases in which a peer is faster. */
+export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
+  Objects: [
+    {
+      label: "Get and sum 800 MB in a new process",
+      bench: "get-sum",
+      what: "the same beside a file",
+      peer: "read into a buffer",
+      peerLabel: "reading a file in /dev/shm",
+      isHeadline: true,
+    },
+    { label: "Put 256 MiB", bench: "put-warm", what: "put of 256 MiB", peer: "TypedArray.set" },
+    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: IPC, isHeadline: true },
+    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: "Redis" },
+    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: "LMDB" },
+    { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peer: IPC, isHeadline: true },
+    { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peer: "Redis" },
+    { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object" },
+    { label: "Put a number", bench: "put-small", what: "put(0)" },
+    { label: "YCSB A (50% updates), 4 processes", bench: "ycsb", what: "YCSB A, 4 clients", peer: "" },
+    { label: "YCSB C (reads only), 4 processes", bench: "ycsb", what: "YCSB C, 4 clients", peer: "" },
+    { label: "SharedMap: read one of 1,000,000 records", bench: "collections:products", what: "one record", peer: "" },
+    { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
+    { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
+  ],
+  "Caches, channels and locks": [
+    {
+      label: "Cache hit, decoded each time",
+      bench: "patterns-cache",
+      what: "hit, fresh value",
+      peer: "Redis",
+      peerLabel: "Redis, not pipelined",
+      isHeadline: true,
+    },
+    { label: "Cache hit, shared value", bench: "patterns-cache", what: "hit, shared value", peer: "lru-cache" },
+    { label: "Channel, 1 KiB messages", bench: "patterns-channel", what: "channel, 1 KiB, one at a time", peer: IPC },
+    { label: "Channel, 1 MiB messages", bench: "patterns-channel", what: "channel, 1 MiB", peer: IPC },
+    { label: "Lock and unlock, uncontended", bench: "patterns-sync", what: "lock, uncontended", peer: "Redis" },
+    { label: "Rate limiter", bench: "patterns-sync", what: "rate limiter", peer: "Redis" },
+  ],
+  "Tasks and actors": [
+    {
+      label: "Empty tasks, 5,000 at once",
+      bench: "tasks-calls",
+      what: "null task, many at once",
+      peer: "piscina",
+      isHeadline: true,
+    },
+    {
+      label: "Empty tasks, one at a time",
+      bench: "tasks-calls",
+      what: "null task, one at a time",
+      peer: "piscina",
+      isHeadline: true,
+    },
+    { label: "Empty tasks, one at a time", bench: "tasks-calls", what: "null task, one at a time", peer: "BullMQ" },
+    { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
+    { label: "Send 100 MB to a task and back", bench: "tasks-array", what: "task that returns", peer: "postMessage" },
+    { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
+  ],
+  Cluster: [
+    { label: "Get 256 MiB from another node", bench: "cluster-pull", what: "pull of 256 MiB", peer: "raw TCP" },
+    {
+      label: "Get 1 KiB from another node, one at a time",
+      bench: "cluster-small",
+      what: "pulls of 1 KiB from another node, one at a time",
+      peer: "a WebSocket",
+      peerLabel: "a WebSocket echo",
+    },
+    {
+      label: "Empty tasks on another node, 5,000 at once",
+      bench: "cluster-tasks",
+      what: "empty tasks on another node, many",
+      peer: "local tasks",
+    },
+    {
+      label: "Empty tasks on another node, one at a time",
+      bench: "cluster-tasks",
+      what: "empty tasks on another node, one",
+      peer: "local tasks",
+    },
+  ],
+};
+
+/** The rows of the serialization table: each benchmark with a description of its data. */
+export const CODEC_SETS: Readonly<Record<string, string>> = {
+  "codec:small-object": "An object with 10 fields",
+  "codec:records": "10,000 records with a Date",
+  "codec:graph": "A cyclic graph of 10,000 nodes",
+  "codec:doubles": "An array of 100,000 doubles",
+  "codec:tree": "A tree of 9,841 objects",
+};
+
+/** The benchmark that compares the codec with JSON on real data. */
+export const CODEC_JSON = "codec-json";
+
+/** The benchmarks that the documentation shows. */
+export function publishedBenches(): string[] {
+  const selected = Object.values(SECTIONS).flatMap(section => section.map(({ bench }) => bench));
+  return [...new Set([...selected, ...Object.keys(CODEC_SETS), CODEC_JSON])];
+}
+
+/** Finds the selected row. A row whose peer was not measured does not count. */
+export function findRow(rows: readonly RecordedRow[], { bench, what, peer }: Selection): RecordedRow | undefined {
+  const hasPeer = (row: RecordedRow) =>
+    peer === undefined || (speedUp(row) !== undefined && row.limit!.what.startsWith(peer));
+  return rows.find(row => row.bench === bench && row.what.trim().startsWith(what) && hasPeer(row));
+}
+
+/** Describes the results that the documentation would show, but the run lacks. */
+export function missingResults(rows: readonly RecordedRow[]): string[] {
+  const selections = Object.values(SECTIONS).flat();
+  return [
+    ...selections.filter(selection => findRow(rows, selection) === undefined).map(describe),
+    ...[...Object.keys(CODEC_SETS), CODEC_JSON].filter(bench => !rows.some(row => row.bench === bench)),
+  ];
+}
+
+/** The results of the README and the chart. @throws if the run lacks one */
+export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
+  const headlines = Object.values(SECTIONS).flatMap(section => section.filter(({ isHeadline }) => isHeadline));
+  return headlines.map(selection => {
+    const row = findRow(rows, selection);
+    if (row === undefined) throw new Error(`the run lacks a headline result: ${describe(selection)}`);
+    return [selection, row];
+  });
+}
+
+function describe({ bench, what, peer }: Selection): string {
+  return `${bench}, "${what}"${peer ? ` against ${peer}` : ""}`;
+}
