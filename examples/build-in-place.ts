@@ -17,7 +17,7 @@ export async function view(name: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  using store = Store.open(`build-in-place-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("build-in-place", { capacity: "64MiB", lifetime: "last-close" });
   const viewer = startPart(store, import.meta, view);
   // `allocateUnsafe` returns uninitialized memory, so every element must be written; `allocate` zero-fills it. If the
   // draft is never sealed (after an exception, for example), `using` aborts it.

@@ -11,7 +11,7 @@ import { startPart } from "./support/start-part.ts";
 /** Runs one server in its own process. */
 export async function serve(name: string, id: string): Promise<void> {
   using store = Store.open(name);
-  using pages = Cache.open<string>(`${name}-pages`, { capacity: "16MiB", ttl: "1m", lifetime: "last-close" });
+  using pages = Cache.open<string>("example-pages", { capacity: "16MiB", ttl: "1m", lifetime: "last-close" });
   const computed = new Counter(store, "computed");
   const limiter = new RateLimiter(store, "clients", { limit: 50, window: "1m" });
   const loadUsers = async () => {
@@ -37,7 +37,7 @@ export async function serve(name: string, id: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  using store = Store.open(`cached-server-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("cached-server", { capacity: "64MiB", lifetime: "last-close" });
   const ids = ["1", "2", "3", "4"];
   const servers = ids.map(id => startPart(store, import.meta, serve, id));
   const urls = await store.get<string>(ids.map(id => `server/${id}`)); // waits until every server is listening

@@ -41,7 +41,7 @@ async function* loadProducts(version: number): AsyncGenerator<[string, Product]>
 }
 
 if (import.meta.main) {
-  using store = Store.open(`catalog-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("catalog", { capacity: "64MiB", lifetime: "last-close" });
   const ids = ["1", "2", "3"];
   const servers = ids.map(id => startPart(store, import.meta, serve, id));
   const publish = async (version: number) => {

@@ -22,7 +22,7 @@ export async function serve(name: string, id: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  using store = Store.open(`configuration-${process.pid}`, { capacity: "16MiB", lifetime: "last-close" });
+  using store = Store.open("configuration", { capacity: "16MiB", lifetime: "last-close" });
   const publish = async (next: Configuration) => {
     store.put(next, { name: "configuration", replace: true, pin: "name" });
     for (const line of await store.get([`${next.theme}/1`, `${next.theme}/2`])) console.log(line);

@@ -37,7 +37,7 @@ const addOrder = task(import.meta, "addOrder", async (line: string) => {
 });
 
 if (import.meta.main) {
-  await using pool = await Pool.open("shop", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
+  await using pool = await Pool.open("database", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
   // To survive crashes, use a file instead of ":memory:" and add `restarts: 3`.
   await using orders = await Orders.create({ name: "orders", args: [":memory:"] });
   await pool.map(addOrder, ["Ada 100", "Ben 250", "Cleo 700", "Ada 150"]);

@@ -21,7 +21,7 @@ if (import.meta.main) {
     }
   }
 
-  using store = Store.open(`functions-${process.pid}`, { capacity: "16MiB", lifetime: "last-close", code: true });
+  using store = Store.open("functions", { capacity: "16MiB", lifetime: "last-close", code: true });
   const samples = Float64Array.from({ length: 100_000 }, () => Math.random() + Math.random());
   // capture() declares the variables that the function closes over. The samples are stored as one shared buffer.
   const summarise = capture(

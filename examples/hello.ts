@@ -18,7 +18,7 @@ export async function read(name: string): Promise<void> {
 
 if (import.meta.main) {
   // The first process to open the store creates it. "last-close" destroys it when the last process closes it.
-  using store = Store.open(`hello-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("hello", { capacity: "64MiB", lifetime: "last-close" });
   const squares = Float64Array.from({ length: 1_000_000 }, (_, i) => i * i);
   store.put<Message>({ from: process.pid, squares }, { name: "hello" });
   await startPart(store, import.meta, read);

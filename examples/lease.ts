@@ -2,30 +2,26 @@
 // Run: bun examples/lease.ts
 import { Store } from "plasmid-store";
 
-const name = `lease-${process.pid}`;
-using store = Store.open(name, { capacity: "16MiB" });
-try {
-  const ref = store.put({ samples: Float32Array.from({ length: 1_000_000 }, (_, i) => Math.sin(i)) });
-  let escaped: Float32Array | undefined;
-  store.lease(ref).use(({ samples }) => {
-    // Reads 4 MB in place, without copying.
-    console.log(`inside the callback: ${samples.length} samples, the loudest is ${loudest(samples).toFixed(3)}`);
-    escaped = samples;
-    console.log(`active leases: ${store.stats().leases}`);
-  });
-  // The lease ended with the callback. Arrays kept past that point become empty, so they can't read reused memory.
-  console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
+using store = Store.open("lease", { capacity: "16MiB", lifetime: "last-close" });
 
-  // To keep data, copy it: slice() allocates private memory.
-  let kept: Float32Array;
-  {
-    using lease = store.lease(ref);
-    kept = lease.value.samples.slice(0, 3);
-  }
-  console.log(`kept: ${Array.from(kept, sample => sample.toFixed(3)).join(", ")}`);
-} finally {
-  Store.destroy(name);
+const ref = store.put({ samples: Float32Array.from({ length: 1_000_000 }, (_, i) => Math.sin(i)) });
+let escaped: Float32Array | undefined;
+store.lease(ref).use(({ samples }) => {
+  // Reads 4 MB in place, without copying.
+  console.log(`inside the callback: ${samples.length} samples, the loudest is ${loudest(samples).toFixed(3)}`);
+  escaped = samples;
+  console.log(`active leases: ${store.stats().leases}`);
+});
+// The lease ended with the callback. Arrays kept past that point become empty, so they can't read reused memory.
+console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
+
+// To keep data, copy it: slice() allocates private memory.
+let kept: Float32Array;
+{
+  using lease = store.lease(ref);
+  kept = lease.value.samples.slice(0, 3);
 }
+console.log(`kept: ${Array.from(kept, sample => sample.toFixed(3)).join(", ")}`);
 
 function loudest(samples: Float32Array): number {
   let max = 0;

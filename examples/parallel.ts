@@ -1,7 +1,7 @@
 // Counts the words of many files in several processes.
 // Run: bun examples/parallel.ts
 // Output, for example:
-//   68149 words in 22 files; the longest is architecture.md
+//   52000 words in 45 files; the longest is store.md
 import { basename } from "node:path";
 import { Pool, task } from "plasmid-store/tasks";
 

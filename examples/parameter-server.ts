@@ -46,12 +46,8 @@ if (import.meta.main) {
   await using parameters = await Parameters.create();
   const runs = Array.from({ length: 4 }, (_, part) => {
     const xs = Float64Array.from({ length: 10_000 }, (_, i) => ((i * 4 + part) % 1000) / 500 - 1);
-    return train.submit(
-      parameters,
-      xs,
-      xs.map(x => 3 * x + 1),
-      200,
-    ); // An actor's proxy can be passed as an argument.
+    const ys = xs.map(x => 3 * x + 1);
+    return train.submit(parameters, xs, ys, 200); // An actor's proxy can be passed as an argument.
   });
   await pool.store.get(runs);
   const [slope, offset] = await parameters.get();

@@ -10,27 +10,23 @@ interface Tree {
   leaves: ObjectRef<Leaf>[];
 }
 
-const name = `refs-${process.pid}`;
-using store = Store.open(name, { capacity: "32MiB" });
-try {
-  const pinned = store.parse<Tree>(putTree("pinned"));
-  const unpinned = putTree("unpinned");
-  store.unpin(ObjectRef.parse(unpinned));
-  console.log(`two trees: ${[...store.objects()].length} objects`);
+using store = Store.open("refs", { capacity: "32MiB", lifetime: "last-close" });
 
-  // The second tree is now unreferenced, so filling the store evicts it. The first tree is pinned and stays.
-  for (let i = 0; i < 20; i++) store.put(new Uint8Array(4 << 20));
-  console.log("the unpinned tree exists:", store.contains(ObjectRef.parse(unpinned)));
-  const { leaves } = await store.get(pinned);
-  console.log("leaves of the pinned tree:", (await store.get(leaves)).map(leaf => leaf.label).join(", "));
+const pinned = store.parse<Tree>(putTree("pinned"));
+const unpinned = putTree("unpinned");
+store.unpin(ObjectRef.parse(unpinned));
+console.log(`two trees: ${[...store.objects()].length} objects`);
 
-  // free() removes an object immediately, even if it is still referenced. The refs in `leaves` keep the leaves alive.
-  store.free(pinned);
-  console.log("after free:", await store.get(pinned).catch(error => error.code));
-  console.log("a leaf that is still referenced:", (await store.get(leaves[0]!)).label);
-} finally {
-  Store.destroy(name);
-}
+// The second tree is now unreferenced, so filling the store evicts it. The first tree is pinned and stays.
+for (let i = 0; i < 20; i++) store.put(new Uint8Array(4 << 20));
+console.log("the unpinned tree exists:", store.contains(ObjectRef.parse(unpinned)));
+const { leaves } = await store.get(pinned);
+console.log("leaves of the pinned tree:", (await store.get(leaves)).map(leaf => leaf.label).join(", "));
+
+// free() removes an object immediately, even if it is still referenced. The refs in `leaves` keep the leaves alive.
+store.free(pinned);
+console.log("after free:", await store.get(pinned).catch(error => error.code));
+console.log("a leaf that is still referenced:", (await store.get(leaves[0]!)).label);
 
 /** Puts a root with refs to three leaves. Exporting its ref as a string pins the root, and with it the leaves. */
 function putTree(label: string): string {

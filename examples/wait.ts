@@ -11,7 +11,7 @@ export async function run(name: string, animal: string, ms: string): Promise<voi
 }
 
 if (import.meta.main) {
-  using store = Store.open(`wait-${process.pid}`, { capacity: "16MiB", lifetime: "last-close" });
+  using store = Store.open("wait", { capacity: "16MiB", lifetime: "last-close" });
   const speeds = { hare: 100, fox: 200, tortoise: 2000 };
   const producers = Object.entries(speeds).map(([animal, ms]) => startPart(store, import.meta, run, animal, `${ms}`));
   // wait() accepts names or refs, even of objects that don't exist yet. It doesn't poll: sealing wakes the waiters.

@@ -37,7 +37,7 @@ export async function work(name: string): Promise<void> {
 }
 
 if (import.meta.main) {
-  using store = Store.open(`work-queue-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("work-queue", { capacity: "64MiB", lifetime: "last-close" });
   using jobs = Channel.open<Work>(store, "jobs", { capacity: 8 });
   using results = Channel.open<Result>(store, "results");
   if (!store.shared) console.log("no worker is killed, because all of them run in this process");

@@ -18,7 +18,7 @@ function sumPart(name: string, part: number): void {
 }
 
 if (isMainThread) {
-  using store = Store.open(`worker-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
+  using store = Store.open("worker", { capacity: "64MiB", lifetime: "last-close" });
   store.put(
     Float64Array.from({ length: count }, (_, i) => 1 / (i + 1)),
     { name: "terms", pin: true },

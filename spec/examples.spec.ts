@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { updateMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
 import { isLong } from "./support/long.ts";
-import { runProgram, runText, well } from "./support/program.ts";
-import { snippetsOf, tour } from "./support/snippets.ts";
+import { runProgram, well } from "./support/program.ts";
+import { runExample } from "./support/sandbox.ts";
+import { tourInOneProcess } from "./support/snippets.ts";
 
 const examples = [...new Bun.Glob("examples/*.ts").scanSync(root)].sort();
 // Building it takes too long for `verify`.
@@ -45,13 +46,7 @@ describe.if(isLong)("with stores within one process", () => {
     test(`${example} runs`, () => check(example, inProcess, promised), 90_000);
   }
 
-  for (const { place, text } of snippetsOf("README.md")) {
-    test(`the program at ${place} runs`, async () => {
-      const { stdout, ...ended } = await runText(text, undefined, inProcess);
-      expect(ended).toEqual(well);
-      if (text === tour()!.text) expect(stdout).toMatch(/^process \d+ sees 100000 products; sku-17 costs 8.5\n$/);
-    }, 90_000);
-  }
+  test("the README's tour runs", () => runExample(tourInOneProcess(), { env: inProcess }), 90_000);
 });
 
 describe("the demo", () => {

@@ -3,9 +3,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
 
-const text = readFileSync(join(root, "docs", "reliability.md"), "utf8");
+const text = readFileSync(join(root, "docs/internals/failure-handling.md"), "utf8");
 
-/** Returns whether a test exists. The page may omit its folder, which it names once for each table. */
+/** Returns whether a test exists. The page may omit the most common directories. */
 function isThere(name: string): boolean {
   const folders = name.endsWith(".c") ? ["csrc"] : ["store", "server"];
   const paths = name.includes("/") ? [name] : folders.map(folder => join("spec", folder, name));
@@ -16,9 +16,9 @@ const rows = text
   .split("\n")
   .filter(line => line.startsWith("| ") && !line.startsWith("| ---") && line.split("|").length === 5)
   .map(line => line.split("|").map(cell => cell.trim()));
-const faults = rows.filter(([, fault]) => fault !== "fault");
+const faults = rows.filter(([, fault]) => fault !== "Fault");
 
-test("every fault in docs/reliability.md names an existing test", () => {
+test("every fault in docs/internals/failure-handling.md names an existing test", () => {
   expect(faults.length).toBeGreaterThan(25);
   for (const [, fault, , shownBy] of faults) {
     const tests = [...shownBy!.matchAll(/`([^`]+)`/g)].map(match => match[1]!);
@@ -29,10 +29,11 @@ test("every fault in docs/reliability.md names an existing test", () => {
   }
 });
 
-test("docs/reliability.md names every core test that shows a fault", () => {
+test("docs/internals/failure-handling.md names every core test that shows a fault", () => {
   const faultless = [
     "a_draft_view_keeps_its_bytes.c",
     "a_large_copy_is_exact.c",
+    "a_store_may_have_terabytes.c",
     "a_bound_name_is_seen_without_the_lock.c",
     "expired_objects_go_first.c",
     "preallocated_space_can_be_revoked.c",
@@ -45,6 +46,7 @@ test("docs/reliability.md names every core test that shows a fault", () => {
     "many_refs_leave_the_lock_free.c",
     "names_and_numbers_hold_at_their_bounds.c",
     "threads_share_one_store.c",
+    "writers_share_few_cache_lines.c",
     "one_object_can_leave_memory.c",
     "all_containers_of_an_object_are_found.c",
     "the_heap_map_has_every_object_once.c",

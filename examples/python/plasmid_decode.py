@@ -1,4 +1,4 @@
-"""Decodes messages of Plasmid's codec, as specified in docs/format.md. Has no dependencies.
+"""Decodes messages of Plasmid's codec, without dependencies. See docs/internals/format.md.
 
     value = decode(message)          # bytes; pass buffers=[...] for out-of-band buffers
     entries(value)                   # the contents of a SharedMap, SharedSet or SharedList
@@ -124,11 +124,26 @@ def decoding():
         sys.setrecursionlimit(limit)
 
 
+class Table(dict):
+    """Numbers its items from 0, and starts again after `size` of them."""
+
+    def __init__(self, size):
+        self.size, self.count = size, 0
+
+    def add(self, item):
+        self[self.count % self.size] = item
+        self.count += 1
+        return item
+
+
 class Decoder:
     def __init__(self, data, buffers, references):
         self.data, self.p, self.buffers, self.references = data, 0, buffers, references
         self.objects = []
         self.graph = False
+        self.version = 1
+        # The tables of format 2.
+        self.texts, self.shapes, self.slots = Table(65536), Table(4096), Table(24)
 
     def fail(self, reason):
         raise DecodeError(f"{reason} (before byte {self.p})")
@@ -146,9 +161,12 @@ class Decoder:
         if self.data[:1] in (b"\xc7", b"\xc8", b"\xc9"):
             size, code = self.header(self.uint(1))
             if code == 127:
-                if size != len(self.data) - self.p or self.uint(1) != 1:
-                    self.fail("the graph has a wrong size or an unsupported version")
-                self.graph = True
+                is_whole = size == len(self.data) - self.p
+                self.version = self.uint(1)
+                flags = self.uint(1) if self.version == 2 else 1
+                if not is_whole or self.version not in (1, 2) or flags > 1:
+                    self.fail("the header has a wrong size or an unsupported version")
+                self.graph = flags == 1
             else:
                 self.p = 0
         value = self.value()
@@ -161,7 +179,7 @@ class Decoder:
         self.objects.append(obj)
         return obj
 
-    def value(self, hole=False):
+    def value(self, hole=False, numbered=True):
         lead = self.uint(1)
         if lead < 0x80:
             return lead
@@ -170,9 +188,11 @@ class Decoder:
         if lead < 0xA0:
             return self.array(lead & 15)
         if lead < 0xC0:
-            return self.take(lead & 31).decode()
+            return self.text(self.take(lead & 31).decode(), numbered)
         if lead >= 0xE0:
-            return lead - 256
+            return (
+                self.shaped(*self.slots[lead - 0xE0]) if lead - 0xE0 in self.slots else lead - 256
+            )
         if lead in (0xC0, 0xC2, 0xC3):
             return {0xC0: None, 0xC2: False, 0xC3: True}[lead]
         if 0xC4 <= lead <= 0xC6:
@@ -186,13 +206,39 @@ class Decoder:
             value = int.from_bytes(self.take(size), "big", signed=lead >= 0xD0)
             return value if abs(value) < 2**53 else BigInt(value)
         if 0xD9 <= lead <= 0xDB:
-            return self.take(self.uint(1 << lead - 0xD9)).decode()
+            return self.text(self.take(self.uint(1 << lead - 0xD9)).decode(), numbered)
         if 0xDC <= lead <= 0xDF:
             count = self.uint(2 if lead % 2 == 0 else 4)
             return self.array(count) if lead < 0xDE else self.object(count)
         if lead == 0xC1:
-            self.fail("a byte that MessagePack never uses")
-        return self.extension(lead, hole)
+            self.need_format_2("a byte that MessagePack never uses")
+            return self.shaped(*self.slots.add(self.shapes[self.value()]))
+        return self.extension(lead, hole, numbered)
+
+    def need_format_2(self, what):
+        if self.version == 1:
+            self.fail(f"{what}, in a message of format 1")
+
+    def text(self, text, numbered):
+        return self.texts.add(text) if numbered else text
+
+    def define(self, code, entries):
+        """Adds the shape of an object that has ended. `code` is its extension type, or None."""
+        head = entries[:1] if code == 41 else []
+        if 0 < len(entries) - len(head) <= 4096:
+            self.shapes.add((code, head, [key for key, _ in entries[len(head) :]]))
+
+    def shaped(self, code, head, keys):
+        """Reads a shaped object. `head` has the entry with an instance's class."""
+        result = self.register(Object() if code is None else JsValue(MAPS.get(code, "null")))
+        entries = [(key, self.value()) for key in keys]
+        if code is None:
+            result.update(entries)
+        elif code == 23:
+            result.members = dict(entries)
+        else:
+            result.entries = head + entries
+        return result
 
     def array(self, count):
         result = self.register(Array())
@@ -202,19 +248,17 @@ class Decoder:
 
     def object(self, count):
         result = self.register(Object())
-        entries = [(self.value(), self.value()) for _ in range(count)] if not self.graph else None
-        if entries is None:
-            for _ in range(count):
-                key = self.string()
-                result[key] = self.value()
-        elif all(isinstance(key, str) for key, _ in entries):
-            result.update(entries)
-        else:
+        read_key = self.string if self.graph or self.version == 2 else self.value
+        entries = [(read_key(), self.value()) for _ in range(count)]
+        if not all(isinstance(key, str) for key, _ in entries):
             return JsValue("Map", entries=entries)
+        result.update(entries)
+        self.define(None, entries)
         return result
 
     def string(self):
-        value = self.value()
+        """Reads a string that takes no number."""
+        value = self.value(numbered=False)
         return value if isinstance(value, str) else self.fail("expected a string")
 
     def header(self, lead):
@@ -222,7 +266,7 @@ class Decoder:
         size = 1 << lead - 0xD4 if lead >= 0xD4 else self.uint(1 << lead - 0xC7)
         return size, self.uint(1)
 
-    def extension(self, lead, hole=False):
+    def extension(self, lead, hole, numbered):
         size, code = self.header(lead)
         end = self.p + size
         if end > len(self.data):
@@ -231,12 +275,16 @@ class Decoder:
             value = {b"\0": UNDEFINED, b"\1": HOLE if hole else None}.get(
                 self.take(size)
             ) or self.fail("unknown constant")
+        elif code == 2:
+            value = self.text(self.take(size).decode("utf-16-le", "surrogatepass"), numbered)
         elif code in LISTS or code in MAPS:
             value = self.register(JsValue(LISTS.get(code) or MAPS[code]))
             if code in LISTS:
                 value.parts = self.parts()
             else:
                 value.entries = self.entries()
+            if code == 41:
+                self.define(code, value.entries)
         else:
             what = (
                 f"extension type {code}, which is code"
@@ -271,9 +319,6 @@ class Decoder:
     def type_1(self, size, _):
         return BigInt(int.from_bytes(self.take(size), "big", signed=True))
 
-    def type_2(self, size, _):
-        return self.take(size).decode("utf-16-le", "surrogatepass")
-
     def type_3(self, size, _):
         return self.back_reference(self.uint(size))
 
@@ -301,6 +346,10 @@ class Decoder:
             (parts[4 + 2 * i], int(flags), parts[5 + 2 * i]) for i, flags in enumerate(parts[3])
         ]
         return result
+
+    def type_13(self, size, _):
+        self.need_format_2("a repeated string")
+        return self.texts[self.uint(size)]
 
     def type_16(self, size, _):
         return self.register(JsValue("Date", ms=None))
@@ -363,7 +412,9 @@ class Decoder:
 
     def type_23(self, size, _):
         result = self.register(JsValue("null"))
-        result.members = dict(self.entries())
+        entries = self.entries()
+        result.members = dict(entries)
+        self.define(23, entries)
         return result
 
     def type_24(self, size, _):
@@ -407,6 +458,9 @@ class Decoder:
             return self.records()
         if code == 12:
             return self.arrays()
+        if 123 <= code <= 125:
+            self.need_format_2(f"extension type {code}")
+            return (self.dictionary, self.tuples, self.split)[code - 123]()
         kind = self.uint(1)
         items = list(
             struct.unpack(f"<{(size - 1) // WIDTHS[kind]}{LETTERS[kind]}", self.take(end - self.p))
@@ -453,17 +507,38 @@ class Decoder:
         return result
 
     def records(self):
-        keys, count = self.parts(), self.value()
-        if count * len(keys) > len(self.data) - self.p:
+        keys = [self.string() for _ in range(self.count(0x90, 0xDC))]
+        return self.rows(keys, lambda: Object.fromkeys(keys))
+
+    def tuples(self):
+        width = self.value()
+        return self.rows(range(width), lambda: Array([None] * width))
+
+    def rows(self, keys, create):
+        """Reads the count and the columns of records or tuples."""
+        count = self.value()
+        if not keys or count * len(keys) > len(self.data) - self.p:
             self.fail("more records than there are bytes")
-        result = [self.register(Object.fromkeys(keys)) for _ in range(count)]
+        result = [self.register(create()) for _ in range(count)]
         for key in keys:
-            column = self.list()
-            if len(column) != count:
-                self.fail("a column's length differs from the record count")
-            for record, value in zip(result, column):
-                record[key] = value
+            for row, value in zip(result, self.column(count)):
+                row[key] = value
         return result
+
+    def column(self, count):
+        column = self.list()
+        return column if len(column) == count else self.fail("a list has the wrong length")
+
+    def dictionary(self):
+        entries = dict(enumerate(self.list()))
+        return [entries[index] for index in self.list()]
+
+    def split(self):
+        count = self.value()
+        data = self.take(max(0, (count + 7) // 8))
+        bits = [data[n >> 3] >> (n & 7) & 1 for n in range(count)]
+        lists = [iter(self.column(bits.count(bit))) for bit in (0, 1)]
+        return [next(lists[bit]) for bit in bits]
 
 
 def bytes_of(view):

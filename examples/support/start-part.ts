@@ -2,7 +2,7 @@ import type { Store } from "plasmid-store";
 
 /**
  * Runs an exported function of a module in a new process, passing the store's name followed by `args`. Resolves when
- * the process exits.
+ * the process exits. This keeps each example in one file; an application starts its processes in any way it likes.
  *
  * On macOS and Windows, and with PLASMID_BACKEND=memory, stores are private to one process, so the function runs in
  * this process instead.
