@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
 import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
+import { prebundle } from "../scripts/release/prebundle.ts";
 import { copyPackage } from "./support/package.ts";
 import { runProgram, temporaryFolder } from "./support/program.ts";
 
@@ -18,6 +19,7 @@ async function build(folder: string, args: string[], entries: string[]): Promise
   for (const entry of entries) await Bun.write(join(project, entry), program(entry.replace(/\W/g, "-")));
   const copy = join(project, "node_modules", "plasmid-store");
   copyPackage(copy);
+  await prebundle(copy);
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   const { exitCode, stderr } = Bun.spawnSync([process.execPath, "build", ...args, ...entries], { cwd: project });
   expect({ exitCode, stderr: exitCode === 0 ? "" : stderr.toString() }).toEqual({ exitCode: 0, stderr: "" });
@@ -43,6 +45,7 @@ test("an error from the installed package shows the application's source code", 
   using folder = temporaryFolder("installed");
   const copy = join(folder.path, "node_modules", "plasmid-store");
   copyPackage(copy);
+  await prebundle(copy);
   const main = join(folder.path, "main.ts");
   await Bun.write(
     main,
@@ -81,8 +84,10 @@ test("a compiled program runs in an empty environment and ignores a changed libr
   writeFileSync(join(core, library!), "another file of this name");
   expect(run([app], env)).toBe("main-ts 5000 2");
   expect(run([app], {})).toBe("main-ts 5000 2");
-  expect(run([app], { HOME: "/proc", TMPDIR: "/proc" })).toContain(
-    "no private directory to extract its core to. Set XDG_CACHE_HOME",
+  expect(run([app], { HOME: "/proc", TMPDIR: "/proc" })).toBe("main-ts 5000 2");
+  // Without the JIT, there is no FFI to create a memfd with.
+  expect(run([app], { HOME: "/proc", TMPDIR: "/proc", BUN_JSC_useJIT: "0" })).toContain(
+    "no private directory to extract its core to, and cannot create a memfd. Set XDG_CACHE_HOME",
   );
 }, 60_000);
 
@@ -105,6 +110,7 @@ test("bun compile has no warning for a program that uses every subpath, and the 
   using folder = temporaryFolder("aot");
   const copy = join(folder.path, "node_modules", "plasmid-store");
   copyPackage(copy);
+  await prebundle(copy);
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const entries = Object.keys(exports).filter(path => path !== "./package.json");

@@ -25,12 +25,12 @@ function structs(text: string): Map<string, string[]> {
 test("every field of every struct in a segment is in the fingerprint", () => {
   const listed = new Map(
     [...read("segment/fingerprint.c").matchAll(/#define T (\w+)\n[^;]*?\{\s*ALL,\s*([^;]*)\};/g)].map(
-      ([, name, facts]) => [name!, [...facts!.matchAll(/(?:F|BIT|ADDED)\((\w+)\)/g)].map(match => match[1]!)] as const,
+      ([, name, facts]) => [name!, [...facts!.matchAll(/(?:F|BIT)\((\w+)\)/g)].map(match => match[1]!)] as const,
     ),
   );
   const all = [...structs(read("segment/layout.h")), ...structs(read("base/heap_records.h")).entries()];
-  // The input of a heap rebuild is on the stack, and the annex is in what older releases treat as padding.
-  const shared = all.filter(([name]) => name !== "pm_used" && name !== "pm_annex");
+  // The input of a heap rebuild is on the stack.
+  const shared = all.filter(([name]) => name !== "pm_used");
   expect(shared.length).toBeGreaterThan(9);
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(shared));
   expect(read("segment/fingerprint.c").match(/FOLD\(of_/g)).toHaveLength(shared.length);

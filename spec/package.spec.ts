@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
 import { hostTarget, packagedName } from "../src/native/platform.ts";
 import { pack } from "./support/package.ts";
-import { runProgram, temporaryFolder, well } from "./support/program.ts";
+import { temporaryFolder } from "./support/program.ts";
+import { runExample } from "./support/sandbox.ts";
 import { tour } from "./support/snippets.ts";
 
 /** Returns the environment of a program that must use the library in the tarball. */
@@ -39,11 +40,7 @@ test("the packed tarball runs the README's tour in an empty project without inst
     expect(existsSync(join(installed, absent))).toBe(false);
   }
 
-  const script = join(project, "tour.ts");
-  writeFileSync(script, tour()!.text);
-  const { stdout, ...ended } = await runProgram(script, project, packedEnvironment());
-  expect(ended).toEqual(well);
-  expect(stdout.trim()).not.toBe("");
+  await runExample(tour(), { project, env: packedEnvironment() });
 }, 120_000);
 
 test("a program that imports the package by its old name runs with the alias of the upgrade notes", async () => {
@@ -51,18 +48,14 @@ test("a program that imports the package by its old name runs with the alias of 
   const tarball = await pack(folder.path);
   const project = join(folder.path, "project");
   const alias = /"plasmid": "npm:plasmid-store@[^"]+"/.exec(
-    readFileSync(join(root, "docs", "upgrading.md"), "utf8"),
+    readFileSync(join(root, "docs/operate/upgrading.md"), "utf8"),
   )![0];
   // The registry does not have this version yet.
   const dependency = alias.replace(/npm:[^"]+/, `file:${tarball}`);
   await Bun.write(join(project, "package.json"), `{ "dependencies": { ${dependency} } }`);
   await bun(["install", "--ignore-scripts"], project, { BUN_INSTALL_CACHE_DIR: join(folder.path, "cache") });
 
-  const script = join(project, "old.ts");
-  const old = tour()!.text.replaceAll('"plasmid-store', '"plasmid');
-  expect(old).toContain('from "plasmid"');
-  writeFileSync(script, old);
-  const { stdout, ...ended } = await runProgram(script, project, packedEnvironment());
-  expect(ended).toEqual(well);
-  expect(stdout.trim()).not.toBe("");
+  expect(existsSync(join(project, "node_modules", "plasmid-store"))).toBe(false);
+  const old = tour(markdown => markdown.replaceAll('"plasmid-store', '"plasmid'));
+  await runExample(old, { project, env: packedEnvironment() });
 }, 120_000);

@@ -18,8 +18,14 @@ test("every import of the package in Node.js fails with a message that it needs 
   mkdirSync(join(folder.path, "node_modules"));
   symlinkSync(root, join(folder.path, "node_modules", "plasmid-store"));
   const names: Record<string, string> = { "plasmid-store": "Store", "plasmid-store/codec": "encode" };
-  for (const { specifier } of packageEntries()) {
-    const program = `import { ${names[specifier] ?? ""} } from "${specifier}";`;
+  // Nitro's build imports the driver in Node.js, so that one fails when it is used.
+  const driver = 'import driver from "plasmid-store/unstorage";';
+  const programs = packageEntries().flatMap(({ specifier, name }) =>
+    name === "unstorage"
+      ? [`${driver} driver({ name: "a" });`, `${driver} driver({ name: "a", driver: "${specifier}" }).getItem("b");`]
+      : [`import { ${names[specifier] ?? ""} } from "${specifier}";`],
+  );
+  for (const program of programs) {
     await Bun.write(join(folder.path, "main.mjs"), program);
     const { code, output } = await run([node, "main.mjs"], { cwd: folder.path });
     const message = output.split("\n").find(line => line.startsWith("Error: "));

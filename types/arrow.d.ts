@@ -1,10 +1,6 @@
 // The public API of plasmid-store/arrow, written by `bun run types`.
 
-/**
- * The exports of apache-arrow that are used here.
- *
- * @example `const arrow: ApacheArrow = await import("apache-arrow");`
- */
+/** The exports of apache-arrow that are used here. */
 export interface ApacheArrow {
   readonly Table: Constructor;
   readonly RecordBatch: Constructor;
@@ -14,11 +10,7 @@ export interface ApacheArrow {
   tableFromIPC(bytes: Uint8Array): object;
 }
 
-/**
- * The exports of flechette that are used here.
- *
- * @example `const flechette: Flechette = await import("@uwdata/flechette");`
- */
+/** The exports of flechette that are used here. */
 export interface Flechette {
   readonly Table: Constructor;
   readonly Column: Constructor;

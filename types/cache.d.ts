@@ -4,18 +4,16 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { Duration } from "./sync.js";
+import type { Duration, ProcessId, Size } from "./index.js";
 
-import type { Size } from "./index.js";
-
-export { Duration } from "./sync.js";
+export { Duration } from "./index.js";
 
 /**
  * A cache that all processes and Workers of this user share. A missing value is computed once for all callers.
  *
  * @example
  * ```ts
- * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m", grace: "10m" });
+ * using cache = Cache.open<string>("pages", { ttl: "1m", grace: "10m" });
  * const page = await cache.getOrSet("/users", async () => "<ul>…</ul>", { tags: ["users"] });
  * cache.deleteByTag("users");
  * console.log(cache.get("/users")); // undefined
@@ -32,10 +30,10 @@ export declare class Cache<T = unknown> implements Disposable {
    * @throws InvalidArgumentError, and the errors of `Store.open`.
    * @example
    * ```ts
-   * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m" });
+   * using cache = Cache.open<string>("pages", { ttl: "1m" });
    * ```
    */
-  static open<T = unknown>(name: string, options?: CacheOptions): Cache<T>;
+  static open<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T>;
   /**
    * Destroys the cache for all processes.
    *
@@ -43,7 +41,7 @@ export declare class Cache<T = unknown> implements Disposable {
    * @throws StoreNotFoundError if the cache does not exist.
    * @example
    * ```ts
-   * Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" }).close();
+   * Cache.open("pages").close(); // the cache outlives its processes
    * Cache.destroy("pages");
    * ```
    */
@@ -82,10 +80,10 @@ export declare class Cache<T = unknown> implements Disposable {
   /**
    * Stores a value. If there is no space, removes the key's old value and returns false.
    *
-   * @throws InvalidArgumentError; EncodeError if the value can't be encoded.
+   * @throws InvalidArgumentError; EncodeError if the value can't be encoded; the error of a `ttl` function.
    * @example `cache.set("/groups", "text", { ttl: "30s", tags: ["groups"] });`
    */
-  set(key: string, value: T, options?: SetOptions): boolean;
+  set(key: string, value: T, options?: SetOptions<T>): boolean;
   /**
    * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
    * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
@@ -94,7 +92,11 @@ export declare class Cache<T = unknown> implements Disposable {
    * `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
-  getOrSet(key: string, compute: (context: ComputeContext<T>) => T | Promise<T>, options?: GetOrSetOptions): Promise<T>;
+  getOrSet(
+    key: string,
+    compute: (context: ComputeContext<T>) => T | Promise<T>,
+    options?: GetOrSetOptions<T>,
+  ): Promise<T>;
   /**
    * Deletes a value. The result of a computation in progress will not be stored. Returns false if the key had no value.
    *
@@ -120,6 +122,14 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   deleteByTag(tag: string): void;
   /**
+   * Expires all values with this tag, in this cache and its namespaces. During their `grace` period, `getOrSet` still
+   * returns them while new ones are computed. A computation in progress stores a stale value. Tags are hashed, as for
+   * `deleteByTag`.
+   *
+   * @example `cache.expireByTag("users");`
+   */
+  expireByTag(tag: string): void;
+  /**
    * Deletes all values, in this cache and its namespaces.
    *
    * @example `cache.clear();`
@@ -132,7 +142,7 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   keys(prefix?: string): Generator<string, void>;
   /**
-   * Returns a sub-cache with separate keys. `clear` and `deleteByTag` on this cache also apply to it.
+   * Returns a sub-cache with separate keys. This cache's `clear`, `deleteByTag` and `expireByTag` also apply to it.
    *
    * @example
    * ```ts
@@ -157,15 +167,7 @@ export declare class Cache<T = unknown> implements Disposable {
   [Symbol.dispose](): void;
 }
 
-/**
- * Hit and miss counters of a cache, for one process or for all.
- *
- * @example
- * ```ts
- * using cache = Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const total: CacheFigures = cache.stats().total;
- * ```
- */
+/** Hit and miss counters of a cache, for one process or for all. */
 export interface CacheFigures {
   /** Calls that found a fresh value. */
   hits: number;
@@ -181,12 +183,8 @@ export interface CacheFigures {
   errors: number;
 }
 
-/**
- * The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults.
- *
- * @example `const options: CacheOptions = { capacity: "256MiB", ttl: "1m", grace: "10m" };`
- */
-export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
+/** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
+export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
   /**
    * The space for values, in bytes or as a string like `"256MiB"`. Default: that of the existing cache, or as for a new
    * store.
@@ -211,21 +209,15 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
   decodedBytes?: Size;
 }
 
-/**
- * The statistics of a cache.
- *
- * @example
- * ```ts
- * using cache = Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const { total, bytes, capacity }: CacheStats = cache.stats();
- * console.log(total.hits, bytes / capacity); // 0 and a small number
- * ```
- */
+/** The statistics of a cache. */
 export interface CacheStats {
   /** Totals since the cache was created, including processes that have exited. */
   total: CacheFigures;
-  /** By process id, for the processes that have the cache open. */
-  processes: Map<number, CacheFigures>;
+  /**
+   * By pid, for the running processes that have the cache open. A process in another pid namespace has a key above all
+   * pids instead, and its value also has the fields of `ProcessId`.
+   */
+  processes: Map<number, CacheFigures & Partial<ProcessId>>;
   /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */
@@ -234,17 +226,7 @@ export interface CacheStats {
   capacity: number;
 }
 
-/**
- * A cached value with its expiry state.
- *
- * @example
- * ```ts
- * using cache = Cache.open<number>("numbers", { capacity: "16MiB", lifetime: "last-close" });
- * cache.set("one", undefined as never);
- * const entry: CachedEntry<number> | undefined = cache.entry("one");
- * console.log(entry?.isStale); // false: there is a value, which is undefined
- * ```
- */
+/** A cached value with its expiry state. */
 export interface CachedEntry<T> {
   readonly value: T;
   /** True if the value has expired but is within its `grace` period, so that `getOrSet` may still return it. */
@@ -253,16 +235,7 @@ export interface CachedEntry<T> {
   readonly remainingTtl: number;
 }
 
-/**
- * The argument of a function that computes a value.
- *
- * @example
- * ```ts
- * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close" });
- * const load = async ({ signal }: ComputeContext<string>) => "text";
- * await cache.getOrSet("/", load);
- * ```
- */
+/** The argument of a function that computes a value. */
 export interface ComputeContext<T> {
   readonly key: string;
   /** Aborted when no caller is waiting for the value, or after `hardTimeout`. */
@@ -271,12 +244,8 @@ export interface ComputeContext<T> {
   readonly stale: T | undefined;
 }
 
-/**
- * How a missing value is computed.
- *
- * @example `const options: GetOrSetOptions = { ttl: "1m", timeout: "200ms", hardTimeout: "5s" };`
- */
-export interface GetOrSetOptions extends SetOptions {
+/** How a missing value is computed. */
+export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
   /**
    * How long to wait for a refresh before returning a stale value. The refresh continues in the background. Default: 0.
    */
@@ -292,21 +261,13 @@ export interface GetOrSetOptions extends SetOptions {
   signal?: AbortSignal;
 }
 
-/**
- * The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string.
- *
- * @example `const jitter: Jitter = 0.1; // with a ttl of 60 s, a value lives for 54 to 60 s`
- */
+/** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
-/**
- * A value's lifetime and tags.
- *
- * @example `const options: SetOptions = { ttl: "30s", grace: "10m", tags: ["users"] };`
- */
-export interface SetOptions {
-  /** How long the value is fresh. Default: the cache's setting. */
-  ttl?: Duration;
+/** A value's lifetime and tags. */
+export interface SetOptions<T = unknown> {
+  /** How long the value is fresh, or a function that computes that from the value. Default: the cache's setting. */
+  ttl?: Duration | TtlFunction<T>;
   /**
    * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails. Default: the
    * cache's setting.
@@ -317,8 +278,11 @@ export interface SetOptions {
    * setting.
    */
   jitter?: Jitter;
-  /** Tags for `deleteByTag`. Default: none. */
+  /** Tags for `deleteByTag` and `expireByTag`. Default: none. */
   tags?: readonly string[];
 }
+
+/** Computes a value's ttl when the value is stored. A negative duration counts as 0. */
+export type TtlFunction<T> = (value: T, key: string) => Duration;
 
 export {};

@@ -4,7 +4,7 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { FailureContext, Store, StoreError, WaitOptions } from "./index.js";
+import type { Duration, FailureContext, Store, StoreError, WaitOptions } from "./index.js";
 
 /**
  * A cross-process queue in a store. Any process that opens the store can send and receive. A message can be any value
@@ -42,38 +42,40 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean;
-  /** The number of messages in the channel, including leased ones that are not done yet. */
+  /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
   get length(): number;
+  /** The number of messages whose delay has not expired yet. */
+  get delayed(): number;
   /** The number of active receivers (loops over the channel) in all processes. */
   get receivers(): number;
-  /** The number of messages dropped because the channel was full. */
+  /** The number of messages dropped because the channel was full or, in a queue, after `maxAttempts`. */
   get dropped(): number;
   /** True once `close` has been called on this object. */
   get closed(): boolean;
   /**
    * Sends a message. If the channel is full, waits for room in first-come, first-served order. Messages from one sender
-   * arrive in order. The value may be modified once the call returns.
+   * arrive in order, unless they have a `delay`. The value may be modified once the call returns.
    *
    * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
    * StoreFullError, AbortedError.
    * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
    */
-  send(value: T, options?: WaitOptions): Promise<void>;
+  send(value: T, options?: WaitOptions & DelayOptions): Promise<void>;
   /**
    * Sends several messages in order, in batches. The array and its values may be modified once the call returns.
    *
    * @throws (rejects) as `send`. The messages before the one that failed have been sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`
    */
-  sendMany(values: readonly T[], options?: WaitOptions): Promise<void>;
+  sendMany(values: readonly T[], options?: WaitOptions & DelayOptions): Promise<void>;
   /**
    * Sends a message without waiting. Returns false if the channel is full, or earlier sends from this thread are
    * waiting.
    *
-   * @throws ChannelEndedError, EncodeError, StoreFullError.
+   * @throws ChannelEndedError, EncodeError, InvalidArgumentError, StoreFullError.
    * @example `if (!jobs.trySend({ id: 1 })) console.log("the receivers are busy");`
    */
-  trySend(value: T): boolean;
+  trySend(value: T, options?: DelayOptions): boolean;
   /**
    * Ends the channel for all senders, once this sender's waiting messages are sent. Receivers drain the remaining
    * messages, and then their loops finish. Awaiting the promise is optional.
@@ -87,15 +89,16 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    * Receives messages with at-least-once delivery. A message is redelivered if `retry` is called, or if the loop or its
    * process exits before `done` is called.
    *
+   * @throws InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
    * @example `for await (const job of jobs.leased()) { await work(job.value); job.done(); }`
    */
-  leased(): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable;
+  leased(options?: LeaseOptions): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable;
   /**
    * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
-   * fulfilled. If `work` fails, the message is redelivered after a delay.
+   * fulfilled. If `work` fails, the message is redelivered after a delay that doubles from 10 ms to 10 s.
    *
-   * @throws (rejects) AbortedError; InvalidArgumentError.
-   * @example `await jobs.each(async job => work(job), { concurrency: 4 });`
+   * @throws (rejects) AbortedError; InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
+   * @example `await jobs.each(async job => work(job), { concurrency: 4, maxAttempts: 5, deadLetter: "failed" });`
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void>;
   /**
@@ -109,30 +112,21 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
 }
 
 /**
- * The channel no longer accepts messages, because a process called `end` or destroyed it.
- *
- * @example `if (error instanceof ChannelEndedError) console.error("the message was not sent:", error.message);`
+ * The channel no longer accepts messages, because a process called `end` or destroyed it. To reuse the name, destroy
+ * the channel and open it again.
  */
 export declare class ChannelEndedError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_ENDED";
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers.
- *
- * @example `if (error instanceof ChannelFullError) console.error("the receivers are too slow:", error.message);`
- */
+/** The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers. */
 export declare class ChannelFullError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_FULL";
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * The settings of a channel. They are fixed by the process that creates it.
- *
- * @example `const frames = Channel.open(store, "frames", { capacity: 16, mode: "fanout", overflow: "drop-oldest" });`
- */
+/** The settings of a channel. They are fixed by the process that creates it. */
 export interface ChannelOptions {
   /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
@@ -146,28 +140,33 @@ export interface ChannelOptions {
 }
 
 /**
- * The channel already exists with different options.
+ * The channel already exists with different options. Open it without options to accept them.
  *
- * @example `Channel.open(store, "jobs", { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
+ * @example `Channel.open(store, jobs.name, { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
  */
 export declare class ChannelOptionsError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * Options for `each`.
- *
- * @example `await jobs.each(work, { concurrency: 4, signal: AbortSignal.timeout(60_000) });`
- */
-export interface EachOptions {
+/** The delay of a message, for `send`, `sendMany`, `trySend` and `job.retry`. */
+export interface DelayOptions {
+  /**
+   * How long the message stays hidden from receivers: milliseconds, or a string such as `"30s"`. It then joins the end
+   * of the queue. Default: 0, except for `job.retry` within `each`, which backs off.
+   */
+  delay?: Duration;
+}
+
+/** Options for `each`. */
+export interface EachOptions extends LeaseOptions {
   /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
   concurrency?: number;
   /** Stops `each` when aborted, after the running work has finished. Default: none. */
   signal?: AbortSignal;
   /**
-   * Called with errors that `work` throws. If it throws too, `each` rejects with that error. Default: a process
-   * warning.
+   * Called with errors that `work` throws, and with a TimedOutError after `leaseTimeout`. It may settle the job with
+   * `done` or `retry`. If it throws too, `each` rejects with that error. Default: a process warning.
    */
   onError?: (error: unknown, job: Job) => unknown;
 }
@@ -193,23 +192,56 @@ export declare class Job<T = unknown> implements Disposable {
    * @throws DecodeError if this process can't decode it.
    */
   get value(): T;
-  /** The number of times the message has been delivered, including this one. */
-  get attempts(): number;
   /**
-   * Acknowledges the message. Returns false if this receiver no longer holds it, because its loop or channel was closed
-   * first. Another receiver then gets the message.
+   * The number of times the message has been delivered, including this one. With `maxAttempts`, it excludes deliveries
+   * to a process that died or hung while it also held other messages.
+   */
+  get attempts(): number;
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires. */
+  get signal(): AbortSignal;
+  /**
+   * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
+   * its `leaseTimeout` has expired, or its loop or channel was closed.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */
   done(): boolean;
   /**
-   * Returns the message to the channel for redelivery. Returns false in the same cases as `done`.
+   * Returns the message to the channel for redelivery or, after the last of `maxAttempts`, moves it to the dead-letter
+   * channel. Returns false in the same cases as `done`.
    *
-   * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry() : job.done();`
+   * @throws InvalidArgumentError
+   * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry({ delay: "10ms" }) : job.done();`
    */
-  retry(): boolean;
+  retry(options?: DelayOptions): boolean;
+  /**
+   * Restarts the loop's `leaseTimeout` for this message. Returns false in the same cases as `done`.
+   *
+   * @example `await jobs.each((value, job) => job.extend() && work(value), { leaseTimeout: "30s" });`
+   */
+  extend(): boolean;
   /** Calls `retry` unless the message is already settled. */
   [Symbol.dispose](): void;
+}
+
+/** The limits that a loop applies to the messages that it leases. */
+export interface LeaseOptions {
+  /**
+   * How often a message may be delivered. After that, it moves to `deadLetter`; without one, it is dropped. If a
+   * process dies or hangs while it holds several messages, that attempt does not count, and each of them is then
+   * delivered alone. Default: no limit.
+   */
+  maxAttempts?: number;
+  /**
+   * The name of the channel that gets the messages that have used up `maxAttempts`. It is created if necessary. While
+   * it is full, the messages stay in this channel and are not delivered. Not for fanout channels. Default: none.
+   */
+  deadLetter?: string;
+  /**
+   * How long a job may stay unsettled: milliseconds, or a string such as `"30s"`, up to 24 days. The attempt then
+   * fails, `job.signal` aborts, and `job.done()` returns false. Default: no limit.
+   */
+  leaseTimeout?: Duration;
 }
 
 export {};

@@ -1,23 +1,12 @@
 // The public API of plasmid-store/cluster, written by `bun run types`.
 /// <reference lib="esnext.disposable" />
 
-import type { ObjectRef, OpenOptions, Store, Target, WaitOptions } from "./index.js";
+import type { GetOptions, ObjectRef, OpenOptions, Store, Target } from "./index.js";
 
-/**
- * Options for `NodeConnection.get`.
- *
- * @example `const options: ClusterGetOptions = { anywhere: true, timeoutMs: 5000 };`
- */
-export interface ClusterGetOptions extends WaitOptions {
-  /** Looks the name up across the cluster instead of in the local store. Default: false. */
-  anywhere?: boolean;
-}
+/** Options for `NodeConnection.get`. */
+export interface ClusterGetOptions extends GetOptions {}
 
-/**
- * Options for `connect`: those of `Store.open`, plus the server's socket.
- *
- * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
- */
+/** Options for `connect`: those of `Store.open`, plus the server's socket. */
 export interface ConnectOptions extends OpenOptions {
   /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
@@ -78,14 +67,7 @@ export declare class NodeConnection implements Disposable {
   [Symbol.dispose](): void;
 }
 
-/**
- * A node of the cluster, as its server describes it.
- *
- * @example
- * ```ts
- * const self: NodeInfo | undefined = (await node.nodes()).find(({ isSelf }) => isSelf);
- * ```
- */
+/** A node of the cluster, as its server describes it. */
 export interface NodeInfo {
   /** The node id used in refs: 16 hexadecimal digits. */
   readonly id: string;
@@ -97,6 +79,8 @@ export interface NodeInfo {
   readonly capacity: number;
   /** The bytes used by objects. */
   readonly used: number;
+  /** "draining": it is being retired. "restarting": its server has stopped, and the others wait for a new one. */
+  readonly state: "active" | "draining" | "restarting";
   /** Whether this is the local node. */
   readonly isSelf: boolean;
 }

@@ -1,26 +1,14 @@
 // The public API of plasmid-store/codec, written by `bun run types`.
 
-import type { PlasmidError } from "./index.js";
+import type { Duration, PlasmidError, Size } from "./index.js";
 
-/**
- * A class or a function.
- *
- * @example `const callable: Callable = Date;`
- */
+/** A class or a function. */
 export type Callable = ((...args: never[]) => unknown) | (abstract new (...args: never[]) => unknown);
 
-/**
- * Returns the current values of a function's outer variables, by name.
- *
- * @example `const captures: Captures = () => ({ rows });`
- */
+/** Returns the current values of a function's outer variables, by name. */
 export type Captures = () => object;
 
-/**
- * A class, abstract or not.
- *
- * @example `const type: Class<Date> = Date;`
- */
+/** A class, abstract or not. */
 export type Class<T = unknown> = abstract new (...args: never[]) => T;
 
 /**
@@ -29,6 +17,7 @@ export type Class<T = unknown> = abstract new (...args: never[]) => T;
  * @example `decode(Uint8Array.of(0xc1)); // throws a DecodeError`
  */
 export declare class DecodeError extends PlasmidError {
+  readonly code: "ERR_PLASMID_DECODE";
   /** The byte offset in the message at which decoding failed. */
   readonly offset: number;
   /** The path of the value being decoded at that offset: `$.rows[3]`. */
@@ -36,11 +25,7 @@ export declare class DecodeError extends PlasmidError {
   constructor(message: string, offset: number, path: string, options?: ErrorOptions);
 }
 
-/**
- * The options of `decode`.
- *
- * @example `decode(bytes, { maxDepth: 100, maxElements: 1_000_000 });`
- */
+/** The options of `decode`. */
 export interface DecodeOptions extends DecoderOptions {
   /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays view this memory. Default: none. */
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
@@ -64,6 +49,8 @@ export interface DecodeOptions extends DecoderOptions {
 export declare class Decoder {
   #private;
   constructor(options?: DecoderOptions);
+  /** @internal */
+  constructor(internal: never);
   /**
    * Decodes a message.
    *
@@ -99,8 +86,6 @@ export declare class Decoder {
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
  * to the message size.
- *
- * @example `const decoder = new Decoder({ maxDepth: 100, unknown: "keep" });`
  */
 export interface DecoderOptions extends ResolveOptions {
   /** Maximum nesting depth. Default: unlimited; deep values don't overflow the call stack. */
@@ -110,10 +95,11 @@ export interface DecoderOptions extends ResolveOptions {
   /** Maximum number of resizable buffers. Default: 4096, because creating one costs as much as copying 100 KB. */
   maxResizable?: number;
   /**
-   * Time budget in milliseconds for values whose estimated cost is superlinear, such as RegExps with many named groups,
-   * Headers with many names, and URLs with long non-ASCII hosts. Default: 100, plus 0.5 per KB of message.
+   * Time budget for values whose estimated cost is superlinear, such as RegExps with many named groups, Headers with many
+   * names, and URLs with long non-ASCII hosts: milliseconds, or a string like `"1s"`. Default: 100, plus 0.5 per KB of
+   * message.
    */
-  maxWorkMs?: number;
+  maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
    * trusted senders. Default: false, which rejects such messages.
@@ -129,6 +115,7 @@ export interface DecoderOptions extends ResolveOptions {
  * @example `encode({ later: Promise.resolve(1) }); // throws an EncodeError`
  */
 export declare class EncodeError extends PlasmidError {
+  readonly code: "ERR_PLASMID_ENCODE";
   /** The path of the offending part: `$.workers[3].lock`. */
   readonly path: string;
   constructor(message: string, path: string, options?: ErrorOptions);
@@ -151,8 +138,8 @@ export interface EncodeOptions {
    * whole list. Default: none.
    */
   buffers?: Uint8Array[];
-  /** Minimum size in bytes of a buffer that goes into `buffers`. Default: 512. */
-  bufferThreshold?: number;
+  /** Minimum size of a buffer that goes into `buffers`, in bytes or as a string like `"4KiB"`. Default: 512. */
+  bufferThreshold?: Size;
   /**
    * Called for each large buffer; return false to copy it into the message. It may be called twice for a buffer and
    * must return the same result. Ignored without `buffers`. Default: no filter.
@@ -185,6 +172,16 @@ export interface EncodeOptions {
    * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
+  /**
+   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
+   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   */
+  format?: MessageFormat;
+  /**
+   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
+   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
+   */
+  identity?: boolean;
 }
 
 /**
@@ -206,6 +203,10 @@ export declare class Encoder {
   buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   references: object[];
+  /** The newest format that messages may have. */
+  format: MessageFormat;
+  /** Whether shared objects and cycles are preserved. */
+  identity: boolean;
   /** Whether store refs are accepted. */
   acceptReferences: boolean;
   /** Whether functions and classes may be encoded as source text. */
@@ -238,16 +239,13 @@ export declare class Encoder {
   encodeInto(value: unknown, target: Uint8Array): number;
 }
 
-/**
- * The options of an `Encoder`.
- *
- * @example `const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });`
- */
+/** The options of an `Encoder`. */
 export interface EncoderOptions {
   /**
-   * Minimum size in bytes of a buffer that goes into `encoder.buffers`. Default: 512; `Infinity` copies all buffers.
+   * Minimum size of a buffer that goes into `encoder.buffers`, in bytes or as a string like `"4KiB"`. Default: 512;
+   * `Infinity` copies all buffers.
    */
-  bufferThreshold?: number;
+  bufferThreshold?: Size;
   /** Called for each large buffer, possibly twice; return false to copy it into the message. Default: no filter. */
   bufferFilter?: (bytes: Uint8Array) => boolean;
   /** Accepts store refs and lists them in `encoder.references`. Default: false. */
@@ -265,19 +263,22 @@ export interface EncoderOptions {
   plainErrors?: boolean;
   /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
+  /**
+   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
+   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   */
+  format?: MessageFormat;
+  /**
+   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
+   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
+   */
+  identity?: boolean;
 }
 
-/**
- * The options of `explain`.
- *
- * @example
- * ```ts
- * console.log(`${explain({ rows }, { depth: 1 })}`);
- * ```
- */
+/** The options of `explain`. */
 export interface ExplainOptions {
-  /** Minimum size in bytes of a buffer that is shared instead of copied. Default: 512. */
-  bufferThreshold?: number;
+  /** Minimum size of a buffer that is shared instead of copied, in bytes or as a string like `"4KiB"`. Default: 512. */
+  bufferThreshold?: Size;
   /** Encodes functions and classes as source text. Default: false. */
   code?: boolean;
   /** Maximum depth of the result. Default: 4. */
@@ -286,18 +287,14 @@ export interface ExplainOptions {
   items?: number;
 }
 
-/**
- * The encoding of one part of a value.
- *
- * @example `const largest = explain({ rows }).parts.toSorted((a, b) => b.bytes - a.bytes)[0];`
- */
+/** The encoding of one part of a value. */
 export interface ExplainedPart {
   readonly path: string;
   /** A short description: `Float64Array(1000)`, `object, 3 properties`. */
   readonly type: string;
   /**
    * `shared`: out of band, without a copy. `reducer`: converted by a reduce method or serializer. `code`: source text.
-   * `reference`: a name or a ref. `again`: a back reference to an earlier object. `copied`: everything else.
+   * `reference`: a name or a ref. `again`: a back reference to an earlier object or string. `copied`: everything else.
    */
   readonly how: How;
   /** Bytes in the message, including children. */
@@ -352,11 +349,7 @@ export declare class FailTuple {
   toString(): string;
 }
 
-/**
- * The options of `inspectSerializability`.
- *
- * @example `inspectSerializability({ rows }, { name: "features", depth: 1 });`
- */
+/** The options of `inspectSerializability`. */
 export interface InspectOptions {
   /** The name of the value in the output. Default: `value`. */
   name?: string;
@@ -375,11 +368,10 @@ export interface InspectOptions {
   } | null;
 }
 
-/**
- * The name of a class or function in messages: its registered name, or its name among the exports of a module.
- *
- * @example `const resolve = ({ name }: Name) => (name === "Point" ? class Point {} : undefined);`
- */
+/** A version of the message format. */
+export type MessageFormat = 1 | 2;
+
+/** The name of a class or function in messages: its registered name, or its name among the exports of a module. */
 export interface Name {
   readonly name: string;
   /** The registered specifier of the module; null for a name from `register`. */
@@ -409,11 +401,11 @@ export declare class OpaqueName implements Name {
 export declare class OpaqueValue {
   /** The name of its class, or of the function that builds it. */
   readonly class: Name;
-  /** Its extension type (see docs/format.md). */
+  /** Its MessagePack extension type. */
   readonly type: number;
   /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** Its subclass, frozen or sealed state and extra properties (extension type 11 in docs/format.md), or null. */
+  /** Its subclass, frozen or sealed state and extra properties (extension type 11), or null. */
   around: readonly unknown[] | null;
   constructor(type: number, name: Name, parts: readonly unknown[]);
 }
@@ -456,11 +448,7 @@ export interface ResolveOptions {
   unknown?: "refuse" | "keep";
 }
 
-/**
- * The result of `inspectSerializability`.
- *
- * @example `const { ok, failures } = inspectSerializability({ rows }, { stream: null });`
- */
+/** The result of `inspectSerializability`. */
 export interface Serializability {
   readonly ok: boolean;
   /** The parts that cannot be encoded, in the order of encoding; at most 1,000. */
@@ -533,7 +521,7 @@ export declare function decode(bytes: Uint8Array, options?: DecodeOptions): unkn
 export declare function deregisterSerializer(type: Class): void;
 
 /**
- * Encodes a value. Plain data becomes MessagePack; docs/format.md describes the extensions for all other values.
+ * Encodes a value. The message is MessagePack, with extension types for what MessagePack lacks.
  *
  * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
  * for an invalid option; any error thrown by a getter.

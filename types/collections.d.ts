@@ -1,10 +1,6 @@
 // The public API of plasmid-store/collections, written by `bun run types`.
 
-/**
- * The options for building a SharedMap or SharedSet.
- *
- * @example `SharedSet.from(["pear", "apple"], { sorted: true });`
- */
+/** The options for building a SharedMap or SharedSet. */
 export interface CollectionOptions {
   /**
    * Iterates in key order, and enables `range`, `floor`, `ceiling` and `withPrefix`. Numbers and BigInts come first, by
@@ -13,18 +9,10 @@ export interface CollectionOptions {
   sorted?: boolean;
 }
 
-/**
- * A key of a SharedMap, or a member of a SharedSet.
- *
- * @example `const key: Key = "sku-17";`
- */
+/** A key of a SharedMap, or a member of a SharedSet. */
 export type Key = string | number | bigint;
 
-/**
- * The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step.
- *
- * @example `const path: PathIn<{ price: number }, ["price"]> = ["price"];`
- */
+/** The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step. */
 export type PathIn<T, P extends readonly Step[]> = P extends Corrected<T, P> ? P : Corrected<T, P>;
 
 /**
@@ -362,18 +350,10 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   isDisjointFrom(other: SetLike<unknown>): boolean;
 }
 
-/**
- * One step of a path for `getIn`: a property name, an array index, or a key of a nested map.
- *
- * @example `const path: Step[] = ["variants", 0, "price"];`
- */
+/** One step of a path for `getIn`: a property name, an array index, or a key of a nested map. */
 export type Step = string | number | bigint;
 
-/**
- * The type of the part of a `T` that the path `P` leads to.
- *
- * @example `const net: ValueAt<{ price: { net: number } }, ["price", "net"]> = 3;`
- */
+/** The type of the part of a `T` that the path `P` leads to. */
 export type ValueAt<T, P extends readonly Step[]> = P extends readonly []
   ? T
   : P extends readonly [infer S, ...infer Rest extends readonly Step[]]

@@ -5,6 +5,8 @@ declare global {
   interface AbortSignal {}
 }
 
+import type { MessageFormat } from "./codec.js";
+
 export {
   DecodeError,
   EncodeError,
@@ -56,18 +58,15 @@ export declare class BadNameError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * The file is not a valid store, or its owner, mode or directory is unsafe.
- *
- * @example `if (error instanceof BadSegmentError) console.error("Move this file away:", error.message);`
- */
+/** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
 export declare class BadSegmentError extends StoreError {
   readonly code: "ERR_PLASMID_BAD_SEGMENT";
   constructor(what: string, context?: FailureContext);
 }
 
 /**
- * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one.
+ * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one. Open it
+ * without `capacity` to accept the existing one.
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
  */
@@ -76,11 +75,7 @@ export declare class CapacityError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * What `Store.check` verifies.
- *
- * @example `const options: CheckOptions = { payloads: true };`
- */
+/** What `Store.check` verifies. */
 export interface CheckOptions {
   /**
    * Also verifies the checksums of all objects in memory, without blocking other processes. Corrupt objects are
@@ -89,21 +84,13 @@ export interface CheckOptions {
   payloads?: boolean;
 }
 
-/**
- * The store has reached its client limit.
- *
- * @example `if (error instanceof ClientsFullError) console.error("Close a process, or create the store with a larger maxClients.");`
- */
+/** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
 export declare class ClientsFullError extends StoreError {
   readonly code: "ERR_PLASMID_CLIENTS_FULL";
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * The store's tables or object payloads are damaged.
- *
- * @example `if (error instanceof CorruptError) console.error("Run: plasmid fsck", error.store);`
- */
+/** The store's tables or object payloads are damaged. Run `plasmid fsck`, and put the `damaged` objects again. */
 export declare class CorruptError extends StoreError {
   readonly code: "ERR_PLASMID_CORRUPT";
   /** The objects that `check({ payloads: true })` found. Empty if the tables are damaged. */
@@ -144,11 +131,13 @@ export declare class Current<T = unknown> {
   get ready(): Promise<ReadyCurrent<T>>;
 }
 
-/**
- * An object whose bytes changed in memory after it was sealed.
- *
- * @example `const isLost = ({ recovered }: DamagedObject) => !recovered; // it must be put again`
- */
+/** Options for `store.current`. */
+export interface CurrentOptions {
+  /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
+  anywhere?: boolean;
+}
+
+/** An object whose bytes changed in memory after it was sealed. */
 export interface DamagedObject {
   /** Its ref as a string. */
   readonly ref: string;
@@ -162,32 +151,14 @@ export interface DamagedObject {
   readonly recovered: boolean;
 }
 
-/**
- * The caller would wait for itself: it requested a lock that it holds, or a value that it is computing.
- *
- * @example
- * ```ts
- * const error = new DeadlockError('the lock "migrate" is already held by this function', { store: "features" }, "Pass the held lock to the callee.");
- * ```
- */
+/** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
 export declare class DeadlockError extends StoreError {
   readonly code: "ERR_PLASMID_DEADLOCK";
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * A process that had the store open died without closing it, and was reaped.
- *
- * @example
- * ```ts
- * async function reportDeaths(): Promise<void> {
- *   for await (const event of store.subscribe({ kinds: ["death"] })) {
- *     if (event.kind === "death") console.log(`process ${event.pid} died`);
- *   }
- * }
- * ```
- */
-export interface DeathEvent {
+/** A process that had the store open died without closing it, and was reaped. */
+export interface DeathEvent extends ProcessId {
   kind: "death";
   /** The process that died. */
   pid: number;
@@ -196,9 +167,8 @@ export interface DeathEvent {
 }
 
 /**
- * The cluster directory, which tracks nodes and published names, is unreachable.
- *
- * @example `if (error instanceof DirectoryUnavailableError) console.error("Is Redis or Valkey running?", error.message);`
+ * The cluster directory, which tracks nodes and published names, is unreachable. Check the Redis or Valkey server, then
+ * retry.
  */
 export declare class DirectoryUnavailableError extends StoreError {
   readonly code: "ERR_PLASMID_DIRECTORY_UNAVAILABLE";
@@ -286,14 +256,17 @@ export interface DraftLayout {
   readonly [name: string]: readonly [type: ViewConstructor, length: number] | DraftLayout;
 }
 
+/** A number of milliseconds, or a string: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` means no limit. */
+export type Duration = number | string;
+
 /**
  * The lifetime of an exported ref's pin. If both options are set, the pin is released by whichever comes first.
  *
  * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
-  /** The pin expires after this many milliseconds. Default: no limit. */
-  ttlMs?: number;
+  /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
+  ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
    * process.
@@ -301,14 +274,7 @@ export interface ExportOptions {
   owner?: "process";
 }
 
-/**
- * Where an error occurred. A field is absent if its value is not known.
- *
- * @example
- * ```ts
- * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Use 0 or more."); // throws an InvalidArgumentError
- * ```
- */
+/** Where an error occurred. A field is absent if its value is not known. */
 export interface FailureContext {
   /** Name of the store. */
   readonly store?: string;
@@ -318,12 +284,8 @@ export interface FailureContext {
   readonly cause?: unknown;
 }
 
-/**
- * Options for `store.follow`.
- *
- * @example `const options: FollowOptions = { whenUnbound: "end", signal: AbortSignal.timeout(1000) };`
- */
-export interface FollowOptions {
+/** Options for `store.follow`. */
+export interface FollowOptions extends CurrentOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
   /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
@@ -372,11 +334,7 @@ export declare class Follower<T = unknown> implements AsyncIterableIterator<T>, 
   [Symbol.asyncIterator](): this;
 }
 
-/**
- * A forked child used the store of its parent.
- *
- * @example `if (error instanceof ForkedError) console.error("Start the child with Bun.spawn, and open the store there.");`
- */
+/** A forked child used the store of its parent. Open the store again in the child. */
 export declare class ForkedError extends StoreError {
   readonly code: "ERR_PLASMID_FORKED";
   constructor(what: string, context?: FailureContext);
@@ -396,43 +354,33 @@ export declare class FreedError extends StoreError {
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * Reports events that were dropped because the subscriber was too slow.
- *
- * @example `const missed = (event: StoreEvent) => (event.kind === "gap" ? event.missed : 0);`
- */
+/** Reports events that were dropped because the subscriber was too slow. */
 export interface GapEvent {
   kind: "gap";
   /** The number of missed events of any kind. */
   missed: number;
 }
 
-/**
- * One holder of an object.
- *
- * @example `for (const { pid, kind, count } of store.holders(ref)) console.log(pid, kind, count);`
- */
-export interface Holder {
+/** Options for `store.get`. */
+export interface GetOptions extends WaitOptions {
+  /** Looks the name up across the cluster instead of in the local store. Default: false. */
+  anywhere?: boolean;
+}
+
+/** One holder of an object. */
+export interface Holder extends ProcessId {
   /** The holding process, or 0 for pins and containing objects. */
   pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  elsewhere?: true;
   /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
   /** Number of views, refs, pins or containers. Always 1 for another process, whose real count is unknown here. */
   count: number;
 }
 
-/**
- * What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers.
- *
- * @example `for (const { pid, leasedBytes } of store.holders()) console.log(pid, leasedBytes);`
- */
-export interface HolderSummary {
+/** What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers. */
+export interface HolderSummary extends Readonly<ProcessId> {
   /** The process id; 0 for pinned and contained objects, which belong to no process. */
   readonly pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  readonly elsewhere?: true;
   /** Number of objects that the process has views of; for pid 0: pinned objects. */
   readonly leasedCount: number;
   /** Their size in bytes. */
@@ -448,7 +396,7 @@ export interface HolderSummary {
 }
 
 /**
- * An argument has the wrong type or is out of range.
+ * An argument has the wrong type or is out of range, or a lease was used after its release.
  *
  * @example `Store.open("models", { capacity: "much" }); // throws an InvalidArgumentError`
  */
@@ -504,9 +452,8 @@ export declare class Lease<T = unknown> implements Disposable {
 }
 
 /**
- * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`.
- *
- * @example `if (error instanceof LockTimeoutError) console.error("Resume or kill the stopped process:", error.message);`
+ * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`. Resume or kill that
+ * process, then retry.
  */
 export declare class LockTimeoutError extends StoreError {
   readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
@@ -514,7 +461,7 @@ export declare class LockTimeoutError extends StoreError {
 }
 
 /**
- * The name is bound to another object.
+ * The name is bound to another object. Pass `replace: true`, or free that object.
  *
  * @example
  * ```ts
@@ -527,20 +474,15 @@ export declare class NameTakenError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * The store's file system is full.
- *
- * @example `if (error instanceof NoSpaceError) console.error("Free space in /dev/shm:", error.message);`
- */
+/** The store's file system is full. Use a smaller capacity, or enlarge `/dev/shm` (in Docker, with `--shm-size`). */
 export declare class NoSpaceError extends StoreError {
   readonly code: "ERR_PLASMID_NO_SPACE";
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
- * The cluster node that holds the object is unreachable, or this store's server is not running.
- *
- * @example `if (error instanceof NodeUnavailableError) console.error("Start plasmid serve:", error.message);`
+ * The cluster node that holds the object is unreachable, or this store's server is not running. Check `plasmid serve`
+ * on both machines, then retry.
  */
 export declare class NodeUnavailableError extends StoreError {
   readonly code: "ERR_PLASMID_NODE_UNAVAILABLE";
@@ -573,7 +515,7 @@ export declare class NotPinnedError extends StoreError {
 }
 
 /**
- * The object was created, but it is not sealed yet.
+ * The object was created, but it is not sealed yet. `get` waits for the seal.
  *
  * @example
  * ```ts
@@ -597,7 +539,7 @@ export declare class NotSealedError extends StoreError {
  * if (event?.kind === "seal") console.log(event.name, event.bytes);
  * ```
  */
-export interface ObjectEvent {
+export interface ObjectEvent extends ProcessId {
   /**
    * - `existing`: the object existed when the subscription began.
    * - `seal`: a process put or sealed it.
@@ -621,11 +563,7 @@ export interface ObjectEvent {
   time: Date;
 }
 
-/**
- * Describes one object in a store.
- *
- * @example `const pinned = [...store.objects()].filter(({ pins }) => pins > 0);`
- */
+/** Describes one object in a store. */
 export interface ObjectInfo {
   /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
@@ -661,6 +599,8 @@ export interface ObjectInfo {
   handles: number;
   /** Pid of the process that created the object. */
   creator: number;
+  /** Set if the creator is in another pid namespace: the inode number of that namespace. */
+  creatorNamespace?: number;
   /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
   mine: {
     leased: boolean;
@@ -672,12 +612,14 @@ export interface ObjectInfo {
 }
 
 /**
- * The object is not in the store: it was evicted or aborted, or it never existed.
+ * The object is not in the store: it was evicted or aborted, or it never existed. Put it again, and retain it with a
+ * ref or a pin.
  *
  * @example
  * ```ts
- * const { ref } = store.allocate(Float64Array, 10);
- * Bun.gc(true);
+ * const draft = store.allocate(Float64Array, 10);
+ * const { ref } = draft;
+ * draft.abort();
  * await store.get(ref); // throws an ObjectLostError
  * ```
  */
@@ -687,7 +629,7 @@ export declare class ObjectLostError extends StoreError {
 }
 
 /**
- * No object is bound to the name.
+ * No object is bound to the name. Put one first, or wait for it with `get`.
  *
  * @example `store.pin("nothing"); // throws an ObjectNotFoundError`
  */
@@ -773,18 +715,19 @@ export declare class ObjectRef<T = unknown> implements Disposable {
 /**
  * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
  * must match it.
- *
- * @example `const options: OpenOptions = { capacity: "2GiB", lifetime: "last-close", quota: "256MiB" };`
  */
 export interface OpenOptions {
   /**
-   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Default: the existing capacity, or for
+   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 8 TiB. Default: the existing capacity, or for
    * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
   /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
   maxObjects?: number;
-  /** Maximum number of processes with the store open, up to 1,024. Default: 64. Fixed at creation. */
+  /**
+   * Maximum number of processes with the store open, up to 1,024. Default: 4 per processor of the machine, rounded up to
+   * a multiple of 64. Fixed at creation.
+   */
   maxClients?: number;
   /**
    * Absolute path of the store directory, created if missing. Default: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>`.
@@ -801,15 +744,15 @@ export interface OpenOptions {
    */
   eviction?: "sieve" | "lru";
   /**
-   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds. Default: 5,000. Set
-   * by the first Store that a process opens on the store.
+   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds or as a string
+   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store.
    */
-  lockTimeoutMs?: number;
+  lockTimeoutMs?: Duration;
   /**
-   * How long a synchronous put may block for space, in milliseconds. Default: 100. With 0, a put also never waits for
-   * other processes to release old versions.
+   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100. With 0, a
+   * put also never waits for other processes to release old versions.
    */
-  fullTimeoutMs?: number;
+  fullTimeoutMs?: Duration;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
@@ -826,6 +769,17 @@ export interface OpenOptions {
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
+  /**
+   * Preserves shared objects and cycles in the values that this Store writes, including those of its channels and task
+   * calls. With false, puts are faster, but an object that occurs twice is stored twice, and a cycle throws
+   * EncodeError. Default: true.
+   */
+  identity?: boolean;
+  /**
+   * The newest message format that this Store writes. Use 1 while a Python package of an earlier release reads the
+   * store. Default: `PLASMID_MESSAGE_FORMAT`, or 2.
+   */
+  format?: MessageFormat;
   /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
@@ -844,6 +798,11 @@ export interface OpenOptions {
    */
   privateViews?: Size;
   /**
+   * Maximum number of threads that share a large copy, from 1 to 64; with 1, the calling thread copies alone. It applies
+   * to the whole process, which never uses more threads than it has cores. Default: `PLASMID_COPY_THREADS`, or 8.
+   */
+  copyThreads?: number;
+  /**
    * Checksums each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and spilling detect
    * corruption. Once enabled, it applies to all processes for the life of the store, but not to objects created
    * earlier. Default: false.
@@ -855,11 +814,7 @@ export interface OpenOptions {
   convert?: boolean;
 }
 
-/**
- * This process is out of memory.
- *
- * @example `if (error instanceof OutOfMemoryError) store.close(); // releases memory`
- */
+/** This process is out of memory. */
 export declare class OutOfMemoryError extends StoreError {
   readonly code: "ERR_PLASMID_NO_MEMORY";
   constructor(what: string, context?: FailureContext, advice?: string);
@@ -869,7 +824,15 @@ export declare class OutOfMemoryError extends StoreError {
  * Base class of all errors thrown by this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`),
  * which never changes. The message says what happened, where, and what to do.
  *
- * @example `if (error instanceof PlasmidError) console.error(error.code, error.message);`
+ * @example
+ * ```ts
+ * try {
+ *   store.pin("missing");
+ * } catch (error) {
+ *   if (!(error instanceof PlasmidError)) throw error;
+ *   console.error(error.code); // "ERR_PLASMID_NOT_FOUND"
+ * }
+ * ```
  */
 export declare class PlasmidError extends Error {
   /** Identifies the error class. Stable across versions. */
@@ -880,13 +843,22 @@ export declare class PlasmidError extends Error {
 }
 
 /**
- * The platform does not support the call, or the built library is missing.
- *
- * @example `if (error instanceof PlatformError) console.error("Stores are unavailable on this machine:", error.message);`
+ * The platform does not support the call, the native library is missing, or the store was created on a system with
+ * smaller memory pages.
  */
 export declare class PlatformError extends StoreError {
   readonly code: "ERR_PLASMID_PLATFORM";
   constructor(what: string, context?: FailureContext, advice?: string);
+}
+
+/** Identifies a process that uses a store. Containers can share a store, so a pid alone can be ambiguous. */
+export interface ProcessId {
+  /** The process id, as the process itself sees it. */
+  pid: number;
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
+  elsewhere?: true;
+  /** Set together with `elsewhere`: the inode number of that namespace, as `lsns --type pid` lists it. */
+  pidNamespace?: number;
 }
 
 /**
@@ -909,43 +881,32 @@ export interface PutOptions {
   pin?: boolean | "name";
   /**
    * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
-   * from `connect` in `plasmid-store/cluster`. Default: false.
+   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
    */
   anywhere?: boolean;
+  /**
+   * Preserves shared objects and cycles. With false, the put is faster, but an object that occurs twice is stored twice,
+   * and a cycle throws EncodeError. Default: the option of `Store.open`, which is true by default.
+   */
+  identity?: boolean;
 }
 
-/**
- * A `Current` that has a value.
- *
- * @example `const features: ReadyCurrent<{ rows: Float64Array }> = await store.current<{ rows: Float64Array }>("features").ready;`
- */
+/** A `Current` that has a value. */
 export type ReadyCurrent<T = unknown> = Current<T> & {
   readonly value: T;
   readonly ref: ObjectRef<T>;
 };
 
-/**
- * A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`.
- *
- * @example `const size: Size = "1.5GiB"; // 1610612736 bytes`
- */
+/** A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`. */
 export type Size = number | string;
 
-/**
- * An object could not be written to disk or read back. No object is lost, and the call can be retried.
- *
- * @example `if (error instanceof SpillError) console.error("The disk is full or failing:", error.cause);`
- */
+/** An object could not be written to disk or read back. No object is lost: check the disk, then retry. */
 export declare class SpillError extends StoreError {
   readonly code: "ERR_PLASMID_SPILL";
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * Where a full store spills objects to disk.
- *
- * @example `const spill: SpillOptions = { directories: ["/var/tmp/spill"], limit: "10GiB" };`
- */
+/** Where a full store spills objects to disk. */
 export interface SpillOptions {
   /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
@@ -961,7 +922,7 @@ export interface SpillOptions {
 }
 
 /**
- * The store already exists with different spill directories or limits.
+ * The store already exists with different spill directories or limits. Open it without `spill` to accept them.
  *
  * @example `Store.open(store.name, { spill: "/var/tmp" }); // throws a SpillOptionsError if the store does not spill there`
  */
@@ -995,7 +956,7 @@ export declare class Store implements Disposable {
    * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
    * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
    * `mustExist`), PlatformError, SystemError.
-   * @example `using models = Store.open("models", { capacity: "128MiB", lifetime: "last-close" });`
+   * @example `using models = Store.open("models", { capacity: "128MiB" });`
    */
   static open(name: string, options?: OpenOptions): Store;
   /**
@@ -1004,7 +965,11 @@ export declare class Store implements Disposable {
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @throws StoreNotFoundError, BadNameError.
-   * @example `Store.destroy("features");`
+   * @example
+   * ```ts
+   * Store.open("scratch").close(); // the store outlives its processes
+   * Store.destroy("scratch");
+   * ```
    */
   static destroy(
     name: string,
@@ -1103,9 +1068,9 @@ export declare class Store implements Disposable {
    * const [features] = await store.get(["features"], { timeoutMs: 1000 });
    * ```
    */
-  get<T>(target: Target<T>, options?: WaitOptions): Promise<T>;
-  get<T>(targets: readonly Target<T>[], options?: WaitOptions): Promise<T[]>;
-  get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions): Promise<ValueOf<R>>;
+  get<T>(target: Target<T>, options?: WaitOptions & GetOptions): Promise<T>;
+  get<T>(targets: readonly Target<T>[], options?: WaitOptions & GetOptions): Promise<T[]>;
+  get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions & GetOptions): Promise<ValueOf<R>>;
   /**
    * Like `get`, but blocks this thread, including its timers, signal handlers and promises. For Workers and scripts.
    *
@@ -1116,19 +1081,19 @@ export declare class Store implements Disposable {
   getSync<T>(
     target: Target<T>,
     options?: {
-      timeoutMs?: number;
+      timeoutMs?: Duration;
     },
   ): T;
   getSync<T>(
     targets: readonly Target<T>[],
     options?: {
-      timeoutMs?: number;
+      timeoutMs?: Duration;
     },
   ): T[];
   getSync<const R extends Target | readonly Target[]>(
     target: R,
     options?: {
-      timeoutMs?: number;
+      timeoutMs?: Duration;
     },
   ): ValueOf<R>;
   /**
@@ -1172,7 +1137,7 @@ export declare class Store implements Disposable {
    * console.log(features.value.rows.length); // always the latest version
    * ```
    */
-  current<T = unknown>(name: string): Current<T>;
+  current<T = unknown>(name: string, options?: CurrentOptions): Current<T>;
   /**
    * Waits until `count` targets (default: all) are ready, meaning that `get` would not wait because they are sealed,
    * bound or permanently gone. On timeout it resolves with the current state. Both lists preserve the input order, and
@@ -1309,7 +1274,8 @@ export declare class Store implements Disposable {
    */
   subscribe(options?: SubscribeOptions): Subscription;
   /**
-   * Scans the whole segment and verifies every count. Other processes cannot use the store during the scan.
+   * Scans the whole segment and verifies every count. In a large store the scan gives way to other processes. If they
+   * keep it busy, it verifies each object but not the totals; `plasmid fsck` always verifies everything.
    *
    * @throws CorruptError with the first fault or all `damaged` objects; InvalidArgumentError if checksums are off.
    * @example `store.check(); // returns if the store is intact`
@@ -1359,7 +1325,8 @@ export declare class StoreClosedError extends StoreError {
 }
 
 /**
- * The store was destroyed.
+ * The store was destroyed, or its file was removed or truncated, for example by systemd's `RemoveIPC`. Close it and
+ * open a new one.
  *
  * @example
  * ```ts
@@ -1372,11 +1339,7 @@ export declare class StoreDestroyedError extends StoreError {
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * Base class of errors from store operations.
- *
- * @example `if (error instanceof StoreError) console.error(error.store, error.object);`
- */
+/** Base class of errors from store operations. */
 export declare abstract class StoreError extends PlasmidError {
   /** The name of the store, if known. */
   readonly store: string | undefined;
@@ -1385,15 +1348,12 @@ export declare abstract class StoreError extends PlasmidError {
   constructor(code: string, what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * The events of `store.subscribe`.
- *
- * @example `const isEviction = (event: StoreEvent) => event.kind === "evict";`
- */
+/** The events of `store.subscribe`. */
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
 /**
- * The object does not fit, even after eviction, spilling and garbage collection.
+ * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, unpin or free
+ * objects, or call `store.resize`.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -1432,11 +1392,7 @@ export declare class StoreNotFoundError extends StoreError {
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes.
- *
- * @example `const { used, capacity, objects } = store.stats(); // bytes, bytes, and a number of objects`
- */
+/** A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes. */
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;
@@ -1504,8 +1460,6 @@ export interface StoreStats {
 
 /**
  * Identifies a shared structure, such as a lock, counter or channel. Structures are listed among the store's objects.
- *
- * @example `for (const { structure } of store.objects()) if (structure?.kind === "lock") console.log(structure.name);`
  */
 export interface StructureName {
   kind: keyof typeof StructureKind;
@@ -1513,11 +1467,7 @@ export interface StructureName {
   name: string;
 }
 
-/**
- * Options for `store.subscribe`.
- *
- * @example `const options: SubscribeOptions = { kinds: ["seal"], existing: true };`
- */
+/** Options for `store.subscribe`. */
 export interface SubscribeOptions {
   /** Ends the subscription when aborted. Default: none. */
   signal?: AbortSignal;
@@ -1572,31 +1522,19 @@ export declare class Subscription implements AsyncIterableIterator<StoreEvent>, 
   [Symbol.asyncIterator](): this;
 }
 
-/**
- * This `Store` has reached its subscription limit.
- *
- * @example `if (error instanceof SubscriptionsFullError) console.error("Let all readers share one subscription.");`
- */
+/** This `Store` has reached its limit of 1,024 subscriptions. Close some, or let readers share one. */
 export declare class SubscriptionsFullError extends StoreError {
   readonly code: "ERR_PLASMID_SUBSCRIPTIONS_FULL";
   constructor(what: string, context?: FailureContext);
 }
 
-/**
- * A system call failed.
- *
- * @example `if (error instanceof SystemError) console.error(error.message, error.cause);`
- */
+/** A system call failed. The message names the call and the reason. */
 export declare class SystemError extends StoreError {
   readonly code: "ERR_PLASMID_SYSTEM";
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * The store has reached its object limit, and nothing can be evicted.
- *
- * @example `if (error instanceof TableFullError) console.table(error.holders);`
- */
+/** The store has reached its object limit, and nothing can be evicted. */
 export declare class TableFullError extends StoreError {
   readonly code: "ERR_PLASMID_TABLE_FULL";
   /** What each process holds in the store. */
@@ -1604,15 +1542,11 @@ export declare class TableFullError extends StoreError {
   constructor(what: string, context?: FailureContext, holders?: readonly HolderSummary[]);
 }
 
-/**
- * Identifies an object: a ref, an exported ref string, or a name.
- *
- * @example `const targets: Target[] = [ref, "features"];`
- */
+/** Identifies an object: a ref, an exported ref string, or a name. */
 export type Target<T = unknown> = ObjectRef<T> | string;
 
 /**
- * The call took longer than its `timeoutMs`.
+ * The call took longer than its timeout. Use a longer one, or check that the producer is still running.
  *
  * @example `await store.get("nothing", { timeoutMs: 10 }); // throws a TimedOutError`
  */
@@ -1621,16 +1555,10 @@ export declare class TimedOutError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * Totals for the objects that one process holds in one way, such as through leases or through refs.
- *
- * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
- */
-export interface Usage {
+/** Totals for the objects that one process holds in one way, such as through leases or through refs. */
+export interface Usage extends ProcessId {
   /** The holding process, or 0 for the kinds `pin`, `containment` and `cache`. */
   pid: number;
-  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
-  elsewhere?: true;
   /** Processes hold leases (views), handles (refs) and drafts. `cache` counts unreferenced, evictable objects. */
   kind: "lease" | "handle" | "draft" | "pin" | "containment" | "cache";
   /** The number of objects. An object may be in several rows. */
@@ -1643,11 +1571,7 @@ export interface Usage {
   site?: string;
 }
 
-/**
- * The value type of a target, or the value types of a list of targets.
- *
- * @example `type Values = ValueOf<[ObjectRef<number>, ObjectRef<Date>]>; // [number, Date]`
- */
+/** The value type of a target, or the value types of a list of targets. */
 export type ValueOf<R> =
   R extends ObjectRef<infer T>
     ? T
@@ -1658,21 +1582,15 @@ export type ValueOf<R> =
         };
 
 /**
- * An incompatible version of plasmid created the store or a record in it, has the store open, or runs at the
- * other end of a task pool connection.
- *
- * @example `if (error instanceof VersionError) console.error("Stop the process named in the message:", error.message);`
+ * An incompatible version of Plasmid created the store or a record in it, has the store open, or runs at the other end
+ * of a task pool connection. Use the same version everywhere.
  */
 export declare class VersionError extends StoreError {
   readonly code: "ERR_PLASMID_VERSION";
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/**
- * A typed array over an ArrayBuffer.
- *
- * @example `const view: View = new Float64Array(10);`
- */
+/** A typed array over an ArrayBuffer. */
 export type View =
   | Int8Array<ArrayBuffer>
   | Uint8Array<ArrayBuffer>
@@ -1687,15 +1605,7 @@ export type View =
   | BigInt64Array<ArrayBuffer>
   | BigUint64Array<ArrayBuffer>;
 
-/**
- * The constructor of a view.
- *
- * @example
- * ```ts
- * const type: ViewConstructor = Float64Array;
- * store.allocate(type, 10).seal();
- * ```
- */
+/** The constructor of a view. */
 export interface ViewConstructor<V extends View = View> {
   readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
@@ -1703,20 +1613,12 @@ export interface ViewConstructor<V extends View = View> {
   new (length: number): V;
 }
 
-/**
- * Named typed arrays over one ArrayBuffer.
- *
- * @example `const views: Views = { x: new Float64Array(10), place: { y: new Int32Array(10) } };`
- */
+/** Named typed arrays over one ArrayBuffer. */
 export interface Views {
   readonly [name: string]: View | Views;
 }
 
-/**
- * The views of a layout, under the same names.
- *
- * @example `const layout = { x: [Float64Array, 10] } as const; type Point = ViewsOf<typeof layout>; // { x: Float64Array }`
- */
+/** The views of a layout, under the same names. */
 export type ViewsOf<L extends DraftLayout> = {
   [K in keyof L]: L[K] extends readonly [new (length: number) => infer V extends View, number]
     ? V
@@ -1725,14 +1627,10 @@ export type ViewsOf<L extends DraftLayout> = {
       : never;
 };
 
-/**
- * Timeout and cancellation for a call that waits.
- *
- * @example `await store.get("features", { timeoutMs: 5000, signal: AbortSignal.timeout(1000) });`
- */
+/** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {
-  /** Timeout in milliseconds; 0 means don't wait. Default: no limit. */
-  timeoutMs?: number;
+  /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
+  timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }

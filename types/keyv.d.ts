@@ -8,7 +8,7 @@ import type { CacheOptions } from "./cache.js";
  * @example
  * ```ts
  * import Keyv from "keyv";
- * const keyv = new Keyv({ store: new KeyvPlasmid({ name: "sessions", capacity: "16MiB", lifetime: "last-close" }) });
+ * const keyv = new Keyv({ store: new KeyvPlasmid({ name: "sessions" }) });
  * await keyv.set("user/1", { name: "Ada" }, 60_000);
  * console.log(await keyv.get("user/1")); // { name: "Ada" }
  * await keyv.disconnect();
@@ -37,7 +37,8 @@ export declare class KeyvPlasmid {
    */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
   /**
-   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. Returns false if there is no space.
+   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. With a negative one, the value has
+   * already expired, so the key is deleted. Returns false if there is no space.
    *
    * @example `await adapter.set("user/1", "Ada", 60_000);`
    */
@@ -73,7 +74,8 @@ export declare class KeyvPlasmid {
    */
   delete(key: string): Promise<boolean>;
   /**
-   * Deletes several values. Returns true if any existed.
+   * Deletes several values. Returns true if all existed. If Keyv 6 uses the adapter and only some existed, returns an
+   * array with the result of each key instead.
    *
    * @example `await adapter.deleteMany(["user/1", "user/2"]);`
    */
@@ -104,11 +106,7 @@ export declare class KeyvPlasmid {
   on(_event: string, _listener: Listener): this;
 }
 
-/**
- * The options of `KeyvPlasmid`: the name of the cache, and its settings.
- *
- * @example `const options: KeyvPlasmidOptions = { name: "sessions", capacity: "16MiB" };`
- */
+/** The options of `KeyvPlasmid`: the name of the cache, and its settings. */
 export interface KeyvPlasmidOptions extends CacheOptions {
   /** The name of the cache, as for `Cache.open`. No default. */
   name: string;

@@ -14,3 +14,12 @@ export function load(source) {
   if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);
 }
+
+// The build of Nitro and Nuxt usually runs on Node.js. It creates the drivers that its configuration names, so there
+// the error has to wait until such a driver is used.
+export function loadDriver(source) {
+  if (typeof Bun === "object") return load(source).default;
+  const fail = () => load(source);
+  const methods = { hasItem: fail, getItem: fail, setItem: fail, removeItem: fail, getKeys: fail, clear: fail };
+  return options => (options?.driver === undefined ? fail() : { name: "plasmid", ...methods });
+}

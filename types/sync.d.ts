@@ -4,7 +4,9 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { Store, WaitOptions } from "./index.js";
+import type { Duration, ProcessId, Store, WaitOptions } from "./index.js";
+
+export { Duration } from "./index.js";
 
 /**
  * A 64-bit integer shared by all processes of the store. It starts at 0, and persists when no process has it open.
@@ -49,13 +51,6 @@ export declare class Counter {
 }
 
 /**
- * A number of milliseconds, or a string: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` means no limit.
- *
- * @example `const ttl: Duration = "30s"; // same as 30_000`
- */
-export type Duration = number | string;
-
-/**
  * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
  * including `kill -9`.
  *
@@ -87,11 +82,7 @@ export declare class Lock extends Permit {
   static tryAcquire(store: Store, name: string): Lock | undefined;
 }
 
-/**
- * A lock or semaphore that is in use.
- *
- * @example `const free = listLocks(store).every(({ name }) => name !== "migrate");`
- */
+/** A lock or semaphore that is in use. */
 export interface LockInfo {
   /** Whether this is a Lock or a Semaphore. */
   kind: "lock" | "semaphore";
@@ -103,14 +94,8 @@ export interface LockInfo {
   waiters: LockUser[];
 }
 
-/**
- * A process that holds or is waiting for permits of a lock or semaphore.
- *
- * @example `const oldest = Math.max(...listLocks(store).flatMap(({ owners }) => owners.map(({ ms }) => ms)));`
- */
-export interface LockUser {
-  /** The process id. */
-  pid: number;
+/** A process that holds or is waiting for permits of a lock or semaphore. */
+export interface LockUser extends ProcessId {
   /** The number of permits held or requested. */
   permits: number;
   /** How long the permits have been held or awaited, in milliseconds. */
@@ -154,13 +139,9 @@ export declare class Permit implements Disposable {
   [Symbol.dispose](): void;
 }
 
-/**
- * The result of `limiter.take`.
- *
- * @example `const { ok, retryAfterMs }: RateLimit = limiter.take(user);`
- */
+/** The result of `limiter.take` and `limiter.peek`. */
 export interface RateLimit {
-  /** True if the use was allowed and counted. A use that would exceed the limit is not counted. */
+  /** True if the use is within the limit. `take` counts only such a use, and `peek` counts none. */
   ok: boolean;
   /** The number of uses that the key has left right now. */
   remaining: number;
@@ -196,13 +177,24 @@ export declare class RateLimiter {
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses?: number): RateLimit;
+  /**
+   * Returns whether `take` would allow the uses now, and how many the key has left. Counts nothing.
+   *
+   * @param uses The number of uses to ask about. Default: 1.
+   * @throws InvalidArgumentError as for `take`.
+   * @example `const { ok, remaining } = limiter.peek(user);`
+   */
+  peek(key: string, uses?: number): RateLimit;
+  /**
+   * Forgets the key's uses, for all processes.
+   *
+   * @throws InvalidArgumentError if the key is not a string.
+   * @example `limiter.reset(user); // after a successful login, for example`
+   */
+  reset(key: string): void;
 }
 
-/**
- * The settings of a RateLimiter.
- *
- * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
- */
+/** The settings of a RateLimiter. */
 export interface RateLimiterOptions {
   /** Maximum uses of each key in any window, from 1 to 1,000,000,000. No default. */
   limit: number;
@@ -252,11 +244,7 @@ export declare class Semaphore {
   tryAcquire(options?: { permits?: number }): Permit | undefined;
 }
 
-/**
- * The settings of a Semaphore.
- *
- * @example `const options: SemaphoreOptions = { permits: 2 };`
- */
+/** The settings of a Semaphore. */
 export interface SemaphoreOptions {
   /**
    * The number of permits, from 1 to 1,000,000,000. No default. Each process enforces its own value, so all should pass

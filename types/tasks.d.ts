@@ -4,7 +4,16 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { InvalidArgumentError, ObjectRef, OpenOptions, PlasmidError, Store, WaitOptions } from "./index.js";
+import type {
+  Duration,
+  InvalidArgumentError,
+  ObjectRef,
+  OpenOptions,
+  PlasmidError,
+  Size,
+  Store,
+  WaitOptions,
+} from "./index.js";
 
 export { inspectSerializability } from "./codec.js";
 
@@ -60,21 +69,18 @@ export declare class Actor<C extends ActorType> {
 /**
  * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
  * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
- *
- * @example `const options: ActorCallOptions = { timeoutMs: 5000, signal: new AbortController().signal };`
  */
 export interface ActorCallOptions {
-  /** Maximum time for each call in milliseconds, including its wait behind other calls. Default: no limit. */
-  timeoutMs?: number;
+  /**
+   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
+   * no limit.
+   */
+  timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
 }
 
-/**
- * An actor's methods, in the form that returns refs to future results.
- *
- * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
- */
+/** An actor's methods, in the form that returns refs to future results. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
     ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
@@ -82,9 +88,8 @@ export type ActorCalls<T> = {
 };
 
 /**
- * An actor's process exited before the call returned. The call may have partly run.
- *
- * @example `if (error instanceof ActorDiedError) console.error("create the actor again:", error.message);`
+ * An actor's process exited before the call returned. The call may have partly run. Create the actor again, or give it
+ * `restarts`.
  */
 export declare class ActorDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
@@ -93,11 +98,7 @@ export declare class ActorDiedError extends PlasmidError implements TaskPlace {
   constructor(what: string, { task, pid }: TaskPlace);
 }
 
-/**
- * The status of a live actor.
- *
- * @example `const outdated: ActorInfo[] = (await Actor.list()).filter(({ isOutdated }) => isOutdated);`
- */
+/** The status of a live actor. */
 export interface ActorInfo {
   /** The name of its class. */
   readonly type: string;
@@ -114,24 +115,20 @@ export interface ActorInfo {
 }
 
 /**
- * Another actor has the name.
+ * Another actor has the name. Use `getOrCreate` or `lookup`.
  *
  * @example `await Counter.create({ name: "counter" }); // throws an ActorNameTakenError`
  */
 export declare class ActorNameTakenError extends InvalidArgumentError {}
 
 /**
- * No live actor has the name.
+ * No live actor has the name. Create it first, or use `getOrCreate`.
  *
  * @example `await Counter.lookup("nobody"); // throws an ActorNotFoundError`
  */
 export declare class ActorNotFoundError extends InvalidArgumentError {}
 
-/**
- * Options for creating an actor.
- *
- * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
- */
+/** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
   /** The constructor's arguments. Default: none. */
   args?: A;
@@ -145,11 +142,7 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   detached?: boolean;
 }
 
-/**
- * Selects the pool in which an actor is created or looked up.
- *
- * @example `const options: ActorPoolOptions = { pool: Pool.current };`
- */
+/** Selects the pool in which an actor is created or looked up. */
 export interface ActorPoolOptions {
   /** The pool to use. Default: `Pool.current`. */
   pool?: PoolClient;
@@ -174,18 +167,10 @@ export type ActorProxy<T> = BoundActor<T> &
         with(options: ActorCallOptions): BoundActor<T>;
       });
 
-/**
- * A class that can be used as an actor.
- *
- * @example `const type: ActorType = class {};`
- */
+/** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
 
-/**
- * An actor's methods, which return promises. The same methods under `call` return refs.
- *
- * @example `const hurried: BoundActor<{ add(by: number): number }> = (await Counter.create()).with({ timeoutMs: 500 });`
- */
+/** An actor's methods, which return promises. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
     ? (...args: Submitted<A>) => Promise<Awaited<R>>
@@ -194,11 +179,7 @@ export type BoundActor<T> = {
   readonly call: ActorCalls<T>;
 };
 
-/**
- * A task bound to call options by `Task.with`.
- *
- * @example `const bound: BoundTask<[number], number> = double.with({ timeoutMs: 1000 });`
- */
+/** A task bound to call options by `Task.with`. */
 export interface BoundTask<A extends unknown[], R, N extends number | undefined = undefined> {
   /** See `Task.submit`. */
   submit(...args: Submitted<A>): Results<R, N>;
@@ -206,11 +187,7 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
-/**
- * Options for `Pool.connect`. They extend those of `Store.open`.
- *
- * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
- */
+/** Options for `Pool.connect`. They extend those of `Store.open`. */
 export interface ConnectOptions extends OpenOptions {
   /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
@@ -221,16 +198,16 @@ export interface ConnectOptions extends OpenOptions {
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
   /**
-   * How many milliseconds a call waits for a stopped server to come back. With 0, calls throw while it is away, and no
-   * task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
+   * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
+   * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
-  reconnectTimeoutMs?: number;
+  reconnectTimeoutMs?: Duration;
 }
 
 /**
  * A client of a server's worker pool. See `Pool.connect`.
  *
- * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
+ * @example `await using pool = await Pool.connect("features");`
  */
 export declare class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #private;
@@ -240,8 +217,8 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log(connected?.isConnected);
+   * await using pool = await Pool.connect("features");
+   * console.log(pool.isConnected);
    * ```
    */
   get isConnected(): boolean;
@@ -250,8 +227,8 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log(connected?.progress().done);
+   * await using pool = await Pool.connect("features");
+   * console.log(pool.progress().done);
    * ```
    */
   progress(): Progress;
@@ -261,8 +238,8 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * console.log((await connected?.trace())?.length);
+   * await using pool = await Pool.connect("features");
+   * await Bun.write("trace.json", JSON.stringify(await pool.trace()));
    * ```
    */
   trace(): Promise<TraceEvent[]>;
@@ -271,19 +248,15 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    *
    * @example
    * ```ts
-   * const connected = await Pool.connect("features").catch(() => undefined);
-   * await connected?.close();
+   * const pool = await Pool.connect("features");
+   * await pool.close();
    * ```
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/**
- * Carries one kind of context into tasks and actor calls. See `propagateContext`.
- *
- * @example `const propagator: ContextPropagator<string> = { capture: () => "en", restore: (_language, run) => run() };`
- */
+/** Carries one kind of context into tasks and actor calls. See `propagateContext`. */
 export interface ContextPropagator<T = unknown> {
   /** Returns the caller's context as a value that can be stored, or undefined if there is none. */
   capture(): T | undefined;
@@ -297,7 +270,7 @@ export interface ContextPropagator<T = unknown> {
 /**
  * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
- * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
+ * @example `await using pool = await Pool.connect("features");`
  */
 export declare class LinkedPool extends PoolClient {
   #private;
@@ -323,25 +296,20 @@ export declare class LinkedPool extends PoolClient {
   cancel(result: ObjectRef): void;
 }
 
-/**
- * Options of `map`.
- *
- * @example `const options: MapOptions = { chunk: 16, timeoutMs: 60_000 };`
- */
+/** Options of `map`. */
 export interface MapOptions {
   /** Items per task. Default: 1. */
   chunk?: number;
-  /** Cancels the whole `map` after this many milliseconds. For each task, use `task.with`. Default: no timeout. */
-  timeoutMs?: number;
+  /**
+   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
+   * Default: no timeout.
+   */
+  timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
 }
 
-/**
- * An argument value, or a ref to it.
- *
- * @example `const argument: OrRef<number> = pool.store.put(1);`
- */
+/** An argument value, or a ref to it. */
 export type OrRef<T> = T | ObjectRef<T>;
 
 /**
@@ -349,9 +317,9 @@ export type OrRef<T> = T | ObjectRef<T>;
  *
  * @example
  * ```ts
- * await using two = await Pool.open("more", { workers: 2, lifetime: "last-close", capacity: "16MiB" });
+ * await using pool = await Pool.open("images", { workers: 2 });
  * const ref = double.submit(21); // a ref to a future result
- * console.log(await two.get(ref)); // 42
+ * console.log(await pool.get(ref)); // 42
  * ```
  */
 export declare class Pool extends PoolClient implements AsyncDisposable {
@@ -370,7 +338,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * Opens or creates the named store and starts the workers.
    *
    * @throws InvalidArgumentError for invalid options or when called in a worker; the errors of `Store.open`.
-   * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
+   * @example `await using pool = await Pool.open("images", { workers: 1, capacity: "64MiB" });`
    */
   static open(name: string, options?: PoolOptions): Promise<Pool>;
   /**
@@ -379,7 +347,8 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
    * @example
    * ```ts
-   * await Pool.connect("nobody-serves-this"); // throws a NodeUnavailableError
+   * await using pool = await Pool.connect("features");
+   * console.log(await pool.run(double, 21)); // 42
    * ```
    */
   static connect(name: string, options?: ConnectOptions): Promise<ConnectedPool>;
@@ -401,7 +370,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
   /**
    * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
-   * @example `await Bun.write("/tmp/trace.json", JSON.stringify(pool.trace()));`
+   * @example `await Bun.write("trace.json", JSON.stringify(pool.trace()));`
    */
   trace(): TraceEvent[];
   /**
@@ -409,8 +378,8 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * const short = await Pool.open("more", { workers: 1, capacity: "16MiB", lifetime: "last-close" });
-   * await short.close();
+   * const pool = await Pool.open("images", { workers: 1 });
+   * await pool.close();
    * ```
    */
   close(): Promise<void>;
@@ -420,7 +389,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
 /**
  * The pool API that is available both in applications and inside tasks.
  *
- * @example `const client: PoolClient = Pool.current;`
+ * @example `console.log(await Pool.current.run(double, 21)); // 42`
  */
 export declare abstract class PoolClient {
   #private;
@@ -483,11 +452,7 @@ export declare abstract class PoolClient {
   ): Promise<Awaited<R>[]>;
 }
 
-/**
- * Options of `Pool.open`: those of `Store.open`, plus the worker settings.
- *
- * @example `const options: PoolOptions = { workers: 8, capacity: "4GiB" };`
- */
+/** Options of `Pool.open`: those of `Store.open`, plus the worker settings. */
 export interface PoolOptions extends OpenOptions {
   /**
    * The number of worker processes, or a range within which it follows the load. With 0, tasks run one at a time in this
@@ -501,17 +466,16 @@ export interface PoolOptions extends OpenOptions {
   resources?: Readonly<Record<string, number>>;
   /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker between tasks once it uses more than this many bytes of private memory. Default: never. */
-  maxMemory?: number;
+  /**
+   * Replaces a worker between tasks once it uses more private memory than this, in bytes or as a string like
+   * `"512MiB"`. Default: never.
+   */
+  maxMemory?: Size;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
 }
 
-/**
- * A pool's task counts.
- *
- * @example `const { running, failed }: Progress = pool.progress();`
- */
+/** A pool's task counts. */
 export interface Progress {
   /** Tasks not yet assigned to a worker. */
   readonly waiting: number;
@@ -552,8 +516,6 @@ export declare class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T
 /**
  * What `submit` returns for a function that returns `R`: a ref to the future result, a `RefStream` for a generator, or
  * an array of N refs for a task with `returns: N`.
- *
- * @example `const result: Results<Promise<number>> = double.submit(1);`
  */
 export type Results<R, N extends number | undefined = undefined> = [N] extends [number]
   ? RefsOf<Awaited<R>, N>
@@ -563,16 +525,12 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
       ? RefStream<T>
       : ObjectRef<Awaited<R>>;
 
-/**
- * Options for a single call of a task.
- *
- * @example `const options: SubmitOptions = { timeoutMs: 5000 };`
- */
+/** Options for a single call of a task. */
 export interface SubmitOptions {
   /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
-  /** Cancels the task this many milliseconds after it starts. Default: no timeout. */
-  timeoutMs?: number;
+  /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
+  timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
@@ -585,11 +543,7 @@ export interface SubmitOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
-/**
- * A task's arguments as `submit` accepts them: each one can be a value or a ref.
- *
- * @example `const args: Submitted<[number, string]> = [pool.store.put(1), "a"];`
- */
+/** A task's arguments as `submit` accepts them: each one can be a value or a ref. */
 export type Submitted<A extends readonly unknown[]> = {
   [K in keyof A]: OrRef<A[K]>;
 };
@@ -649,11 +603,7 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
   with(options: SubmitOptions): BoundTask<A, R, N>;
 }
 
-/**
- * The task was cancelled or exceeded its `timeoutMs`.
- *
- * @example `if (error instanceof TaskCancelledError) console.log("cancelled or timed out");`
- */
+/** The task was cancelled or exceeded its `timeoutMs`. */
 export declare class TaskCancelledError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
   readonly task: string;
@@ -693,19 +643,15 @@ export declare class TaskError extends PlasmidError implements TaskPlace {
   constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
 }
 
-/**
- * Options of a task definition.
- *
- * @example `const options: TaskOptions = { idempotent: true, retries: 3 };`
- */
+/** Options of a task definition. */
 export interface TaskOptions {
   /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
   /**
-   * Milliseconds before the first retry. The delay doubles with each retry, up to 10 seconds, and is lengthened by up to
-   * half at random. Default: 100.
+   * The delay before the first retry, in milliseconds or as a string like `"1s"`. It doubles with each retry, up to 10
+   * seconds, and is lengthened by up to half at random. Default: 100.
    */
-  retryDelayMs?: number;
+  retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -725,11 +671,7 @@ export interface TaskOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
-/**
- * Identifies a failed task and the process it ran in.
- *
- * @example `const { task, pid }: TaskPlace = { task: "double", pid: 4711 };`
- */
+/** Identifies a failed task and the process it ran in. */
 export interface TaskPlace {
   /** The name of the task. */
   readonly task: string;
@@ -737,21 +679,13 @@ export interface TaskPlace {
   readonly pid: number;
 }
 
-/**
- * The pool's `queue` limit is reached. Use `submitAsync` to wait for space.
- *
- * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
- */
+/** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
 export declare class TaskQueueFullError extends PlasmidError {
   readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
   constructor(limit: number);
 }
 
-/**
- * A worker imported the task's module, but the module does not define the task.
- *
- * @example `if (error instanceof TaskUnknownError) console.error("task not found:", error.message);`
- */
+/** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */
 export declare class TaskUnknownError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK_UNKNOWN";
   readonly task: string;
@@ -759,11 +693,7 @@ export declare class TaskUnknownError extends PlasmidError implements TaskPlace 
   constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
 }
 
-/**
- * One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto.
- *
- * @example `const [first]: TraceEvent[] = pool.trace();`
- */
+/** One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto. */
 export interface TraceEvent {
   /** The name of the task. */
   readonly name: string;
@@ -783,11 +713,7 @@ export interface TraceEvent {
   };
 }
 
-/**
- * A worker died before finishing its task. Only `idempotent` tasks are retried after that.
- *
- * @example `if (error instanceof WorkerDiedError) console.error(error.pid, error.message);`
- */
+/** A worker died before finishing its task. Only `idempotent` tasks are retried after that. */
 export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_WORKER_DIED";
   readonly task: string;
@@ -795,18 +721,14 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
   constructor(what: string, { task, pid }: TaskPlace);
 }
 
-/**
- * A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle.
- *
- * @example `const workers: WorkerRange = { min: 0, max: 8 };`
- */
+/** A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle. */
 export interface WorkerRange {
   /** The number of workers that stay when the pool is idle. Default: 0. */
   min?: number;
   /** The number of tasks that may compute at once. Default: one per CPU, or `min` if that is more. */
   max?: number;
-  /** A worker beyond `min` exits after it has been idle for this many milliseconds. Default: 10,000. */
-  idleMs?: number;
+  /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
+  idleMs?: Duration;
 }
 
 /**
@@ -835,7 +757,9 @@ export declare function actor<C extends ActorType>(meta: ImportMeta, name: strin
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
- * const user = new (await import("node:async_hooks")).AsyncLocalStorage<string>();
+ * import { AsyncLocalStorage } from "node:async_hooks";
+ *
+ * const user = new AsyncLocalStorage<string>();
  * using _user = propagateContext("user", { capture: () => user.getStore(), restore: (id, run) => user.run(id, run) });
  * ```
  */

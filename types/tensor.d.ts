@@ -1,11 +1,7 @@
 // The public API of plasmid-store/tensor, written by `bun run types`.
 /// <reference lib="esnext.float16" />
 
-/**
- * The type of a Tensor's elements, named as in numpy.
- *
- * @example `const mask = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
- */
+/** The type of a Tensor's elements, named as in numpy. */
 export type DType =
   | "bool"
   | "int8"
@@ -20,18 +16,10 @@ export type DType =
   | "float32"
   | "float64";
 
-/**
- * The element type of a Tensor's typed array.
- *
- * @example `const element: ElementOf<BigInt64Array> = 1n;`
- */
+/** The element type of a Tensor's typed array. */
 export type ElementOf<A extends TensorData> = A[number];
 
-/**
- * Nested arrays with one level per dimension of a Tensor.
- *
- * @example `const nested: Nested<number> = [[1, 2], [3, 4]];`
- */
+/** Nested arrays with one level per dimension of a Tensor. */
 export type Nested<T> = T | Nested<T>[];
 
 /**
@@ -103,7 +91,7 @@ export declare class Tensor<A extends TensorData = TensorData> {
    * Returns a view with the dimensions permuted. Without arguments, reverses them.
    *
    * @throws InvalidArgumentError if `axes` is not a permutation of the Tensor's axes.
-   * @example `image.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
+   * @example `tensor.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
    */
   transpose(...axes: number[]): Tensor<A>;
   /**
@@ -127,11 +115,7 @@ export declare class Tensor<A extends TensorData = TensorData> {
   toArray(): Nested<ElementOf<A>>;
 }
 
-/**
- * The typed arrays that hold the elements of a Tensor.
- *
- * @example `const data: TensorData = new Float32Array(6);`
- */
+/** The typed arrays that hold the elements of a Tensor. */
 export type TensorData =
   | Int8Array
   | Uint8Array
@@ -152,7 +136,11 @@ export type TensorData =
  *
  * @throws InvalidArgumentError if the bytes are not a `.npy` file, or the dtype has no typed array: objects, records,
  * strings, dates, complex numbers, or big-endian numbers.
- * @example `const weights = fromNpy(await Bun.file("weights.npy").bytes());`
+ * @example
+ * ```ts
+ * await Bun.write("weights.npy", toNpy(tensor));
+ * const weights = fromNpy(await Bun.file("weights.npy").bytes());
+ * ```
  */
 export declare function fromNpy(file: Uint8Array | ArrayBuffer): Tensor;
 

@@ -2,24 +2,27 @@
 
 import type { Cache, CacheOptions } from "./cache.js";
 
-/**
- * The options of `plasmidDriver`: the name of the cache, and its settings.
- *
- * @example `const options: PlasmidDriverOptions = { name: "pages", capacity: "16MiB" };`
- */
+/** The options of `plasmidDriver`: the name of the cache, and its settings. */
 export interface PlasmidDriverOptions extends CacheOptions {
   /** The name of the cache, as for `Cache.open`. No default. */
   name: string;
+  /** Set in the configuration of Nitro and Nuxt. The cache is then opened on first use. No default. */
+  driver?: string;
 }
 
 /**
- * A driver for `createStorage`.
+ * A driver for `createStorage`. It is also the default export, so Nitro and Nuxt accept
+ * `driver: "plasmid-store/unstorage"`.
+ *
+ * A numeric `ttl` is in milliseconds in `options`, as for `Cache.open`, but in seconds in `setItem`, as everywhere in
+ * unstorage. A string such as `"30s"` means the same in both. In `setItem`, 0 selects the cache's ttl, and a negative
+ * number removes the item.
  *
  * @example
  * ```ts
  * import { createStorage } from "unstorage";
  *
- * const storage = createStorage({ driver: plasmidDriver({ name: "pages", capacity: "16MiB", lifetime: "last-close" }) });
+ * const storage = createStorage({ driver: plasmidDriver({ name: "pages" }) });
  * await storage.setItem("users:1", { name: "Ada" });
  * console.log(await storage.getItem("users:1")); // { name: "Ada" }
  * await storage.dispose();
@@ -28,7 +31,7 @@ export interface PlasmidDriverOptions extends CacheOptions {
 export declare function plasmidDriver(options: PlasmidDriverOptions): {
   name: string;
   options: PlasmidDriverOptions;
-  getInstance: () => Cache<unknown>;
+  getInstance: () => Cache;
   hasItem: (key: string) => boolean;
   getItem: (key: string) => string | number | boolean | object | null;
   getItemRaw: (key: string) => string | number | boolean | object | null;
@@ -36,14 +39,14 @@ export declare function plasmidDriver(options: PlasmidDriverOptions): {
     key: string,
     value: unknown,
     setOptions?: {
-      ttl?: number;
+      ttl?: number | string;
     },
   ) => void;
   setItemRaw: (
     key: string,
     value: unknown,
     setOptions?: {
-      ttl?: number;
+      ttl?: number | string;
     },
   ) => void;
   removeItem(key: string): void;
@@ -51,5 +54,7 @@ export declare function plasmidDriver(options: PlasmidDriverOptions): {
   clear(base?: string): void;
   dispose(): void;
 };
+
+export default plasmidDriver;
 
 export {};

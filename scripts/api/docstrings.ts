@@ -48,6 +48,10 @@ export function membersOf(node: ts.Node): Member[] {
   return [...Map.groupBy(named, member => member.name!.getText())].map(([name, nodes]) => ({ name, nodes }));
 }
 
+export function isError({ name }: PublicSymbol): boolean {
+  return name.endsWith("Error");
+}
+
 export function isMethod({ nodes }: Member): boolean {
   return nodes.some(node => ts.isMethodDeclaration(node) || ts.isMethodSignature(node));
 }

@@ -37,7 +37,7 @@ export function packageEntries(): Entry[] {
       throw new Error(`${subpath} in the exports of package.json needs the conditions types, bun and default.`);
     }
     const name = subpath === "." ? "index" : subpath.slice(2);
-    return [{ specifier: join(packageName, subpath), name, source: join(target.bun) }];
+    return [{ specifier: join(packageName, subpath), name, source: join(target.bun).replace(/\.js$/, ".ts") }];
   });
 }
 

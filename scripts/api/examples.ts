@@ -1,5 +1,5 @@
 import ts from "typescript-5.9";
-import { docstringOf, isMethod, membersOf, publicSymbols } from "./docstrings.ts";
+import { docstringOf, isError, isMethod, membersOf, publicSymbols } from "./docstrings.ts";
 
 /** An `@example` of a docstring. */
 export interface Example {
@@ -17,11 +17,13 @@ export function examplesIn(declarations: string): { examples: Example[]; missing
     if (doc.examples.length === 0 && isNeeded && !doc.isDeprecated) missing.push(symbol);
     examples.push(...doc.examples.map(code => ({ symbol, code })));
   };
-  for (const { name, nodes } of publicSymbols(declarations)) {
-    add(name, nodes, true);
+  for (const symbol of publicSymbols(declarations)) {
+    const { name, nodes } = symbol;
+    // Types and errors are covered by the examples of the calls that use them.
+    const isCallable = nodes.some(node => ts.isClassDeclaration(node) || ts.isFunctionDeclaration(node));
+    add(name, nodes, isCallable && !isError(symbol));
     for (const node of nodes) {
       for (const member of membersOf(node)) {
-        // Interface methods need no example, because the interface's own example covers them.
         const isNeeded = isMethod(member) && member.name !== "toString" && ts.isClassDeclaration(node);
         add(`${name}.${member.name}`, member.nodes, isNeeded);
       }

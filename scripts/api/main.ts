@@ -1,16 +1,18 @@
 /**
- * `bun run types`: generates the type declarations (types/), API reference (docs/api/) and CLI reference (docs/cli.md).
+ * `bun run types`: generates the type declarations (types/) and the reference (docs/reference/).
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CommandResult } from "../command.ts";
 import { root } from "../paths.ts";
 import { commandLinePage } from "./command-line.ts";
+import { configurationPage } from "./configuration.ts";
 import { declarationsOf, loaderOf, substituteOf } from "./declarations.ts";
+import { errorsPage } from "./errors.ts";
 import { readApi } from "./model.ts";
 import { referenceOf } from "./reference.ts";
 
-const GENERATED = ["types/*", "docs/api/*", "docs/cli.md"];
+const GENERATED = ["types/*", "docs/reference/api/*", "docs/reference/{cli,configuration,errors}.md"];
 
 /** Returns the contents of the generated files, by path relative to the checkout. */
 async function generate(): Promise<Map<string, string>> {
@@ -34,8 +36,10 @@ async function generate(): Promise<Map<string, string>> {
     }),
   );
   for (const { path, declarations } of entries) files.set(path, declarations);
-  for (const [name, page] of referenceOf(entries)) files.set(`docs/api/${name}`, page);
-  files.set("docs/cli.md", await commandLinePage());
+  for (const [name, page] of referenceOf(entries)) files.set(`docs/reference/api/${name}`, page);
+  files.set("docs/reference/cli.md", await commandLinePage());
+  files.set("docs/reference/configuration.md", configurationPage(entries));
+  files.set("docs/reference/errors.md", errorsPage(entries));
   return files;
 }
 

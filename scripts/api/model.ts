@@ -15,6 +15,8 @@ export interface EntryApi extends Entry {
   local: readonly Declared[];
   /** Names that this entry uses or re-exports, but that another entry declares. */
   foreign: readonly { name: string; from: Entry; reexported: boolean }[];
+  /** The name of the export that is also the default export, if there is one. */
+  defaultName: string | undefined;
 }
 
 export interface PublicApi {
@@ -72,9 +74,16 @@ class ApiReader {
         add(needed, needed.name, this.#exports.get(entry)!.get(needed.name) === needed);
       }
     };
-    for (const [name, symbol] of this.#exports.get(entry)!) add(symbol, name, true);
+    for (const [name, symbol] of this.#exports.get(entry)!) if (name !== "default") add(symbol, name, true);
+    const defaultName = this.#exports.get(entry)!.get("default")?.name;
     const byName = (a: { name: string }, b: { name: string }) => (a.name < b.name ? -1 : 1);
-    return { ...entry, exported: exported.sort(byName), local: local.sort(byName), foreign: foreign.sort(byName) };
+    return {
+      ...entry,
+      defaultName,
+      exported: exported.sort(byName),
+      local: local.sort(byName),
+      foreign: foreign.sort(byName),
+    };
   }
 
   /**

@@ -2,6 +2,7 @@ import ts from "typescript-5.9";
 import {
   type Docstring,
   docstringOf,
+  isError,
   isMethod,
   type Member,
   membersOf,
@@ -9,142 +10,151 @@ import {
   publicSymbols,
 } from "./docstrings.ts";
 import type { Entry } from "./emit.ts";
+import { setupOf, TASK_DEFINITIONS, TASK_POOL } from "./example-setup.ts";
+import { examplesIn } from "./examples.ts";
+import { block, code, page, paragraphs, table, wrap } from "./markdown.ts";
 import { isInternal } from "./model.ts";
 
-const NOTICE = "<!-- Written by `bun run types` from the docstrings. -->";
-const WIDTH = 120;
-/** A class with more methods than this gets its own page, unless the class is named like its entry point. */
-const MAX_INLINE_METHODS = 12;
+/** An entry point, with the content of its file in types/. */
+export interface DeclaredEntry {
+  entry: Entry;
+  declarations: string;
+}
 
-/** Returns the API reference pages by file name. `declarations` is the content of an entry's file in types/. */
-export function referenceOf(entries: readonly { entry: Entry; declarations: string }[]): Map<string, string> {
+const SOURCE = "the docstrings";
+
+/** Returns the file name of an entry's page in docs/reference/api/. */
+export function pageOf({ name }: Pick<Entry, "name">): string {
+  return `${name === "index" ? "store" : name}.md`;
+}
+
+/** Returns the pages of the API reference by file name: an index, and one page for each entry point. */
+export function referenceOf(entries: readonly DeclaredEntry[]): Map<string, string> {
   const pages = new Map<string, string>();
-  const index = [NOTICE, "# API reference", "The [guide](../guide.md) explains how the parts work together."];
-  for (const { entry, declarations } of entries) {
-    const symbols = publicSymbols(declarations);
-    index.push(`## ${entry.specifier}`);
-    if (symbols.length === 0) {
-      index.push("This entry exports nothing: see [automatic captures](../values.md#automatic-captures).");
-      continue;
-    }
-    const large = symbols.filter(
-      ({ name, nodes }) =>
-        name.toLowerCase() !== entry.name && nodes.flatMap(membersOf).filter(isMethod).length > MAX_INLINE_METHODS,
+  const rows = entries.map(({ entry, declarations }) => {
+    const symbols = publicSymbols(declarations).filter(symbol => !isError(symbol));
+    if (symbols.length === 0) return [code(entry.specifier), "Nothing: it is a preload."];
+    const functions = symbols.filter(({ nodes }) => nodes.some(ts.isFunctionDeclaration));
+    const classes = symbols
+      .filter(({ nodes }) => nodes.some(ts.isClassDeclaration))
+      .sort((a, b) => prominence(b) - prominence(a));
+    const types = symbols.filter(symbol => !functions.includes(symbol) && !classes.includes(symbol));
+    const callables = [...classes, ...functions];
+    pages.set(
+      pageOf(entry),
+      page(SOURCE, [
+        `# ${entry.specifier}`,
+        ...(callables.length > 1 ? [contentsOf(callables)] : []),
+        ...reexportsOf(declarations),
+        ...setupNote(entry, declarations),
+        ...callables.flatMap(symbol => [`## ${symbol.name}`, ...bodyOf(symbol)]),
+        ...(types.length === 0 ? [] : ["## Options and types"]),
+        ...types.flatMap(symbol => [`### ${symbol.name}`, ...bodyOf(symbol)]),
+      ]),
     );
-    const page = `${entry.name === "index" ? "plasmid-store" : entry.name}.md`;
-    for (const symbol of large) {
-      pages.set(
-        `${symbol.name}.md`,
-        join([NOTICE, `# ${symbol.name}`, importOf(entry, symbol.name), ...bodyOf(symbol, 2)]),
-      );
-    }
-    const small = symbols.filter(symbol => !large.includes(symbol));
-    pages.set(page, join([NOTICE, `# ${entry.specifier}`, ...sectionsOf(small)]));
-    const links = symbols
-      .filter(symbol => !isError(symbol))
-      .map(symbol => {
-        const link = large.includes(symbol) ? `${symbol.name}.md` : `${page}#${symbol.name.toLowerCase()}`;
-        return `| [\`${symbol.name}\`](${link}) | ${cell(firstSentence(docstringOf(symbol.nodes).text))} |`;
-      });
-    index.push(["| name | purpose |", "| --- | --- |", ...links].join("\n"));
-    if (symbols.some(isError)) index.push(`Its errors are in a [table](${page}#errors).`);
-    for (const [, names, from] of declarations.matchAll(/^export \{([^}]*)\} from "\.\/(\w+)\.js";$/gm)) {
-      const list = names!
-        .match(/\w+/g)!
-        .map(name => `\`${name}\``)
-        .join(", ");
-      index.push(wrap(`It also exports these names of [plasmid-store/${from}](${from}.md): ${list}.`));
-    }
-  }
-  pages.set("README.md", join(index));
-  return pages;
+    const main = [...classes.filter(isEntryClass), ...functions].map(({ name }) => code(name));
+    return [`[${code(entry.specifier)}](${pageOf(entry)})`, main.join(", ")];
+  });
+  const others = "See also the [errors](../errors.md) and the [configuration](../configuration.md).";
+  return pages.set("README.md", page(SOURCE, ["# API reference", table(["import", "main exports"], rows), others]));
 }
 
-function sectionsOf(symbols: readonly PublicSymbol[]): string[] {
-  const errors = symbols.filter(isError);
-  const classes = symbols.filter(symbol => !isError(symbol) && symbol.nodes.some(ts.isClassDeclaration));
-  const functions = symbols.filter(({ nodes }) => nodes.some(ts.isFunctionDeclaration));
-  const types = symbols.filter(symbol => ![errors, classes, functions].some(others => others.includes(symbol)));
-  const section = (title: string, of: readonly PublicSymbol[]) =>
-    of.length === 0 ? [] : [`## ${title}`, ...of.flatMap(symbol => [`### ${symbol.name}`, ...bodyOf(symbol, 4)])];
-  return [
-    ...section("Functions", functions),
-    ...section("Classes", classes),
-    ...section("Options and types", types),
-    ...(errors.length === 0 ? [] : ["## Errors", errorTable(errors)]),
-  ];
+function contentsOf(symbols: readonly PublicSymbol[]): string {
+  const anchors = symbols.map(({ name }) => name.toLowerCase());
+  // `Task` and `task` have the same anchor, so the second gets a suffix.
+  const unique = anchors.map((anchor, index) => (anchors.indexOf(anchor) < index ? `${anchor}-1` : anchor));
+  return wrap(symbols.map(({ name }, index) => `[${code(name)}](#${unique[index]})`).join(", "));
 }
 
-/** Describes a symbol below its heading. Its methods get headings of the given level. */
-function bodyOf({ name, nodes }: PublicSymbol, level: number): string[] {
-  const members = nodes.flatMap(membersOf);
-  const constructors = nodes
+/** Puts the main classes, such as `Store`, at the top of their page. */
+function prominence(symbol: PublicSymbol): number {
+  return isEntryClass(symbol) ? symbol.nodes.flatMap(membersOf).length : 0;
+}
+
+/** Whether applications create instances themselves, with the constructor or a static method. */
+function isEntryClass({ nodes }: PublicSymbol): boolean {
+  const isStatic = (node: ts.Declaration) => (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Static) !== 0;
+  return constructorsOf(nodes).length > 0 || nodes.flatMap(membersOf).some(member => member.nodes.some(isStatic));
+}
+
+/** Returns the constructors that applications may call. */
+function constructorsOf(nodes: readonly ts.Node[]): ts.ConstructorDeclaration[] {
+  return nodes
     .filter(ts.isClassDeclaration)
-    .flatMap(node => node.members.filter(ts.isConstructorDeclaration));
-  const isCallable = constructors.length > 0 && !constructors.some(isHidden);
+    .flatMap(node => node.members.filter(ts.isConstructorDeclaration))
+    .filter(
+      node =>
+        !isInternal(node) && !(ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier),
+    );
+}
+
+function reexportsOf(declarations: string): string[] {
+  return [...declarations.matchAll(/^export \{([^}]*)\} from "\.\/(\w+)\.js";$/gm)].map(([, names, name]) => {
+    const list = names!.match(/\w+/g)!.map(code).join(", ");
+    const target = pageOf({ name: name! });
+    return wrap(`Re-exported from [${target.replace(".md", "")}](${target}): ${list}.`);
+  });
+}
+
+function setupNote({ name }: Entry, declarations: string): string[] {
+  const own = examplesIn(declarations).examples.flatMap(({ code }) => setupOf(name, code));
+  const setup = [...(name === "tasks" ? [TASK_DEFINITIONS, TASK_POOL] : []), ...new Set(own)];
+  return setup.length === 0 ? [] : ["The examples on this page use these variables:", block(setup.join("\n"))];
+}
+
+function bodyOf({ name, nodes }: PublicSymbol): string[] {
+  const members = nodes.flatMap(membersOf);
+  const constructors = constructorsOf(nodes);
   const methods = members.filter(isMethod).filter(({ nodes }) => !docstringOf(nodes).isDeprecated);
-  const heading = "#".repeat(level);
-  const making = describe(docstringOf(constructors), constructors);
+  const heading = nodes.some(ts.isClassDeclaration) ? "###" : "####";
+  const properties = members.filter(member => !isMethod(member));
   return [
     ...describe(docstringOf(nodes), members.length > 0 ? [] : nodes),
-    ...nodes.filter(ts.isInterfaceDeclaration).flatMap(inheritanceOf),
-    ...propertyTable(members.filter(member => !isMethod(member))),
-    ...(isCallable ? [`${heading} new ${name}`, ...making] : []),
-    ...methods.flatMap(({ name, nodes }) => [`${heading} ${name}`, ...describe(docstringOf(nodes), nodes)]),
+    ...nodes.flatMap(inheritanceOf),
+    ...(name === "OpenOptions"
+      ? ["See [store options](../configuration.md#store-options)."]
+      : propertyTable(properties)),
+    ...(constructors.length > 0 ? [`### new ${name}`, ...describe(docstringOf(constructors), constructors)] : []),
+    ...methods.flatMap(({ name: method, nodes }) => [
+      `${heading} ${name}.${method}`,
+      ...describe(docstringOf(nodes), nodes),
+    ]),
   ];
 }
 
-function inheritanceOf({ heritageClauses }: ts.InterfaceDeclaration): string[] {
-  const bases = (heritageClauses ?? []).flatMap(clause => clause.types.map(type => `\`${type.getText()}\``));
-  return bases.length === 0 ? [] : [`It also has the properties of ${bases.join(" and ")}.`];
+/** Returns the base types of a class or interface. */
+export function basesOf(node: ts.Node): string[] {
+  if (!ts.isClassDeclaration(node) && !ts.isInterfaceDeclaration(node)) return [];
+  const clause = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
+  return clause?.types.map(type => type.getText()) ?? [];
+}
+
+function inheritanceOf(node: ts.Node): string[] {
+  const bases = basesOf(node);
+  return bases.length === 0 ? [] : [`Extends ${bases.map(code).join(" and ")}.`];
 }
 
 function describe(doc: Docstring, signatures: readonly ts.Node[]): string[] {
-  const parts = [...paragraphs(doc.text)];
-  if (signatures.length > 0) parts.push(block(signatures.map(signatureOf).join("\n")));
+  const parts = signatures.length > 0 ? [block(signatures.map(signatureOf).join("\n"))] : [];
+  parts.push(...paragraphs(doc.text));
   if (doc.parameters.length > 0)
     parts.push(doc.parameters.map(({ name, text }) => wrap(`- \`${name}\`: ${text}`)).join("\n"));
   if (doc.returns !== "") parts.push(wrap(`**Returns** ${doc.returns}`));
   if (doc.throws !== "") parts.push(wrap(`**Throws** ${doc.throws}`));
-  if (doc.examples.length > 0) parts.push("Example:", ...doc.examples.map(block));
-  return parts;
+  return [...parts, ...doc.examples.map(example => block(example))];
 }
 
-function propertyTable(members: readonly Member[]): string[] {
+export function propertyTable(members: readonly Member[]): string[] {
   if (members.length === 0) return [];
   const rows = members.map(({ name, nodes }) => {
     const { type, questionToken } = nodes[0] as ts.PropertySignature;
     const doc = docstringOf(nodes);
     const text = doc.isDeprecated ? `Deprecated. ${doc.text}` : doc.text;
     const throws = doc.throws === "" ? "" : ` Throws ${doc.throws}`;
-    return `| \`${name}${questionToken ? "?" : ""}\` | ${code(type?.getText() ?? "unknown")} | ${cell(text + throws)} |`;
+    const shown = type?.getText().replace(/\/\*\*.*?\*\//gs, "") ?? "unknown";
+    return [code(`${name}${questionToken ? "?" : ""}`), code(shown), text + throws];
   });
-  return [["| property | type | description |", "| --- | --- | --- |", ...rows].join("\n")];
-}
-
-function errorTable(errors: readonly PublicSymbol[]): string {
-  const rows = errors.map(({ name, nodes }) => {
-    const { text, examples } = docstringOf(nodes);
-    const properties = nodes.flatMap(membersOf).filter(member => member.name !== "code");
-    const list = properties.map(property => `\`${property.name}\``).join(", ");
-    return `| \`${name}\` | ${cell(text)}${list && ` Properties: ${list}.`} | ${examples.map(code).join(" ")} |`;
-  });
-  return ["| error | meaning | example |", "| --- | --- | --- |", ...rows].join("\n");
-}
-
-function isError({ name }: PublicSymbol): boolean {
-  return name.endsWith("Error");
-}
-
-function isHidden(node: ts.ConstructorDeclaration): boolean {
-  return (
-    isInternal(node) ||
-    (ts.getCombinedModifierFlags(node) & (ts.ModifierFlags.Private | ts.ModifierFlags.Protected)) !== 0
-  );
-}
-
-function importOf({ specifier }: Entry, name: string): string {
-  return block(`import { ${name} } from "${specifier}";`);
+  return [table(["property", "type", "description"], rows)];
 }
 
 /** Returns a declaration's source, dedented and without comments. */
@@ -154,48 +164,4 @@ function signatureOf(node: ts.Node): string {
     .replace(/^export (declare )?/, "")
     .replace(/^\s*\/\*\*[\s\S]*?\*\/\n/gm, "");
   return ts.isClassElement(node) ? text.replace(/^ {2}/gm, "") : text;
-}
-
-function block(text: string): string {
-  return `\`\`\`ts\n${text}\n\`\`\``;
-}
-
-/** Formats inline code for a Markdown table cell. */
-function code(text: string): string {
-  return `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``;
-}
-
-function cell(text: string): string {
-  return text.replace(/\n- /g, "<br>").replace(/\s+/g, " ").replaceAll("|", "\\|");
-}
-
-function firstSentence(text: string): string {
-  return /^[\s\S]*?\.(?=\s|$)/.exec(text)?.[0] ?? text;
-}
-
-function paragraphs(text: string): string[] {
-  return text.split(/\n\n+/).flatMap(part => {
-    if (part === "") return [];
-    const [first, ...items] = part.split(/\n?(?:^|\n)- /);
-    return [
-      ...(first ? [wrap(first)] : []),
-      ...(items.length > 0 ? [items.map(item => wrap(`- ${item}`)).join("\n")] : []),
-    ];
-  });
-}
-
-export function wrap(text: string): string {
-  const indent = text.startsWith("- ") ? "  " : "";
-  const lines = [""];
-  for (const word of text.split(/\s+/)) {
-    const line = lines.at(-1)!;
-    if (line === "") lines[lines.length - 1] = word;
-    else if (line.length + 1 + word.length <= WIDTH) lines[lines.length - 1] = `${line} ${word}`;
-    else lines.push(indent + word);
-  }
-  return lines.join("\n");
-}
-
-function join(parts: readonly string[]): string {
-  return `${parts.join("\n\n")}\n`;
 }

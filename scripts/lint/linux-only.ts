@@ -7,9 +7,9 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 
 /** Files that may use Linux features, because they run only with the native core or with several processes. */
 const ALLOWED = [
-  "src/native/{elf,library,platform,private-directory,symbols}.ts",
+  "src/native/{elf,library,memory-file,platform,private-directory,symbols}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
-  "src/base/{errors,process-command}.ts", // error hints for Linux; reading other processes' command lines
+  "src/base/{errors,procfs}.ts", // error hints for Linux; reading other processes' command lines
   "src/capture/start.ts", // has a fallback for systems without user ids
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link,process}/**",

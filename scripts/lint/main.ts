@@ -19,7 +19,7 @@ export interface Linter {
 
 export const linters: Linter[] = [
   // "types" comes first, because it generates the declarations that the type checks below read.
-  { name: "types", inputs: /^(src|types|scripts|docs\/api)\/|^docs\/cli\.md$|^package\.json$/, lint: lintTypes },
+  { name: "types", inputs: /^(src|types|scripts|docs\/reference)\/|^package\.json$/, lint: lintTypes },
   { name: "tsc", inputs: /\.(ts|json)$/, lint: () => tsc(".") },
   { name: "biome", inputs: /\.(ts|json|grit)$/, lint: biome },
   // Browser code has different globals, so it has its own tsconfig.

@@ -14,6 +14,7 @@ const MOVES = "views cannot move to private memory";
 /** Spec files that do not apply to in-process stores, with the reason. */
 const FILES: Readonly<Record<string, string>> = {
   "spec/store/checksum.spec.ts": FILE,
+  "spec/store/copy-threads.spec.ts": "an in-process store has no threads",
   "spec/store/cut.spec.ts": FILE,
   "spec/store/death.spec.ts": OTHERS,
   "spec/store/descriptors.spec.ts": "an in-process store has no file descriptors",
@@ -37,8 +38,10 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/cache/soak.spec.ts": OTHERS,
   "spec/collections/processes.spec.ts": OTHERS,
   "spec/channel/model-deaths.spec.ts": OTHERS,
+  "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,
   "spec/channel/threads.spec.ts": OTHERS,
+  "spec/unstorage/nitro.spec.ts": OTHERS,
 };
 
 /** Individual tests that do not apply to in-process stores, by file and reason. */
@@ -70,11 +73,13 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/store/name-pins.spec.ts": [[DISK, "a replaced version on disk"]],
   "spec/store/open.spec.ts": [
     [OTHERS, "processes that open the same name concurrently", "maxClients is enforced", "last-close", "exit handlers"],
+    [OTHERS, "the default number of clients"],
     [
       FILE,
       "all Stores of one name",
       "hostile files",
       "a small file system",
+      "a store of 4 TiB",
       "a directory on a disk",
       "a copy of a store",
     ],

@@ -27,6 +27,7 @@ const ROWS: readonly Row[] = [
   { test: "spec/csrc/death_at_every_instruction_of_spilling_is_recovered.c", on: ALL, because: STEPS },
   { test: "spec/csrc/truncation_under_the_lock_ends_the_call.c", on: ALL, because: STEPS },
   { test: "spec/csrc/lock_free_calls_survive_any_interruption.c", on: ARM, because: STEPS },
+  { test: "spec/csrc/a_lane_excludes_the_lock.c", on: ARM, because: STEPS },
   { test: "spec/csrc/one_flipped_bit_does_no_harm.c", on: ARM, because: LONG },
   { test: "spec/csrc/one_flipped_bit_costs_one_spilled_object.c", on: ARM, because: LONG },
   { test: "spec/csrc/a_flipped_bit_in_an_open_store_does_no_harm.c", on: ARM, because: LONG },

@@ -1,6 +1,8 @@
 import { existsSync } from "node:fs";
 import { MEMORY_CORE } from "../build/memory-core.ts";
+import { root } from "../paths.ts";
 import { CORES, type CoreName, prebuiltLibrary } from "./prebuild.ts";
+import { prebundle } from "./prebundle.ts";
 
 const missing = (Object.keys(CORES) as CoreName[]).filter(core => !existsSync(prebuiltLibrary(core)));
 if (missing.length > 0 || !existsSync(MEMORY_CORE)) {
@@ -10,3 +12,4 @@ if (missing.length > 0 || !existsSync(MEMORY_CORE)) {
   );
   process.exit(1);
 }
+await prebundle(root);

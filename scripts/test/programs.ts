@@ -34,6 +34,7 @@ const PROGRAMS = {
     isAvailable: () => existsSync("/usr/include/relacy/relacy.hpp"),
   },
   chromium: { debian: "chromium", purpose: "web pages", isAvailable: isOnPath("chromium") },
+  nginx: { debian: "nginx", purpose: "the reverse proxy", isAvailable: isOnPath("nginx") },
   valgrind: { debian: "valgrind", purpose: "instruction counts", isAvailable: isOnPath("valgrind") },
   zig: { purpose: "the cores of other platforms", isAvailable: async () => typeof (await findZig()) === "string" },
 } satisfies Record<string, Requirement>;

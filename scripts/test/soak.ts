@@ -27,7 +27,8 @@ const LARGE = ["spec/tasks/memory.spec.ts", "spec/server/killed.spec.ts", "spec/
 
 // One at a time, so that each soak has the whole machine.
 await runCommand("soak", ["redis-server", "ip"], async report => {
-  await report.step("store", () => runCoreGroups("release", ["soak_tests"], env));
+  for (const preset of ["release", "asan", "tsan"] as const)
+    await report.step(`store, ${preset}`, () => runCoreGroups(preset, ["soak_tests"], env));
   await report.step("damaged files", () => runCoreFiles("asan", ["spec/csrc/fuzz_segments.c"], env));
   const slowness = 3 + Math.ceil(Number(seconds) / 60);
   for (const spec of [...specsOf("soaks"), ...LARGE]) await report.step(spec, () => runSpec(spec, { env, slowness }));

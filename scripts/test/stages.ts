@@ -87,6 +87,7 @@ export const STAGES: readonly Stage[] = [
     programs: [...FEATURE_PROGRAMS, "zig"],
     run: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
   },
+  specStage("operations", "large jobs of a cluster, during restarts, drains and failures", ["redis-server"]),
   {
     name: "bun",
     about: `the specs of verify on Bun ${NEWER_BUN}`,
@@ -95,12 +96,21 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "platforms",
-    about: "in-process stores; a sample on musl and arm64",
-    programs: ["zig"],
+    about: "in-process stores; emulated containers; a sample on musl and arm64",
+    programs: ["zig", "redis-server"],
     run: platforms,
   },
-  specStage("packaging", "the tarball, its types and cores, bundles, compiled programs, a git install", ["zig"]),
+  specStage("packaging", "the tarball, its types and cores, bundles, compiled programs, a git install, containers", [
+    "zig",
+    "redis-server",
+    "ip",
+  ]),
   { name: "soaks", about: "short runs of random operations and kills", programs: ["redis-server", "ip"], run: soaks },
-  specStage("browser", "the server's page and the dashboard", ["chromium", "redis-server"], ["perf_tools"]),
+  specStage(
+    "browser",
+    "the server's page, also behind nginx, and the dashboard",
+    ["chromium", "nginx", "redis-server"],
+    ["perf_tools"],
+  ),
   specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
 ];

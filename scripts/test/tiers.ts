@@ -3,16 +3,20 @@ import { specsBelow } from "./specs.ts";
 
 /** The spec patterns of each stage. A spec belongs to the first stage that matches it. */
 const STAGE_SPECS = {
-  browser: ["spec/server/page.spec.ts", "spec/perf/dashboard/browser.spec.ts"],
+  browser: ["spec/server/page.spec.ts", "spec/deploy/nginx.spec.ts", "spec/perf/dashboard/browser.spec.ts"],
   harness: ["spec/perf/**"],
   models: ["spec/model/**", "spec/memory-order.spec.ts"],
+  operations: ["spec/cluster/{combined-failures,drain-failures,operated-sort,restarts,shuffles}.spec.ts"],
   packaging: [
     "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
+    "spec/deploy/containers.spec.ts",
     "spec/native/compile.spec.ts",
+    "spec/python/old-pip.spec.ts",
+    "spec/unstorage/nitro.spec.ts",
     "spec/server/binary.spec.ts",
     "spec/types/package-types.spec.ts",
   ],
-  platforms: ["spec/store/in-process.spec.ts"],
+  platforms: ["spec/store/in-process.spec.ts", "spec/containers/**"],
   soaks: ["spec/**/*soak.spec.ts"],
 };
 

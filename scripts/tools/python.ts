@@ -36,6 +36,14 @@ export function findArrowPython(): string | undefined {
   return isCurrent ? join(ARROW_PREFIX, "bin", "python") : undefined;
 }
 
+/** Installs the oldest supported Python with the last pip that builds in a temporary copy. Returns it, if available. */
+export async function installOldPip(): Promise<string | undefined> {
+  const prefix = join(root, "build", "old-pip");
+  const isInstalled = existsSync(join(prefix, "bin", "pip"));
+  if (!isInstalled && (await installFromConda(["python=3.9", "pip=21.2.4"], prefix)) !== undefined) return undefined;
+  return join(prefix, "bin", "python");
+}
+
 /** Installs Python with pyarrow, pandas, polars and DuckDB if needed. Returns whether it is available. */
 export async function installArrowPython(): Promise<boolean> {
   if (findArrowPython() !== undefined) return true;

@@ -30,7 +30,7 @@ test("a changed C file selects the tests closest to it", () => {
   expect(near("csrc/include/plasmid.h")).toEqual(["spec/csrc/inserts.c", "spec/csrc/mutexes.c"]);
   expect(near("spec/csrc/pools.c", "csrc/mutex.h")).toEqual(["spec/csrc/mutexes.c", "spec/csrc/pools.c"]);
   expect(near("csrc/removed.c")).toEqual(["spec/csrc/inserts.c", "spec/csrc/mutexes.c"]);
-  expect(near("src/index.ts", "docs/guide.md")).toEqual([]);
+  expect(near("src/index.ts", "docs/guides/objects.md")).toEqual([]);
 });
 
 test("a changed TypeScript file selects its own spec, its importers, its feature, then indirect importers", () => {

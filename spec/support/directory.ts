@@ -10,7 +10,7 @@ export const withoutDirectory = directoryProgram() === null;
 const START_MS = 10_000;
 
 /** A port that was free a moment ago. Another program can take it before the server does. */
-function freePort(): number {
+export function freePort(): number {
   using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
   return listener.port;
 }

@@ -2,6 +2,7 @@ import { copyFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
+import { prebundle } from "../../scripts/release/prebundle.ts";
 import { hostTarget, packagedName } from "../../src/native/platform.ts";
 
 const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { files: string[] };
@@ -22,6 +23,7 @@ export async function pack(folder: string): Promise<string> {
   const tarball = join(folder, "plasmid-store.tgz");
   const copy = join(folder, "package");
   copyPackage(copy);
+  await prebundle(copy);
   const command = [process.execPath, "pm", "pack", "--ignore-scripts", "--filename", tarball];
   const { code, output } = await run(command, { cwd: copy });
   if (code !== 0) throw new Error(output);

@@ -1,45 +1,160 @@
-import { existsSync, readFileSync } from "node:fs";
+/**
+ * Reads the examples of the manual from its pages; sandbox.ts runs them. The conventions:
+ *
+ * - Each section is one example. `<!-- test: continued -->` below a heading joins the section to the previous one.
+ * - `ts` and `python` blocks are complete programs. In them, `// => text` or `# => text` is expected output.
+ * - A first line such as `// worker.ts` saves the block as a file, for this section and the later ones of the page. If
+ *   another block imports or starts that file, it does not also run by itself.
+ * - A `console` block is a terminal session: `$ command`, followed by expected output, in which `…` matches anything. A
+ *   command that ends with `&` keeps running; `kill %1` stops the first of them, and `kill $(jobs -p); wait` all.
+ * - A program whose first line mentions the "first machine" or "second machine" runs on that node of a cluster.
+ * - `sh` blocks hold commands that a test cannot run. They are only parsed.
+ */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 
-/** A fenced block of TypeScript in a document. */
+const PROGRAMS = ["ts", "python"];
+const DATA = ["", "text", "toml", "json", "yaml", "ini", "http", "dockerfile", "diff", "mermaid", "c", "nginx"];
+
+/** A fenced block. */
 export interface Snippet {
   /** `README.md:12`, the line of the fence. */
   place: string;
   /** The text after the three backticks. */
-  info: string;
-  /** The last heading above it. */
-  heading: string;
+  language: string;
   text: string;
+  /** The file name in its first line. */
+  file: string | undefined;
 }
 
-/** Every block of TypeScript in a document of the checkout, however its fence is spelled; none without the document. */
-export function snippetsOf(document: string): Snippet[] {
-  const path = join(root, document);
-  if (!existsSync(path)) return [];
-  const found: Snippet[] = [];
-  let heading = "";
-  let fence: { line: number; info: string; lines: string[] } | undefined;
-  for (const [index, line] of readFileSync(path, "utf8").split("\n").entries()) {
-    const mark = /^```(.*)$/.exec(line);
-    if (!fence && mark) {
-      fence = { line: index + 1, info: mark[1]!.trim(), lines: [] };
-    } else if (fence && mark) {
-      const { info, lines } = fence;
-      if (/^(ts|tsx|typescript)\b/.test(info)) {
-        found.push({ place: `${document}:${fence.line}`, info, heading, text: lines.join("\n") });
-      }
+export interface Section {
+  /** The files that exist while it runs: its own, and those of earlier sections. */
+  files: Map<string, Snippet>;
+  /** The programs and terminal sessions to run, in order. */
+  steps: Snippet[];
+}
+
+/** Sections that share stores and processes. */
+export interface Example {
+  title: string;
+  sections: Section[];
+}
+
+/** Whether a block would escape the tests: its language is unknown, or it is a program that is marked as data. */
+export function isExempt({ language, text }: Snippet): boolean {
+  if (DATA.includes(language)) return /from "plasmid-store|from plasmid_store/.test(text);
+  return ![...PROGRAMS, "console", "sh"].includes(language);
+}
+
+/** The pages that are written by hand. The examples of the generated reference are tested as docstrings. */
+export function manualPages(): string[] {
+  const pages = [...new Bun.Glob("docs/**/*.md").scanSync(root)].filter(
+    page => !read(page).startsWith("<!-- Generated"),
+  );
+  return ["README.md", ...pages.sort()];
+}
+
+interface Part {
+  heading: string;
+  isContinued: boolean;
+  snippets: Snippet[];
+}
+
+function partsOf(page: string, markdown: string): Part[] {
+  const parts: Part[] = [{ heading: "", isContinued: false, snippets: [] }];
+  let fence: { line: number; indent: number; mark: string; language: string; lines: string[] } | undefined;
+  for (const [index, line] of markdown.split("\n").entries()) {
+    if (fence === undefined) {
+      const [, indent, mark, language] = /^([\s>]*)(`{3,}|~{3,})([^`]*)$/.exec(line) ?? [];
+      const heading = /^#+ (.*)$/.exec(line)?.[1];
+      if (mark) fence = { line: index + 1, indent: indent!.length, mark, language: language!.trim(), lines: [] };
+      else if (heading) parts.push({ heading, isContinued: false, snippets: [] });
+      else if (line === "<!-- test: continued -->") parts.at(-1)!.isContinued = true;
+    } else if (line.slice(fence.indent).trim() === fence.mark) {
+      const file = /^(?:\/\/|#) ([\w./-]+\.(?:ts|py|toml|json|yaml))(?::|$)/.exec(fence.lines[0] ?? "")?.[1];
+      const { language, lines } = fence;
+      parts.at(-1)!.snippets.push({ place: `${page}:${fence.line}`, language, text: lines.join("\n"), file });
       fence = undefined;
-    } else if (fence) {
-      fence.lines.push(line);
     } else {
-      heading = /^#+ (.*)$/.exec(line)?.[1] ?? heading;
+      fence.lines.push(line.slice(fence.indent));
     }
   }
-  return found;
+  if (fence !== undefined) throw new Error(`${page}:${fence.line}: the block is never closed`);
+  return parts;
 }
 
-/** The program of the README that introduces stores. */
-export function tour(): Snippet | undefined {
-  return snippetsOf("README.md").find(({ text }) => text.includes('from "plasmid-store";'));
+function read(page: string): string {
+  return readFileSync(join(root, page), "utf8");
+}
+
+export function snippetsOf(page: string, markdown = read(page)): Snippet[] {
+  return partsOf(page, markdown).flatMap(part => part.snippets);
+}
+
+export function examplesOf(page: string, markdown = read(page)): Example[] {
+  const parts = partsOf(page, markdown);
+  const sections: Section[] = [];
+  for (const { snippets } of parts) {
+    const own = snippets.flatMap(snippet => (snippet.file ? [[snippet.file, snippet] as const] : []));
+    const steps = snippets.filter(({ language }) => language === "console" || PROGRAMS.includes(language));
+    sections.push({ files: new Map([...(sections.at(-1)?.files ?? []), ...own]), steps });
+  }
+  const uses = new Map(sections.flatMap(({ files, steps }) => steps.map(step => [step, usedBy(step, files)])));
+  const used = new Set([...uses.values()].flat());
+  for (const section of sections) section.steps = section.steps.filter(step => !used.has(step));
+
+  // A Set also iterates over the elements that are added meanwhile.
+  const reached = new Set(sections.flatMap(section => section.steps));
+  for (const step of reached) for (const file of uses.get(step) ?? []) reached.add(file);
+  const unreached = [...uses.keys()].find(step => !reached.has(step));
+  if (unreached) throw new Error(`${unreached.place}: nothing runs ${unreached.file}`);
+  const unchecked = [...used].find(file => outputOf(file).length > 0);
+  if (unchecked) throw new Error(`${unchecked.place}: show this output in the block that runs ${unchecked.file}`);
+
+  const examples: Example[] = [];
+  for (const [index, { heading, isContinued }] of parts.entries()) {
+    if (!isContinued) examples.push({ title: `${page}: ${heading}`, sections: [] });
+    examples.at(-1)!.sections.push(sections[index]!);
+  }
+  return examples.filter(({ sections }) => sections.some(({ steps }) => steps.length > 0));
+}
+
+/** Returns the files that a program imports or starts, or that the commands of a session name. */
+function usedBy(step: Snippet, files: ReadonlyMap<string, Snippet>): Snippet[] {
+  const code =
+    step.language === "console"
+      ? commandsOf(step)
+          .map(({ command }) => command)
+          .join("\n")
+      : step.text.replace(/(^|\s)(\/\/|#) .*/g, "");
+  const words = new Set(code.split(/[^\w./-]+/).map(word => word.replace(/^\.\//, "")));
+  const isNamed = (name: string) => words.has(name) || code.includes(`"./${name.replace(/\.ts$/, "")}"`);
+  return [...files].filter(([name, file]) => file !== step && isNamed(name)).map(([, file]) => file);
+}
+
+/** Splits a terminal session into its commands, each with the output shown below it. */
+export function commandsOf({ place, text }: Snippet): { command: string; output: string[] }[] {
+  const [before, ...commands] = text.replaceAll("\\\n", " ").split(/^\$ /m);
+  if (before !== "") throw new Error(`${place}: a console block starts with "$ command"`);
+  return commands.map(part => {
+    const [command, ...output] = part.split("\n");
+    return { command: command!.replace(/\s+# .*/, "").trim(), output: output.filter(line => line.trim() !== "") };
+  });
+}
+
+/** Returns the output that the comments of a program promise. */
+export function outputOf({ text }: Snippet): string[] {
+  return [...text.matchAll(/(?:\/\/|#) => (.+)/g)].map(([, line]) => line!);
+}
+
+/** The README's example: a writer and a reader in two processes. */
+export function tour(edit = (markdown: string) => markdown): Example {
+  return examplesOf("README.md", edit(read("README.md")))[0]!;
+}
+
+/** The same files as modules of one process, for stores that other processes cannot open. */
+export function tourInOneProcess(): Example {
+  const program = 'await import("./writer.ts");\nawait import("./reader.ts"); // => 100000 8.5';
+  return tour(markdown => markdown.replace(/```console\n.*?```/s, `\`\`\`ts\n${program}\n\`\`\``));
 }

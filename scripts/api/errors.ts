@@ -1,0 +1,41 @@
+import type ts from "typescript-5.9";
+import { docstringOf, isError, membersOf, type PublicSymbol, publicSymbols } from "./docstrings.ts";
+import { block, code, page, table } from "./markdown.ts";
+import { basesOf, type DeclaredEntry } from "./reference.ts";
+
+const INTRODUCTION = `# Errors
+
+Every error of the package is a \`PlasmidError\`. Test for its class or its \`code\`; messages may change between versions.
+A \`StoreError\` also has the properties \`store\` and \`object\`, where they are known.`;
+
+/** Returns the page that lists all error classes. */
+export function errorsPage(entries: readonly DeclaredEntry[]): string {
+  const groups = entries
+    .map(({ entry, declarations }) => ({ entry, errors: publicSymbols(declarations).filter(isError) }))
+    .filter(({ errors }) => errors.length > 0);
+  const byName = new Map(groups.flatMap(({ errors }) => errors.map(error => [error.name, error])));
+  const base = byName.get("PlasmidError")!;
+  const sections = groups.flatMap(({ entry, errors }) => {
+    const rows = errors
+      .filter(({ name }) => name !== base.name && name !== "StoreError")
+      .map(error => [code(error.name), codeOf(error, byName), meaningOf(error)]);
+    return [`## ${entry.specifier}`, table(["class", "code", "meaning"], rows)];
+  });
+  const examples = docstringOf(base.nodes).examples.map(example => block(example));
+  return page("the docstrings", [INTRODUCTION, ...examples, ...sections]);
+}
+
+/** Returns the literal type of the `code` property, which may be inherited. */
+function codeOf({ name, nodes }: PublicSymbol, errors: ReadonlyMap<string, PublicSymbol>): string {
+  const own = nodes.flatMap(membersOf).find(member => member.name === "code");
+  if (own === undefined) return codeOf(errors.get(basesOf(nodes[0]!)[0]!)!, errors);
+  const type = (own.nodes[0] as ts.PropertySignature).type!.getText();
+  if (!type.startsWith('"')) throw new Error(`each subclass of ${name} must declare its code as a literal type`);
+  return code(type.slice(1, -1));
+}
+
+function meaningOf({ nodes }: PublicSymbol): string {
+  const properties = nodes.flatMap(membersOf).filter(({ name }) => name !== "code");
+  const list = properties.length === 0 ? "" : ` Properties: ${properties.map(({ name }) => code(name)).join(", ")}.`;
+  return docstringOf(nodes).text + list;
+}
