@@ -8,13 +8,14 @@ export const TIMEOUT_MS = 2000;
 
 export const RENEWAL_MS = renewalIntervalMs(TIMEOUT_MS);
 
-/** A node that is not like any other. */
+/** A node with its own id and address. A node that joins at the address of a restarting one would replace it. */
 export function someNode(changes: Partial<ClusterNode> = {}): ClusterNode {
+  const id = changes.id ?? randomBytes(8).toString("hex");
   return {
-    id: randomBytes(8).toString("hex"),
+    id,
     epoch: randomBytes(8).toString("hex"),
     name: "a node",
-    address: "http://127.0.0.1:7420",
+    address: `http://node-${id}.invalid:7420`,
     version: 1,
     capacity: 1 << 30,
     used: 0,
