@@ -3,7 +3,7 @@ import { RedisClient } from "bun";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
-import { join, joinAndWatch, PATIENT_MS, someNode, TIMEOUT_MS } from "./join.ts";
+import { join, joinAndWatch, joinFromProcess, PATIENT_MS, someNode, TIMEOUT_MS } from "./join.ts";
 
 const VALUE = "x".repeat(20_000);
 
@@ -76,6 +76,24 @@ describe.skipIf(withoutDirectory).concurrent("a Redis that another client fills"
       expect([a.events, b.events, lost]).toEqual([["joined a node"], ["joined a node"], []]);
     });
   }
+
+  test("a node learns that its names were taken, even if the notice is evicted before it reads it", async () => {
+    await using server = await startDirectory();
+    await using a = await join(server.url, { timeoutMs: PATIENT_MS });
+    const names = ["first", "second"];
+    const publish = `
+      for (const name of ${JSON.stringify(names)}) await directory.publish(name, "of b");
+      setInterval(() => directory.publishedNames.length === 0 && process.exit(0), 10);`;
+    using b = await joinFromProcess(server, publish, PATIENT_MS);
+    b.child.kill("SIGSTOP");
+    await a.publish("first", "of a", { replace: true });
+    expect(await server.command("DEL", `${a.prefix}lost:${b.node.id}`)).toBe(1);
+    // A later notice creates the list again.
+    await a.publish("second", "of a", { replace: true });
+    b.child.kill("SIGCONT");
+    await until(() => b.child.exitCode === 0);
+    for (const name of names) expect(await a.lookUp(name)).toBe("of a");
+  });
 
   test("a node whose keys are evicted at once says what to do", async () => {
     await using server = await startDirectory("--maxmemory-policy", "volatile-ttl");

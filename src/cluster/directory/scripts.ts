@@ -54,6 +54,12 @@ local function take_from(node, name, version)
   redis.call('RPUSH', key('lost', node), version .. ' ' .. name)
   redis.call('PEXPIRE', key('lost', node), head.ttl)
   head.notices = head.notices + 1
+  -- Redis may evict the list before the node reads it. The count reveals that.
+  local entry = member(node)
+  if entry and not entry.legacy then
+    entry.taken = (entry.taken or 0) + 1
+    set_member(node, entry)
+  end
 end
 
 local function bind(name, version, ref)
@@ -144,11 +150,12 @@ export const RENEW = membershipScript(`
 local record, acknowledged, seen_changes, interval = ARGV[5], tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[8])
 if not is_intact() then return 'STALE' end
 local entry = member(id)
+if entry.taken and #redis.call('LRANGE', lost, acknowledged, -1) < entry.taken then return 'STALE' end
 local has_lease = redis.call('PEXPIRE', key('lease', id), entry.life + ${KEY_SPARE_MS}) == 1
 local is_changed = entry.record ~= record
 if is_changed then set_record(entry, record) end
-if is_changed or entry.awaited or entry.deadline or not has_lease then
-  entry.awaited = nil
+if is_changed or entry.awaited or entry.deadline or entry.taken or not has_lease then
+  entry.awaited, entry.taken = nil, nil
   grant_lease(entry)
   set_member(id, entry)
 end
