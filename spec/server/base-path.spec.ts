@@ -15,6 +15,7 @@ test("routes answer with and without the prefix, and the URLs in responses have 
     expect(await send(`GET ${start}/`)).toContain("<!doctype html>");
   }
   expect(await send("GET /tools/plasmid")).toMatch(/^HTTP\/1.1 308 .*location: \/tools\/plasmid\/\r\n/s);
+  expect(await send("GET /tools/plasmid?a=1")).toMatch(/^HTTP\/1.1 308 .*location: \/tools\/plasmid\/\?a=1\r\n/s);
   expect(await send("GET /tools/plasmidhealthz")).toStartWith("HTTP/1.1 404 ");
 });
 

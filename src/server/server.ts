@@ -196,7 +196,8 @@ export class PlasmidServer {
         stripBasePath(request, basePath);
         checkSender(request, guard);
         // Without the trailing slash, the page's relative URLs would resolve outside the prefix.
-        if (request.url === basePath) return void response.writeHead(308, { location: `${basePath}/` }).end();
+        if (basePath !== "" && request.url!.split("?", 1)[0] === basePath)
+          return void response.writeHead(308, { location: `${basePath}/${request.url!.slice(basePath.length)}` }).end();
         const { route, path, query } = this.#router.find(request);
         if (route.access !== null) {
           checkAccess(request, guard, route.access);
