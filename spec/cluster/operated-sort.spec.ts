@@ -87,6 +87,9 @@ class Site implements AsyncDisposable {
       this.#watch(name, node);
     } else if (action === "drain") {
       await Promise.all([this.retire(name), this.#add("n3")]);
+      // If Redis lost the departure before a node had read it, that node would retain its objects for the node timeout.
+      for (const { connection } of this.nodes)
+        await until(async () => (await connection.nodes()).every(other => other.name !== name));
     } else {
       await this.#switchOff(name);
     }
