@@ -260,13 +260,13 @@ export class Fetcher {
   #report(wanted: PendingFetch, error: unknown): void {
     this.#failed++;
     const code = codeOf(error);
+    // Don't fail an object that has arrived or moved meanwhile, unless the error says that it was freed.
+    if (code !== Code.FREED && this.#sources.current(wanted) !== wanted) return;
     if (code !== Code.FREED && code !== Code.LOST) {
       // Don't record a failed prefetch: a later reader would get this error instead of a fresh attempt.
       if (wanted.priority < 2) return;
       this.#log("fetching an object failed", error);
     }
-    // Don't fail an object that has arrived or moved meanwhile, unless the error says that it was freed.
-    if (code !== Code.FREED && this.#sources.current(wanted) !== wanted) return;
     if (code !== Code.LOST) this.#access.fail(wanted.words, code);
     else if (!this.explainLoss(wanted.words)) this.#access.reportMissing(wanted.words);
   }

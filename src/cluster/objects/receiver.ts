@@ -1,6 +1,6 @@
 import { Budget } from "../../base/budget.ts";
 import { now, sleep } from "../../base/clock.ts";
-import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
+import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { isFull } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -18,6 +18,12 @@ const FETCH_SHARE = 0.5;
 
 /** Objects of at least this size are downloaded from a random holder, to spread the load. */
 const SPREAD_BYTES = 4 << 20;
+
+/**
+ * Errors after which an object that is still missing is requested again. An earlier fetch of it is unfinished and may
+ * still fail, or has finished and its copy was evicted at once; or an object that it contains has disappeared.
+ */
+const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
 
 export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
@@ -88,10 +94,7 @@ export class Receiver {
       } catch (error) {
         // The object is no longer wanted, or is already here.
         if (!this.#access.isPromised(wanted.words)) return;
-        // Retry later. Either an earlier fetch of this object is unfinished and may still fail, or an object that it
-        // contains has disappeared since the reply.
-        if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
-          return this.#outcomes.retry(wanted);
+        if (RACES.some(type => error instanceof type)) return this.#outcomes.retry(wanted);
         if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
       }
     }
