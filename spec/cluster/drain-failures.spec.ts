@@ -68,6 +68,23 @@ describe.skipIf(withoutDirectory)("a drain loses nothing", () => {
     120_000,
   );
 
+  test("if it starts again while the only target, which has no room for them twice, is receiving its objects", async () => {
+    const { cluster, check } = await prepare();
+    await using _ = cluster;
+    const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
+    await retire(b);
+    a.proxy!.bytesPerSecond = MIB / 4;
+    await drainRequest(a, "POST");
+    await until(() => c.store.stats().used > 13 * MIB);
+    await drainRequest(a, "DELETE");
+    await drainRequest(a, "POST");
+    await until(async () => (await drainRequest(a, "GET")).remainingObjects > 0);
+    a.proxy!.bytesPerSecond = Number.POSITIVE_INFINITY;
+    expect(await drainResult(a)).toMatchObject({ state: "drained" });
+    await a.stop();
+    await check();
+  }, 120_000);
+
   test("if its target is drained at the same time", async () => {
     const { cluster, check } = await prepare();
     await using _ = cluster;
@@ -76,7 +93,7 @@ describe.skipIf(withoutDirectory)("a drain loses nothing", () => {
     await drainRequest(b, "POST");
     a.proxy!.bytesPerSecond = Number.POSITIVE_INFINITY;
     const finish = async (node: TestNode) => {
-      expect((await drainResult(node)).state).toBe("drained");
+      expect(await drainResult(node)).toMatchObject({ state: "drained" });
       await node.kill();
     };
     await Promise.all([finish(a), finish(b)]);

@@ -1,5 +1,6 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError, PlasmidError } from "../../base/errors.ts";
+import { isThisProcess } from "../../base/process-id.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { holderSteps } from "../../store/admin/holders.ts";
 import { formatNode } from "../../store/remote/origins.ts";
@@ -34,13 +35,16 @@ export class Adoption {
   async survey(peer: string, body: unknown): Promise<Survey> {
     const { store, node } = this.#parts;
     const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
+    // Read this first, so that an object that starts to arrive during the scan does not reduce the room.
+    const { capacity, used, spillFolders } = store.stats();
     const steps = holderSteps(store.internals.segment);
     let step = steps.next();
     for (; !step.done; step = steps.next()) await nextTurn();
-    const { capacity, used, spillFolders } = store.stats();
     const evictable = step.value[0]!.draft.bytes;
+    // These may be the very objects that the peer is about to assign, if it or another node has already started to.
+    const arriving = step.value.filter(isThisProcess).reduce((sum, { draft }) => sum + draft.bytes, 0);
     const { epoch } = node.recordOf(node.number)!;
-    const room = Math.max(0, capacity - used + evictable);
+    const room = Math.max(0, capacity - used + evictable + arriving);
     return { needs, room, spills: spillFolders > 0, isDraining: this.#isDraining, epoch };
   }
 

@@ -18,7 +18,7 @@ export type Survey = is.Shape<typeof isSurvey>;
 const isSurvey = is.object({
   /** The objects that it retains and whose home is the asking node, or a node that has left. */
   needs: isRefs(REF_WORDS),
-  /** Bytes of memory that are free or evictable. */
+  /** Bytes of memory that are free, evictable, or reserved for objects that are still arriving. */
   room: is.count,
   spills: is.boolean,
   isDraining: is.boolean,
