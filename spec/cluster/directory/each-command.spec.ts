@@ -35,6 +35,7 @@ class FaultProxy implements Disposable {
     this.url = `${server.url}-proxy`;
     this.#listener = createServer(node => {
       const directory = connect(server.socket);
+      let requests = "";
       let isCalled = false;
       const forward = (from: Socket, to: Socket, kind: Moment) => {
         let delay: Promise<unknown> = Promise.resolve();
@@ -42,7 +43,9 @@ class FaultProxy implements Disposable {
         from.on("error", () => undefined);
         from.on("close", () => void delay.then(() => to.end()));
         from.on("data", bytes => {
-          isCalled ||= bytes.includes(script.digest);
+          if (kind === "request" && !isCalled) requests += bytes;
+          // The first call of a script on each connection has its source.
+          isCalled ||= requests.includes(script.text);
           if (isCalled && kind === moment && this.fault === undefined) {
             this.fault = cause();
             delay = this.fault;
@@ -79,8 +82,6 @@ async function patiently<T>(call: () => Promise<T>): Promise<T> {
 
 /** Takes a node through a life that needs every script. The other node must see each of its steps. */
 async function live(server: DirectoryServer, proxy: FaultProxy): Promise<void> {
-  // Without this, the first reply to each script would be NOSCRIPT.
-  for (const { text } of Object.values(scripts)) await server.command("SCRIPT", "LOAD", text);
   await using other = await patiently(() => join(server.url));
   await patiently(() => other.publish("other", "of the other"));
   const sees = (name: string, ref: string | undefined, holders: number) =>

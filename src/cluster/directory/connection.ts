@@ -26,6 +26,8 @@ export class Connection {
   readonly #server: Server;
   readonly #prefix: string;
   readonly #ended = Promise.withResolvers<void>();
+  /** The scripts whose source this connection has sent. */
+  readonly #sent = new Set<Script>();
   #isClosed = false;
   /** Resolves when the connection has closed. */
   readonly ended = this.#ended.promise;
@@ -83,7 +85,8 @@ export class Connection {
   }
 
   /**
-   * Runs a script by its digest, sending the source if the server has not cached it.
+   * Runs a script. Its first run on a connection sends the source: trying the digest first would take a second round
+   * trip, in which later commands could overtake it.
    *
    * @throws DirectoryUnavailableError
    */
@@ -96,11 +99,14 @@ export class Connection {
     const rest = [String(keys.length), ...keys, ...args];
     const send = async () => {
       try {
-        return await this.#client.send("EVALSHA", [script.digest, ...rest]);
+        if (this.#sent.has(script)) return await this.#client.send("EVALSHA", [script.digest, ...rest]);
       } catch (error) {
         if (!replyText(error)?.startsWith("NOSCRIPT") || !this.isOpen) throw error;
-        return await this.#client.send("EVAL", [script.text, ...rest]);
+        // The server's script cache was flushed.
+        this.#sent.clear();
       }
+      this.#sent.add(script);
+      return await this.#client.send("EVAL", [script.text, ...rest]);
     };
     return this.#request(send, timeoutMs, script.text);
   }
