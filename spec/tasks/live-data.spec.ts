@@ -21,7 +21,9 @@ test("finished tasks leave no arguments or results behind, and their space is re
   };
   await run();
   await until(() => store.stats().used < 2 * BYTES);
-  expect(store.stats().committed).toBeLessThan(24 * BYTES);
+  // Without reuse, the 40 or 1,000 objects would take 40 times their size or all 128. Full collections are paced by time,
+  // so the peak of a long run depends on how fast its tasks are.
+  expect(store.stats().committed).toBeLessThan(scaled(24, 64) * BYTES);
   expect(store.stats().evictable).toBe(0);
   expect((await pool.get(kept)).length).toBe(BYTES);
 }, 120_000);
