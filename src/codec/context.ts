@@ -44,7 +44,9 @@ export interface ValueEncoder extends EncodeContext {
   /** Notified of each back reference, once the message has packed rows. */
   openRows: { noteReference(number: number, openCustom: number): void } | null;
   write(value: unknown, p: number, depth: number): number;
-  writeObject(value: object, p: number, depth: number): number;
+  writeArray(array: readonly unknown[], p: number, depth: number): number;
+  writeObject(object: object, p: number, depth: number): number;
+  endMap(keys: readonly string[], end: number): number;
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
 }
 

@@ -85,8 +85,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       case "number":
         return this.writeNumber(value, p);
       case "object":
-        if (value !== null) return this.writeObject(value, p, depth);
-        return this.writeByte(c.NIL, p);
+        if (value === null) return this.writeByte(c.NIL, p);
+        return Array.isArray(value) ? this.writeArray(value, p, depth) : this.writeObject(value, p, depth);
       case "boolean":
         return this.writeByte(value ? c.TRUE : c.FALSE, p);
       case "undefined":
@@ -100,25 +100,30 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
   }
 
-  /** Like `write`, for a non-null, non-function object. */
-  writeObject(value: object, p: number, depth: number): number {
-    if (!this.identity && this.mayBeCycle(value, depth)) depth = c.MAX_RECURSION;
-    if (Array.isArray(value)) {
-      const number = this.identity ? this.memo.add(value) : this.addInTree(value);
-      if (number >= 0) return this.writeBackReference(number, p);
-      if (!isPlainArray(value)) return this.writeTyped(value, Object.getPrototypeOf(value) as object | null, p, depth);
-      if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, null, p);
-      return this.writeArray(value, p, depth + 1);
-    }
-    if ((value as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) return this.writeReference(value, p);
-    const number = this.identity ? this.memo.add(value) : this.addInTree(value);
-    if (number >= 0) return this.writeRepeated(value, number, p);
-    const prototype = Object.getPrototypeOf(value) as object | null;
-    if (prototype === objectPrototype) {
-      if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, this.typeIn(value) as Composite | null, p);
-      return this.writePlainObject(value as Record<string, unknown>, p, depth + 1);
-    }
-    return this.writeTyped(value, prototype, p, depth);
+  /** Like `write`, for an array. */
+  writeArray(array: readonly unknown[], p: number, depth: number): number {
+    if (!this.identity && this.mayBeCycle(array, depth)) depth = c.MAX_RECURSION;
+    const number = this.identity ? this.memo.add(array) : this.addInTree(array);
+    if (number >= 0) return this.writeBackReference(number, p);
+    if (depth >= c.MAX_RECURSION || !isPlainArray(array)) return this.writeAs(this.typeIn(array), array, p, depth);
+    return this.writePlainArray(array, p, depth + 1);
+  }
+
+  /** Like `write`, for an object that is neither an array nor a function. */
+  writeObject(object: object, p: number, depth: number): number {
+    if (!this.identity && this.mayBeCycle(object, depth)) depth = c.MAX_RECURSION;
+    if ((object as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) return this.writeReference(object, p);
+    const number = this.identity ? this.memo.add(object) : this.addInTree(object);
+    if (number >= 0) return this.writeRepeated(object, number, p);
+    const prototype = Object.getPrototypeOf(object) as object | null;
+    if (prototype !== objectPrototype) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
+    if (depth >= c.MAX_RECURSION) return this.writeAs(this.typeIn(object), object, p, depth);
+    const keys = Object.keys(object);
+    // Once shapes are recorded, only the first object of each has keys, which is too rare for generated code.
+    const end = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, p, depth + 1);
+    if (end >= 0) return end;
+    if (!isOrdinaryMember(object, keys)) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
+    return this.writeMembers(object as Record<string, unknown>, keys, p, depth + 1);
   }
 
   /** Replaces `memo.add` without `identity`. Only buffers are remembered, so that their views still share them. */
@@ -143,16 +148,12 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return false;
   }
 
-  /** Writes an object that may need an extension type. The caller has assigned its back-reference number. */
-  private writeTyped(value: object, prototype: object | null, p: number, depth: number): number {
-    return this.writeAs(this.typeOf(value, prototype), value, p, depth);
-  }
-
+  /** Writes an object with its extension type, if any. The caller has assigned its back-reference number. */
   private writeAs(type: Leaf | Composite | null, value: object, p: number, depth: number): number {
     if (type?.kind === "leaf") return this.writeLeaf(type, value, p);
     if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, type, p);
     if (type !== null) return this.writeComposite(type, value, p, depth + 1);
-    if (Array.isArray(value)) return this.writeArray(value, p, depth + 1);
+    if (Array.isArray(value)) return this.writePlainArray(value, p, depth + 1);
     return this.writeMembers(value as Record<string, unknown>, Object.keys(value), p, depth + 1);
   }
 
@@ -205,45 +206,33 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
   }
 
-  private writeArray(array: readonly unknown[], p: number, depth: number): number {
+  private writePlainArray(array: readonly unknown[], p: number, depth: number): number {
     const length = array.length;
     // Only a Proxy can report an invalid length.
     if (length >>> 0 !== length) this.refuse(array);
+    // Short arrays have no special form.
+    if (length < MIN_VIEWS) return this.writeElements(array, length, this.writeByte(c.FIXARRAY | length, p), depth);
     if (isSparse(array)) return this.writeComposite(sparseArray as unknown as Composite, array, p, depth);
     if (mayPackArray(this, array, length)) {
       const q = writePackedArray(this, array, p, depth);
       if (q >= 0) return q;
     }
     p = this.writeArrayHeader(length, p);
-    if (length >= MIN_VIEWS) {
-      const q = writeViews(this, array, length, p);
-      if (q >= 0) return q;
-    }
+    const q = writeViews(this, array, length, p);
+    return q >= 0 ? q : this.writeElements(array, length, p, depth);
+  }
+
+  /** This loop and that of `writeProperties` handle the common types themselves, which saves a call of `write`. */
+  private writeElements(array: readonly unknown[], length: number, p: number, depth: number): number {
     for (let i = 0; i < length; i++) {
       const element = array[i];
       if (typeof element === "number") p = this.writeNumber(element, p);
       else if (typeof element === "string") p = this.writeText(element, p);
       else if (element === undefined) p = this.writeConstant(undefinedOrHole(array, i), p);
-      else p = this.write(element, p, depth);
+      else if (typeof element !== "object" || element === null) p = this.write(element, p, depth);
+      else p = Array.isArray(element) ? this.writeArray(element, p, depth) : this.writeObject(element, p, depth);
     }
     return p;
-  }
-
-  private writePlainObject(object: Record<string, unknown>, p: number, depth: number): number {
-    const keys = Object.keys(object);
-    // Once shapes are recorded, only the first object of each has keys, which is too rare for generated code.
-    const q = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, p, depth);
-    return q < 0 ? this.checkAndWriteMembers(object, keys, p, depth) : this.endMap(keys, q, null);
-  }
-
-  private checkAndWriteMembers(
-    object: Record<string, unknown>,
-    keys: readonly string[],
-    p: number,
-    depth: number,
-  ): number {
-    if (!isOrdinaryMember(object, keys)) return this.writeTyped(object, objectPrototype, p, depth - 1);
-    return this.writeMembers(object, keys, p, depth);
   }
 
   private writeMembers(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
@@ -259,7 +248,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   }
 
   /** Call at the `end` of each plain object that was written with its keys. Returns `end`. */
-  private endMap(keys: readonly string[], end: number, shape: WrittenShape | null): number {
+  endMap(keys: readonly string[], end: number, shape: WrittenShape | null = null): number {
     if (this.format === 2) this.shapes.define(this, keys, PLAIN, end, shape);
     return end;
   }
@@ -286,9 +275,10 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
         if (i >= count || key !== keys[i]) break;
         const value = object[key];
         if (withKeys) p = this.writeString(key, p);
-        if (typeof value === "number") p = this.writeNumber(value, p);
-        else if (typeof value === "string") p = this.writeText(value, p);
-        else p = this.write(value, p, depth);
+        if (typeof value === "string") p = this.writeText(value, p);
+        else if (typeof value === "number") p = this.writeNumber(value, p);
+        else if (typeof value !== "object" || value === null) p = this.write(value, p, depth);
+        else p = Array.isArray(value) ? this.writeArray(value, p, depth) : this.writeObject(value, p, depth);
         i++;
       }
     }

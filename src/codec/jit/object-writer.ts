@@ -8,20 +8,14 @@ import { type ShapeProfile, ShapeProfiles, signatureOf } from "./shape-profile.t
 
 export const NOT_WRITTEN = -1;
 
-/** Writes an object at `p`. Returns `NOT_WRITTEN` if it is not plain, or has other `keys` than the code was generated for. */
-export type ObjectWriter = (
-  encoder: ValueEncoder,
-  object: object,
-  keys: readonly string[],
-  p: number,
-  depth: number,
-) => number;
+/** Writes an object at `p`. Returns `NOT_WRITTEN` if it is not plain, or lacks the keys that the code expects. */
+export type ObjectWriter = (encoder: ValueEncoder, object: object, p: number, depth: number) => number;
 
 /** Generated writers for single objects. Long lists of objects are written by column instead; see `Shape`. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
   compile: new Memoized(compile).of,
-  learner: profile => (_encoder, _object, keys) => {
-    profile.learn(keys);
+  learner: profile => (_encoder, object) => {
+    profile.learn(Object.keys(object));
     return NOT_WRITTEN;
   },
 });
@@ -35,7 +29,7 @@ export function writeWithGeneratedCode(
   depth: number,
 ): number {
   const code = keys.length > 0 && objectWriters.shouldLookUp(keys.length) ? codeFor(keys) : null;
-  return code === null ? NOT_WRITTEN : code(encoder, object, keys, p, depth);
+  return code === null ? NOT_WRITTEN : code(encoder, object, p, depth);
 }
 
 function codeFor(keys: readonly string[]): ObjectWriter | null {
@@ -51,8 +45,9 @@ function writeProperty(quotedKey: string): string {
       : typeof value === "number" ? encoder.writeNumber(value, p)
       : typeof value === "boolean" ? encoder.writeByte(value ? ${c.TRUE} : ${c.FALSE}, p)
       : value === null ? encoder.writeByte(${c.NIL}, p)
-      : typeof value === "object" ? encoder.writeObject(value, p, depth)
-      : encoder.write(value, p, depth);`;
+      : typeof value !== "object" ? encoder.write(value, p, depth)
+      : Array.isArray(value) ? encoder.writeArray(value, p, depth)
+      : encoder.writeObject(value, p, depth);`;
 }
 
 /** Returns statements that store constant bytes at `p`, four at a time if there are that many. */
@@ -77,9 +72,13 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
     p += ${bytes.length};
     ${writeProperty(quoted[k]!)}`;
   const header = keys.length < 16 ? [c.FIXMAP | keys.length] : [c.MAP16, 0, keys.length];
+  // The caller has already checked `mark` and listed the keys. Reading a property here makes the JIT check the object's
+  // structure, from which it knows the keys and drops their comparisons.
   const body = `let size = NaN;
-  return (encoder, object, keys, p, depth) => {
-    if (${quoted.map((key, k) => `keys[${k}] !== ${key}`).join(" || ")}) {
+  return (encoder, object, p, depth) => {
+    if (object[mark] === true) return ${NOT_WRITTEN};
+    const keys = Object.keys(object);
+    if (keys.length !== ${keys.length} || ${quoted.map((key, k) => `keys[${k}] !== ${key}`).join(" || ")}) {
       profile.miss();
       return ${NOT_WRITTEN};
     }
@@ -87,9 +86,9 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
     if (shallowSizeOf(object) !== size && (size = ordinarySize(object, keys)) === ${BUILTIN}) return ${NOT_WRITTEN};
     let value;
     ${encodedKeys.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
-    return p;
+    return encoder.endMap(keys, p);
   };`;
-  return makeCode({ profile, shallowSizeOf, ordinarySize }, body);
+  return makeCode({ mark: c.REFERENCE_MARK, profile, shallowSizeOf, ordinarySize }, body);
 }
 
 /** Writes the values of a plain object at `p`, without its keys. */
