@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /**
@@ -37,11 +37,13 @@ export class SharedDirectory implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    rmSync(this.path, { recursive: true, force: true });
+    // Bun stops without an error if a file vanishes meanwhile, as when an orphaned worker removes its own.
+    for (let i = 0; i < MAX_REMOVALS && existsSync(this.path); i++) rmSync(this.path, { recursive: true, force: true });
   }
 }
 
 const SETTLE_MS = 2_000;
+const MAX_REMOVALS = 10_000;
 
 function filesBelow(directory: string): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
