@@ -66,6 +66,18 @@ const FILES = {
     if (process.send) await new Promise(() => writeFileSync(process.env.RUNS, ""));
     await using pool = ${OPEN};
     while (!existsSync(process.env.RUNS)) await Bun.sleep(5);`,
+  "killed-early.ts": `${IMPORT}
+    console.log("starting");
+    await using pool = ${OPEN};
+    console.log("opened");
+    if (!process.send) {
+      if (process.argv[2] !== undefined) require("node:fs").rmSync(process.argv[2]);
+      process.kill(process.pid, "SIGKILL");
+    }`,
+  "own-path.ts": `${IMPORT}
+    const path = task(import.meta, "path", () => process.argv0);
+    await using pool = ${OPEN};
+    console.log((await pool.run(path)) === process.argv0);`,
   "one/app.ts": versioned(1),
   "two/app.ts": versioned(2),
 };
@@ -187,6 +199,25 @@ test("top-level code that cannot run in a worker fails the call with an explanat
 test("a worker that is stopped while it starts prints nothing", async () => {
   using app = build("closes-early.ts", "build");
   expect(await run(app)).toEqual(["", "starting\n"]);
+}, 120_000);
+
+test.each([
+  ["bundle", "build", false],
+  ["executable", "build --compile", false],
+  ["deleted executable", "build --compile", true],
+])(
+  "a starting worker does not become the application when its host is killed: %s",
+  async (_, flags, isDeleted) => {
+    using app = build("killed-early.ts", flags);
+    // The worker shares the host's stdout, so this also waits for the worker's exit.
+    expect(await run(app, isDeleted ? [app.file] : [])).toEqual(["starting\nopened\n", ""]);
+  },
+  120_000,
+);
+
+test("a task sees the path of its executable in process.argv0", async () => {
+  using app = build("own-path.ts", "build --compile");
+  expect(await run(app)).toEqual(["true\n", ""]);
 }, 120_000);
 
 test("after its executable is replaced, a pool still runs its own code, and a server runs the new code", async () => {

@@ -10,7 +10,7 @@ import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
 import { launchOf } from "./launch.ts";
 import { StderrRelay } from "./stderr-relay.ts";
-import { childMark, WORKER_VARIABLE } from "./worker-mark.ts";
+import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
 export const POOL_CLIENTS: number = Math.min(1024, Math.max(256, 4 * availableParallelism()));
@@ -160,6 +160,7 @@ export class Child {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
     this.#child = Bun.spawn(command, {
       ...(cwd !== undefined && { cwd }),
+      ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
       // In a process group of its own, it does not get the terminal's Ctrl-C, and can be killed with its subprocesses.
       detached: true,

@@ -7,12 +7,20 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 /** Its value is the host's pid, then the command line hashes of all hosts above this process. Older hosts set "1". */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
 
+/**
+ * Ends `argv[0]` in the workers of a bundle. A worker whose host dies while it starts has a new parent, and without this
+ * it would take itself for the application. Unlike the variable, it is not inherited.
+ */
+export const WORKER_SUFFIX = " (worker)";
+
 const mark = process.env[WORKER_VARIABLE];
 const [hostPid, ...hostCommands] = mark?.split(":") ?? [];
 const ownCommand = Bun.hash([process.execPath, Bun.main, ...process.argv].join("\0")).toString(36);
 
 /** Whether this process runs tasks or an actor for its parent. */
-export const isWorker: boolean = mark !== undefined && (hostCommands.length === 0 || hostPid === String(process.ppid));
+export const isWorker: boolean =
+  mark !== undefined &&
+  (hostCommands.length === 0 || hostPid === String(process.ppid) || process.argv0.endsWith(WORKER_SUFFIX));
 
 /** The value of `WORKER_VARIABLE` for the children of this process. */
 export const childMark: string = [process.pid, ...hostCommands, ownCommand].join(":");

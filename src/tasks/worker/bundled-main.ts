@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { isBundled } from "../../native/embedded.ts";
 import { STARTED_BUNDLE } from "../process/bundle.ts";
-import { isWorker } from "../process/worker-mark.ts";
+import { isWorker, WORKER_SUFFIX } from "../process/worker-mark.ts";
 import { reportForeignBundle } from "../protocol/definitions.ts";
 import { replayEntry } from "./replay.ts";
 
@@ -14,6 +14,8 @@ if (isWorker && Bun.isMainThread) {
     // As in other workers, no module of the application is the main one.
     process.argv[1] = join(Bun.main, "..", "[worker]");
     Object.assign(Bun, { main: process.argv[1] });
+    // A task may use this path to start a process.
+    process.argv0 = process.argv0.replace(WORKER_SUFFIX, "");
     // Loaded lazily, because every application imports this file.
     const { runWorker } = require("./run-worker.ts") as typeof import("./run-worker.ts");
     runWorker(() => replayEntry(file));
