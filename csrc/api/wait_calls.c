@@ -16,6 +16,7 @@
 #include "platform/futex.h"
 #include "platform/process.h"
 #include "platform/random.h"
+#include "platform/socket.h"
 #include "object/space/space_queue.h"
 #include "recovery/reap.h"
 #include "segment/registry.h"
@@ -290,6 +291,10 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 PLASMID_API int32_t plasmid_end_with(uint32_t parent) {
 	pm_process_die_with_parent(parent);
 	return 0;
+}
+
+PLASMID_API int32_t plasmid_output_pair(int32_t *ends) {
+	return pm_socket_pair(ends) == 0 ? 0 : pm_fail_errno("creating the sockets for a worker's output");
 }
 
 PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {

@@ -638,6 +638,10 @@ PLASMID_API int32_t plasmid_block_name(plasmid_store *store, uint32_t name_bytes
  * Meant for workers, which cannot otherwise notice the parent's exit while they are busy computing. */
 PLASMID_API int32_t plasmid_end_with(uint32_t parent);
 
+/* Creates the sockets for a worker's output: ends[0] is for reading without blocking, and ends[1] for the worker. The
+ * caller closes both. */
+PLASMID_API int32_t plasmid_output_pair(int32_t *ends);
+
 /* Returns the descriptor that wakes this thread's event loop. When a datagram arrives, call plasmid_events for each
  * store that uses the descriptor; a thread's stores on one segment share it. The thread owns the descriptor, and
  * must call plasmid_wake_fd_close before closing it. */

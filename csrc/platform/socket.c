@@ -204,6 +204,13 @@ int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more
 	return 0;
 }
 
+int pm_socket_pair(int32_t ends[2]) {
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+		return -1;
+	(void)fcntl(ends[0], F_SETFL, O_NONBLOCK); /* cannot fail on a new socket */
+	return 0;
+}
+
 pm_page_pipe pm_page_pipe_open(void) {
 	pm_page_pipe pipe;
 	if (pipe2(pipe.ends, O_CLOEXEC | O_NONBLOCK) != 0)

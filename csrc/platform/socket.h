@@ -19,6 +19,9 @@ bool pm_address_parse(const char *host, uint16_t port, pm_address *address);
  * and is not async-signal-safe. */
 uint32_t pm_address_resolve(const char *host, uint16_t port, pm_address *addresses, uint32_t limit);
 
+/* Creates two connected local sockets, both close-on-exec. Only ends[0] is non-blocking. Returns 0 or -1. */
+int pm_socket_pair(int32_t ends[2]);
+
 /* Finds this process's connection between `peer` and the local port `own_port`. Returns a close-on-exec duplicate of
  * its descriptor, or -1. Allocates. */
 int pm_socket_find(const pm_address *peer, uint16_t own_port);

@@ -27,6 +27,25 @@ const app = new AppFolder({
       const flags = Number.parseInt(/flags:\\s*(\\d+)/.exec(readFileSync("/proc/self/fdinfo/1", "utf8"))[1], 8);
       writeSync(1, flags & 0o4000 ? "non-blocking\\n" : "blocking\\n");
     }`,
+  "exits-blocked.ts": `
+    import { existsSync, writeFileSync } from "node:fs";
+    import { Pool, task } from "plasmid-store/tasks";
+    const reach = step => writeFileSync(import.meta.path + step, "");
+    const isReached = step => existsSync(import.meta.path + step);
+    const warn = task(import.meta, "warn", () => {
+      reach("started");
+      while (!isReached("blocked")) Bun.sleepSync(1);
+      process.stderr.write("last words");
+      reach("written");
+    });
+    if (import.meta.main) {
+      const pool = await Pool.open("blocked", { workers: 1, capacity: "16MiB", lifetime: "last-close" });
+      void pool.run(warn);
+      while (!isReached("started")) await Bun.sleep(1);
+      reach("blocked");
+      while (!isReached("written")) Bun.sleepSync(1);
+      process.exit();
+    }`,
 });
 afterAll(() => app[Symbol.dispose]());
 
@@ -50,3 +69,8 @@ test.each(["log", "error"])(
   async name => expect(await countLines(`exit ${name}`)).toEqual({ [name]: LINES }),
   60_000,
 );
+
+test("the stderr of a task is printed if the application exits before its event loop has seen it", async () => {
+  const child = app.spawn(["sh", "-c", '"$0" exits-blocked.ts 2>&1', process.execPath]);
+  expect(await child.stdout.text()).toBe("last words");
+}, 60_000);

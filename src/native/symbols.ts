@@ -135,6 +135,7 @@ export const SIGNATURES = {
   plasmid_requests: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_watch_requests: { args: ["ptr"], returns: "i32" },
   plasmid_end_with: { args: ["i32"], returns: "i32" },
+  plasmid_output_pair: { args: ["ptr"], returns: "i32" },
   plasmid_redirect: { args: ["ptr", ...id, "ptr"], returns: "i32" },
   plasmid_rehome: { args: ["ptr", ...id, "ptr"], returns: "i32" },
   plasmid_missing: { args: ["ptr", ...id], returns: "i32" },

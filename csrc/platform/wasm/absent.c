@@ -167,6 +167,11 @@ int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more
 	return unsupported();
 }
 
+int pm_socket_pair(int32_t ends[2]) {
+	(void)ends;
+	return unsupported();
+}
+
 pm_page_pipe pm_page_pipe_open(void) {
 	return PM_NO_PAGE_PIPE;
 }

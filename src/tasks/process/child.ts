@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
@@ -9,7 +9,7 @@ import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from 
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
 import { launchOf } from "./launch.ts";
-import { StderrRelay } from "./stderr-relay.ts";
+import { flushRelays, StderrRelay } from "./stderr-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
@@ -118,6 +118,7 @@ function killRunning(): void {
   for (const child of running) child.kill();
   const end = now() + WORKER_EXIT_TIMEOUT_MS;
   for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
+  flushRelays();
 }
 
 function killGroup(leader: number): void {
@@ -144,8 +145,10 @@ const THREAD_COUNT_FIELD = 16;
 
 /** A worker or actor process, and the IPC channel to it. */
 export class Child {
-  readonly #child: Subprocess<"ignore", "inherit", "pipe">;
+  readonly #child: Subprocess<"ignore", "inherit", number>;
   readonly #stderr: StderrRelay;
+  /** Resolves once the process has exited and its output is copied. */
+  readonly #outputEnded: Promise<void>;
   #startTimer: Timeout | undefined;
   #isOverdue = false;
   #isEnding = false;
@@ -158,13 +161,15 @@ export class Child {
     file?: number,
   ) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
+    this.#stderr = new StderrRelay(open.forwardsLines === true);
+    using _sink = { [Symbol.dispose]: () => closeSync(this.#stderr.sink) };
     this.#child = Bun.spawn(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
       // In a process group of its own, it does not get the terminal's Ctrl-C, and can be killed with its subprocesses.
       detached: true,
-      stdio: ["ignore", "inherit", "pipe", ...(file === undefined ? [] : [file])],
+      stdio: ["ignore", "inherit", this.#stderr.sink, ...(file === undefined ? [] : [file])],
       serialization: "json",
       ipc: message => {
         if (this.#startTimer !== undefined && "ready" in message) {
@@ -178,10 +183,12 @@ export class Child {
         // A finished task may have left a subprocess running on purpose, so an orderly exit spares the group.
         if (!this.#isEnding || child.exitCode !== 0) killGroup(child.pid);
         this.#startTimer?.cancel();
+        // The error that reports this exit quotes the last lines.
+        this.#stderr.flush();
         onExit();
       },
     });
-    this.#stderr = new StderrRelay(this.#child, open.forwardsLines === true);
+    this.#outputEnded = this.#child.exited.then(() => this.#stderr.finish());
     // The application's code runs before a bundle's worker is ready, and may wait for something that never happens there.
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
@@ -235,7 +242,7 @@ export class Child {
     const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS);
     await this.#child.exited;
     timer.cancel();
-    await this.#stderr.ended;
+    await this.#outputEnded;
   }
 
   #giveUp(): void {

@@ -1,39 +1,89 @@
-import type { Subprocess } from "bun";
+import { closeSync, readSync } from "node:fs";
 import { race } from "../../base/race.ts";
 import { STDERR, writeOutput } from "../../base/write-all.ts";
+import { failure } from "../../native/failure.ts";
+import { symbols } from "../../native/symbols.ts";
 import { STDERR_DRAIN_TIMEOUT_MS } from "../timeouts.ts";
 
 /** How much of a worker's stderr is included in the error that reports its death. */
 const TAIL_LINES = 20;
 const TAIL_LENGTH = 10_000;
 
-/** Copies a child's stderr to that of this process, and retains its last lines. */
+/** More than a socket buffers, so that one read empties it. */
+const FLUSH_BYTES = 2 ** 20;
+
+const openRelays = new Set<StderrRelay>();
+
+/** Copies the output that the event loop has not seen yet. A task's result can arrive before it. */
+export function flushRelays(): void {
+  for (const relay of openRelays) relay.flush();
+}
+
+/**
+ * Copies a child's stderr to that of this process, and retains its last lines. It has its own sockets, because the pipes
+ * of `Bun.spawn` cannot be read synchronously.
+ */
 export class StderrRelay {
-  /** Resolves once the child has exited and its output is copied. */
-  readonly ended: Promise<void>;
+  /** The child's stderr. The caller closes it after the spawn. */
+  readonly sink: number;
+  readonly #source: number;
+  readonly #isServer: boolean;
+  readonly #reader: { read(): Promise<{ value?: Uint8Array }>; cancel(): Promise<void> };
+  readonly #decoder = new TextDecoder();
+  readonly #copying: Promise<void>;
   #tail = "";
 
-  /** An application waits for a slow reader, as its console does. A server buffers, because it must keep serving. */
-  constructor({ stderr, exited }: Subprocess<"ignore", "inherit", "pipe">, isServer: boolean) {
-    const reader = stderr.getReader();
-    const copying = this.#copy(reader, part => (isServer ? process.stderr.write(part) : writeOutput(STDERR, part)));
-    // A detached subprocess may hold the pipe open, which would keep this process alive.
-    this.ended = exited.then(() =>
-      race(copying, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => reader.cancel() }),
-    );
+  constructor(isServer: boolean) {
+    const ends = new Int32Array(2);
+    const code = symbols().plasmid_output_pair(ends);
+    if (code < 0) throw failure(code);
+    this.#source = ends[0]!;
+    this.sink = ends[1]!;
+    this.#isServer = isServer;
+    this.#reader = Bun.file(this.#source).stream().getReader();
+    openRelays.add(this);
+    this.#copying = this.#copy();
   }
 
   get tail(): string {
     return this.#tail.trimEnd().split("\n").slice(-TAIL_LINES).join("\n");
   }
 
-  async #copy(reader: { read(): Promise<{ value?: Uint8Array }> }, write: (part: Uint8Array) => void): Promise<void> {
-    const decoder = new TextDecoder();
-    for (;;) {
-      const { value } = await reader.read();
-      if (value === undefined) return;
-      write(value);
-      this.#tail = (this.#tail + decoder.decode(value, { stream: true })).slice(-TAIL_LENGTH);
+  /** Copies the rest of the output of a child that has exited. */
+  finish(): Promise<void> {
+    // A detached subprocess may hold the socket open, which would keep this process alive.
+    return race(this.#copying, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => this.#reader.cancel() });
+  }
+
+  /** Copies what the child has written so far, without waiting for more. */
+  flush(): void {
+    if (!openRelays.has(this)) return;
+    const buffer = Buffer.allocUnsafe(FLUSH_BYTES);
+    try {
+      this.#write(buffer.subarray(0, readSync(this.#source, buffer)));
+    } catch {
+      // EAGAIN: the socket is empty.
     }
+  }
+
+  async #copy(): Promise<void> {
+    try {
+      for (;;) {
+        const { value } = await this.#reader.read();
+        if (value === undefined) return;
+        this.#write(value);
+      }
+    } finally {
+      openRelays.delete(this);
+      closeSync(this.#source);
+    }
+  }
+
+  #write(part: Uint8Array): void {
+    if (part.length === 0) return;
+    // An application waits for a slow reader, as its console does. A server buffers, because it must keep serving.
+    if (this.#isServer) process.stderr.write(part);
+    else writeOutput(STDERR, part);
+    this.#tail = (this.#tail + this.#decoder.decode(part, { stream: true })).slice(-TAIL_LENGTH);
   }
 }
