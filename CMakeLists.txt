@@ -115,7 +115,7 @@ target_link_libraries(test_fault_handler_allocates_nothing PRIVATE ${CMAKE_DL_LI
 # Makes each fuzzer case reproducible from its seed.
 target_link_options(test_fuzz_segments PRIVATE -Wl,--wrap=pm_random)
 
-target_link_options(test_the_lock_is_taken_in_turn PRIVATE -Wl,--wrap=pm_futex_wait)
+target_link_options(test_the_lock_is_taken_in_turn PRIVATE -Wl,--wrap=pm_futex_wait -Wl,--wrap=pm_thread_cpu_ns)
 target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 
 # It counts the steps of each critical section.

@@ -3,6 +3,8 @@
 #include <signal.h>
 #include <time.h>
 
+#include "platform/clock.h"
+
 #define STACK_BYTES (1u << 20) /* smaller than the default, which takes 8 MiB of address space per thread */
 
 int pm_thread_start(pm_thread *thread, const char *name, void *(*run)(void *), void *argument) {
@@ -21,6 +23,10 @@ int pm_thread_start(pm_thread *thread, const char *name, void *(*run)(void *), v
 		return -1;
 	pthread_setname_np(*thread, name);
 	return 0;
+}
+
+uint64_t pm_thread_cpu_ns(void) {
+	return pm_namespace_clock_ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
 static struct timespec time_after(clockid_t clock, uint64_t ns) {

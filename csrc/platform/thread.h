@@ -40,6 +40,9 @@ static inline void pm_thread_yield(void) {
 	sched_yield();
 }
 
+/* Returns the processor time that this thread has used. Costs a system call. */
+uint64_t pm_thread_cpu_ns(void);
+
 /* ---- thread-specific pointers --------------------------------------------------------------------- */
 
 typedef pthread_key_t pm_thread_key;

@@ -2,13 +2,36 @@
 
 #include "platform/atomic.h"
 #include "platform/futex.h"
+#include "platform/thread.h"
+
+/* The processor time for which a thread keeps its ticket. Longer turns are no fairer, and make the others wait longer. */
+#define TURN_NS 2000000u
+/* A ticket expires once this many younger ones have been called, because a release would have to skip them all again. */
+#define MAX_OVERTAKEN 128
+
+static __thread struct {
+	const pm_lock_queue *queue;
+	uint32_t number;
+	uint64_t from_ns;
+} turn;
 
 static uint32_t *cell_of(pm_lock_queue *queue, uint32_t ticket) {
 	return &queue->cells[ticket % PM_LOCK_CELLS];
 }
 
+static bool is_in_turn(const pm_lock_queue *queue, uint64_t cpu_ns) {
+	return turn.queue == queue && cpu_ns - turn.from_ns < TURN_NS && (int32_t)(pm_load(&queue->tail) - turn.number) > 0 &&
+	       (int32_t)(pm_load(&queue->head) - turn.number) <= MAX_OVERTAKEN;
+}
+
 pm_lock_ticket pm_lock_queue_ticket(pm_lock_queue *queue) {
-	return (pm_lock_ticket){.number = pm_add(&queue->tail, 1)};
+	uint64_t cpu_ns = pm_thread_cpu_ns();
+	if (!is_in_turn(queue, cpu_ns)) {
+		turn.queue = queue;
+		turn.number = pm_add(&queue->tail, 1);
+		turn.from_ns = cpu_ns;
+	}
+	return (pm_lock_ticket){.number = turn.number};
 }
 
 void pm_lock_queue_enter(pm_lock_queue *queue, pm_lock_ticket *ticket) {

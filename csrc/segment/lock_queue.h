@@ -1,7 +1,7 @@
 /* lock_queue.h - the order in which threads that sleep on the segment's lock are woken.
  *
- * A thread takes a ticket before it first sleeps, and keeps it until it has the lock or gives up. It sleeps on the futex
- * of its ticket's cell. A release wakes the oldest ticket:
+ * A thread takes a ticket before it first sleeps, and sleeps on the futex of its ticket's cell. A release wakes the oldest
+ * ticket:
  *
  *   waiter                                     releaser
  *     read the cell                              release the lock
@@ -11,6 +11,9 @@
  *
  * Nobody has to leave the queue. The ticket of a thread that is gone, killed or stopped has no sleeper, and is skipped at
  * the cost of one system call. A thread that was woken or skipped, but didn't get the lock, returns to its position.
+ *
+ * A ticket lasts for a *turn* of 2 ms of the thread's processor time. Otherwise, with more threads than cores, chance would
+ * decide whether a thread makes one call or thousands before it has to wait for all the others again.
  *
  * The queue only decides who is woken, and every sleep has a time limit. So any values are safe, and a rebuild leaves
  * them alone. */
@@ -26,6 +29,7 @@ typedef struct pm_lock_ticket {
 	uint32_t ahead; /* the number of older tickets at that time */
 } pm_lock_ticket;
 
+/* Returns the ticket of this thread's turn, or starts a new turn at the end of the queue. */
 pm_lock_ticket pm_lock_queue_ticket(pm_lock_queue *queue);
 
 /* Makes sure that the ticket is in the queue. After this call and a fence, check the lock, and then sleep. */

@@ -17,6 +17,7 @@ const ROUNDS = quick ? 1 : 3;
 /** Long enough for each process to get about ten time slices. */
 const WINDOW_NS = Math.max(5e8, (PROCESSES / availableParallelism()) * 4e7);
 const START_NS = 2e8;
+const PAIR_WARM_UP_NS = 1e8;
 const SLOWEST_VS_FASTEST = 0.3;
 const ABOUT: Record<Operation, string> = {
   arithmetic: "plain arithmetic",
@@ -32,7 +33,14 @@ const windows: Record<Operation, CrowdResult[][]> = { arithmetic: [], put: [], r
     stack.use(new Child("crowd-member", [store.name, `${i}`], { timeoutMs: 600_000 })),
   );
   await Promise.all(members.map(member => member.receive()));
-  // The first round is a warm-up.
+  // Warm up in pairs. In the crowd, a process gets too little time to compile its code, and waits for its own threads.
+  for (let i = 0; i < PROCESSES; i += 2) {
+    for (const operation of ["put", "replace"] as const) {
+      const window: CrowdWindow = { operation, fromNs: 0, untilNs: nowNs() + PAIR_WARM_UP_NS };
+      await Promise.all(members.slice(i, i + 2).map(member => member.request(window)));
+    }
+  }
+  // The first round is a warm-up too.
   for (let round = 0; round <= ROUNDS; round++) {
     for (const operation of Object.keys(windows) as Operation[]) {
       const fromNs = nowNs() + START_NS;

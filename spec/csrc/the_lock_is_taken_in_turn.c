@@ -1,5 +1,5 @@
 /* Processes that sleep on the lock get it in order of arrival, a starving one gets it before a running one, and one that is killed or stopped
- * is passed over. The test stretches the sleeps, so that it hangs if any of this depends on a timeout. */
+ * is passed over. One that returns within its turn keeps its place. The test stretches the sleeps, so that it hangs if any of this depends on a timeout. */
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -15,6 +15,7 @@
 typedef struct board {
 	uint32_t opened, started[WAITERS], sleeps[WAITERS];
 	uint32_t order[WAITERS + 1], count; /* who has had the lock; changed under it */
+	uint32_t returning;
 } board;
 
 static board *shared;
@@ -29,6 +30,14 @@ int __wrap_pm_futex_wait(uint32_t *word, uint32_t seen, uint64_t timeout_ns);
 int __wrap_pm_futex_wait(uint32_t *word, uint32_t seen, uint64_t timeout_ns) {
 	bool stretched = waiter >= 0 && pm_add(&shared->sleeps[waiter], 1) >= short_sleeps;
 	return __real_pm_futex_wait(word, seen, stretched ? FOREVER_NS : timeout_ns);
+}
+
+static uint64_t cpu_step_ns = FOREVER_NS; /* the processor time between two waits */
+
+uint64_t __wrap_pm_thread_cpu_ns(void);
+uint64_t __wrap_pm_thread_cpu_ns(void) {
+	static __thread uint64_t cpu_ns;
+	return cpu_ns += cpu_step_ns;
 }
 
 static plasmid_store *open_store(void) {
@@ -58,8 +67,8 @@ static void wait_for_state(pid_t pid, char state) {
 	}
 }
 
-/* Forks the waiters, and returns once all have opened the store. */
-static plasmid_store *fork_waiters(bool starves) {
+/* Forks the waiters, and returns once all have opened the store. Each runs `work` when it is started. */
+static plasmid_store *fork_waiters(bool starves, void (*work)(uint32_t who)) {
 	name = fresh_name();
 	memset(shared, 0, sizeof *shared);
 	for (int i = 0; i < WAITERS; i++) {
@@ -72,7 +81,7 @@ static plasmid_store *fork_waiters(bool starves) {
 		while (pm_load(&shared->started[i]) == 0)
 			wait_ms(1);
 		waiter = i;
-		take_turn((uint32_t)i);
+		work((uint32_t)i);
 		_exit(0);
 	}
 	plasmid_store *store = open_store();
@@ -106,7 +115,7 @@ static void finish(plasmid_store *store) {
 
 /* `signal` is 0, or what the first waiter gets while it is next in line. */
 static void waiters_come_in_order(bool starves, int signal) {
-	plasmid_store *store = fork_waiters(starves);
+	plasmid_store *store = fork_waiters(starves, take_turn);
 	WELL(pm_lock(client));
 	pm_store(&client->super->lock_queue.starving, 0); /* from contention while the store was opened */
 	start_waiters(starves);
@@ -129,6 +138,40 @@ static void waiters_come_in_order(bool starves, int signal) {
 		join(0, 1);
 	}
 	CHECK(shared->count == WAITERS - (signal == SIGKILL));
+	finish(store);
+}
+
+static uint64_t work_ns;
+
+/* The first waiter works for `work_ns`, and then waits again while the second has the lock. */
+static void first_returns(uint32_t who) {
+	WELL(pm_lock(client));
+	shared->order[pm_add(&shared->count, 1)] = who;
+	if (who == 1) {
+		while (pm_load(&shared->returning) == 0 || pm_load(&shared->sleeps[0]) == 0)
+			wait_ms(1);
+		wait_for_state(pids[0], 'S');
+	}
+	pm_unlock(client);
+	if (who != 0)
+		return;
+	while (pm_load(&shared->count) < 2)
+		wait_ms(1);
+	pm_store(&shared->sleeps[0], 0);
+	pm_store(&shared->returning, 1);
+	cpu_step_ns = work_ns;
+	take_turn(0);
+}
+
+static void a_returning_waiter_comes(uint32_t place, uint64_t after_ns) {
+	work_ns = after_ns;
+	plasmid_store *store = fork_waiters(false, first_returns);
+	WELL(pm_lock(client));
+	pm_store(&client->super->lock_queue.starving, 0);
+	start_waiters(false);
+	pm_unlock(client);
+	join(0, WAITERS);
+	CHECK(shared->count == WAITERS + 1 && shared->order[place] == 0);
 	finish(store);
 }
 
@@ -184,6 +227,8 @@ int main(void) {
 	const int signals[] = {0, SIGKILL, SIGSTOP};
 	for (int i = 0; i < 6; i++)
 		waiters_come_in_order(i % 2 == 1, signals[i / 2]);
+	a_returning_waiter_comes(2, 1000000);
+	a_returning_waiter_comes(WAITERS, 3000000);
 	an_abandoned_reservation_ends();
 	a_damaged_queue_blocks_nobody();
 	return 0;

@@ -5,6 +5,7 @@
 #ifndef PM_PLATFORM_WASM_THREAD_H
 #define PM_PLATFORM_WASM_THREAD_H
 
+#include "platform/clock.h"
 #include "platform/platform.h"
 
 typedef uint32_t pm_thread;
@@ -25,6 +26,8 @@ static inline bool pm_thread_equal(pm_thread a, pm_thread b) {
 }
 
 static inline void pm_thread_yield(void) {}
+
+#define pm_thread_cpu_ns pm_monotonic_ns
 
 /* Threads never really exit, so destructors are never called. */
 typedef const void *pm_thread_key;
