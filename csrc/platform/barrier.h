@@ -5,10 +5,7 @@
 
 #include "platform/platform.h"
 
-/* Must run once before the first pm_barrier_everywhere. */
-void pm_barrier_prepare(void);
-
-/* Executes a full barrier on every thread of the process. Async-signal-safe. */
+/* Executes a full barrier on every thread of the process. The first call takes milliseconds. Async-signal-safe. */
 void pm_barrier_everywhere(void);
 
 #endif

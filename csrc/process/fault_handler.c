@@ -10,7 +10,6 @@
 #include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"
-#include "platform/barrier.h"
 #include "platform/page.h"
 #include "platform/process.h"
 #include "platform/signal.h"
@@ -172,7 +171,6 @@ static void on_missing_page(const pm_fault *fault) {
 }
 
 static void install(void) {
-	pm_barrier_prepare();
 	pm_signal_install(on_fault, on_missing_page);
 }
 

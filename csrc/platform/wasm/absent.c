@@ -18,8 +18,6 @@ static int unsupported(void) {
 	return -1;
 }
 
-void pm_barrier_prepare(void) {}
-
 void pm_barrier_everywhere(void) {}
 
 void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes) {

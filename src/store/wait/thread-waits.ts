@@ -1,6 +1,6 @@
 // What this thread is waiting for, across all of its stores. A task worker gives the slots of waiting tasks to others.
 
-import { AsyncLocalStorage } from "node:async_hooks";
+import type { AsyncLocalStorage } from "node:async_hooks";
 import { now } from "../../base/clock.ts";
 
 export const threadWaits: {
@@ -13,16 +13,18 @@ export const threadWaits: {
 /** Receives 1 when a wait begins, and -1 when it ends. */
 type WaitListener = (change: 1 | -1) => void;
 
-const waitListeners = new AsyncLocalStorage<WaitListener>();
+/** Created on first use, because only task workers need it, and loading its module takes milliseconds. */
+let waitListeners: AsyncLocalStorage<WaitListener> | undefined;
 
 /** Reports the waits of `work`, and of everything that it starts, apart from the other waits of this thread. */
 export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
+  waitListeners ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
   return waitListeners.run(onChange, work);
 }
 
 /** Counts a wait until the returned function is called. */
 export function beginWait(): () => void {
-  const onChange = waitListeners.getStore();
+  const onChange = waitListeners?.getStore();
   threadWaits.count++;
   threadWaits.onBegin?.();
   onChange?.(1);
