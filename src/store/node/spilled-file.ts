@@ -1,4 +1,4 @@
-import { constants, type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { formatOf, MAX_HEADER_BYTES } from "../../codec/wire/header.ts";
 import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -46,6 +46,8 @@ export class SpilledFile {
     if (!isOnDisk || place[DiskPlace.buffers >> 2]! > MAX_BUFFERS) return undefined;
     const length = place[DiskPlace.references >> 2]!;
     const references = Array.from({ length }, (_, i) => refAt(refWords, (i * Ref.size) / 4));
+    // Loaded here, because every pool imports this module, and only a server calls this.
+    const { constants, open } = process.getBuiltinModule("node:fs/promises");
     let file: FileHandle | undefined;
     try {
       file = await open(pathOf(place), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

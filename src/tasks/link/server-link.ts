@@ -1,4 +1,3 @@
-import { createConnection } from "node:net";
 import { backoffDelay } from "../../base/backoff.ts";
 import { startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
@@ -89,6 +88,8 @@ async function handshake(
       [PROTOCOL_HEADER]: String(TASK_PROTOCOL),
       ...(resubmits && { [RESUBMITS_HEADER]: "1" }),
     });
+    // Loaded here, because it would add a tenth to the start-up of every pool and worker.
+    const { createConnection } = process.getBuiltinModule("node:net");
     const connection = await connect({ path: route, dial: () => createConnection(path), headers }, timeout.signal);
     return await new Promise((resolve, reject) => {
       // The server's first message is the welcome.
