@@ -1,4 +1,5 @@
 import { hasIndexes } from "../../engine/builtin-size.ts";
+import { shallowSizeOf } from "../../engine/object-size.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
@@ -15,7 +16,7 @@ import { everySecond } from "../shapes/keys.ts";
 import type { WrittenShape } from "../shapes/shape-cache.ts";
 import { kindAmong, PLAIN, WrittenShapes } from "../shapes/written-shapes.ts";
 import { BackReferenceWriter } from "../tables/back-reference-writer.ts";
-import { isOrdinaryMember } from "../types/builtin-objects.ts";
+import { isOrdinaryMember, ordinaryEntries } from "../types/builtin-objects.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import { writeBigInt } from "../types/scalars.ts";
 import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
@@ -32,6 +33,11 @@ const objectPrototype = Object.prototype;
  * faster, because it is always optimized and stays in the processor's cache.
  */
 const COMPILED_USES = 128;
+
+/** JavaScriptCore caches the keys of objects up to this many. Those with more are dictionaries. */
+const MAX_RECORD_KEYS = 128;
+/** The largest size estimate of such an object, which recognizes a large dictionary before its keys are listed. */
+const MAX_RECORD_SIZE = 640;
 
 /** Walks a value and writes its parts. `EncodeContext` documents the fields. */
 export abstract class ValueWriter extends BackReferenceWriter implements ValueEncoder {
@@ -118,12 +124,28 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (prototype !== objectPrototype) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
     if (depth >= c.MAX_RECURSION) return this.writeAs(this.typeIn(object), object, p, depth);
+    const size = shallowSizeOf(object);
+    if (size > MAX_RECORD_SIZE) return this.writeDictionary(object, size, p, depth);
     const keys = Object.keys(object);
+    if (keys.length > MAX_RECORD_KEYS) return this.writeDictionary(object, size, p, depth);
     // Once shapes are recorded, only the first object of each has keys, which is too rare for generated code.
-    const end = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, p, depth + 1);
+    const end = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, size, p, depth + 1);
     if (end >= 0) return end;
-    if (!isOrdinaryMember(object, keys)) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
+    if (!isOrdinaryMember(object, keys, size)) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
     return this.writeMembers(object as Record<string, unknown>, keys, p, depth + 1);
+  }
+
+  /** Like `writeObject`, for an object with so many keys that listing them takes a third as long as writing them. */
+  private writeDictionary(object: object, size: number, p: number, depth: number): number {
+    const entries = ordinaryEntries(object, size);
+    if (entries === null) return this.writeAs(this.typeIn(object), object, p, depth);
+    const { keys, values } = entries;
+    const shape = this.shapes.find(keys, PLAIN);
+    const q = this.shapes.writeReference(this, shape, p);
+    if (q >= 0) return this.writeElements(values, values.length, q, depth + 1);
+    p = this.writeMapHeader(keys.length, p);
+    for (let i = 0; i < keys.length; i++) p = this.write(values[i], this.writeString(keys[i]!, p), depth + 1);
+    return this.endMap(keys, p, shape);
   }
 
   /** Replaces `memo.add` without `identity`. Only buffers are remembered, so that their views still share them. */

@@ -1,4 +1,3 @@
-import { shallowSizeOf } from "../../engine/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
@@ -8,8 +7,11 @@ import { type ShapeProfile, ShapeProfiles, signatureOf } from "./shape-profile.t
 
 export const NOT_WRITTEN = -1;
 
-/** Writes an object at `p`. Returns `NOT_WRITTEN` if it is not plain, or lacks the keys that the code expects. */
-export type ObjectWriter = (encoder: ValueEncoder, object: object, p: number, depth: number) => number;
+/**
+ * Writes an object of the estimated size `bytes` at `p`. Returns `NOT_WRITTEN` if it is not plain, or lacks the keys
+ * that the code expects.
+ */
+export type ObjectWriter = (encoder: ValueEncoder, object: object, bytes: number, p: number, depth: number) => number;
 
 /** Generated writers for single objects. Long lists of objects are written by column instead; see `Shape`. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
@@ -25,11 +27,12 @@ export function writeWithGeneratedCode(
   encoder: ValueEncoder,
   object: object,
   keys: readonly string[],
+  bytes: number,
   p: number,
   depth: number,
 ): number {
   const code = keys.length > 0 && objectWriters.shouldLookUp(keys.length) ? codeFor(keys) : null;
-  return code === null ? NOT_WRITTEN : code(encoder, object, p, depth);
+  return code === null ? NOT_WRITTEN : code(encoder, object, bytes, p, depth);
 }
 
 function codeFor(keys: readonly string[]): ObjectWriter | null {
@@ -75,7 +78,7 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
   // The caller has already checked `mark` and listed the keys. Reading a property here makes the JIT check the object's
   // structure, from which it knows the keys and drops their comparisons.
   const body = `let size = NaN;
-  return (encoder, object, p, depth) => {
+  return (encoder, object, bytes, p, depth) => {
     if (object[mark] === true) return ${NOT_WRITTEN};
     const keys = Object.keys(object);
     if (keys.length !== ${keys.length} || ${quoted.map((key, k) => `keys[${k}] !== ${key}`).join(" || ")}) {
@@ -83,12 +86,12 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
       return ${NOT_WRITTEN};
     }
     if (Reflect.ownKeys(object).length !== ${keys.length} || !Object.isExtensible(object)) return ${NOT_WRITTEN};
-    if (shallowSizeOf(object) !== size && (size = ordinarySize(object, keys)) === ${BUILTIN}) return ${NOT_WRITTEN};
+    if (bytes !== size && (size = ordinarySize(object, keys)) === ${BUILTIN}) return ${NOT_WRITTEN};
     let value;
     ${encodedKeys.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
     return encoder.endMap(keys, p);
   };`;
-  return makeCode({ mark: c.REFERENCE_MARK, profile, shallowSizeOf, ordinarySize }, body);
+  return makeCode({ mark: c.REFERENCE_MARK, profile, ordinarySize }, body);
 }
 
 /** Writes the values of a plain object at `p`, without its keys. */

@@ -70,14 +70,22 @@ export function isOrdinaryObject(object: object, keys: readonly string[]): boole
 }
 
 /** A faster `isOrdinaryObject`, which skips the slow check for built-ins if a similar object has passed it. */
-export function isOrdinaryMember(object: object, keys: readonly string[]): boolean {
+export function isOrdinaryMember(object: object, keys: readonly string[], bytes = shallowSizeOf(object)): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
-  return keys.length === 0 ? isEmptyObject(object) : isOrdinaryWithKeys(object, keys);
+  return keys.length === 0 ? isEmptyObject(object) : isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
 }
 
-function isOrdinaryWithKeys(object: object, keys: readonly string[]): boolean {
-  const bytes = shallowSizeOf(object);
-  return isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
+/**
+ * Returns the keys and values of an object of the estimated size `bytes`, or null if it may not be ordinary. Lists the
+ * keys only once: none of them is hidden if there are as many values.
+ */
+export function ordinaryEntries(object: object, bytes: number): { keys: string[]; values: unknown[] } | null {
+  // A Proxy may list its keys in another order for the values.
+  if (types.isProxy(object) || !Object.isExtensible(object)) return null;
+  const keys = Reflect.ownKeys(object) as string[];
+  if (typeof keys.at(-1) !== "string" || !isOrdinaryWide(object, keys, bytes)) return null;
+  const values = Object.values(object);
+  return values.length === keys.length ? { keys, values } : null;
 }
 
 /** Returned by `ordinarySize` instead of a size if the object is a built-in, such as a Map, and not plain. */
