@@ -19,14 +19,14 @@ static uint32_t *cell_of(pm_lock_queue *queue, uint32_t ticket) {
 	return &queue->cells[ticket % PM_LOCK_CELLS];
 }
 
-static bool is_in_turn(const pm_lock_queue *queue, uint64_t cpu_ns) {
+static bool keeps_ticket(const pm_lock_queue *queue, uint64_t cpu_ns) {
 	return turn.queue == queue && cpu_ns - turn.from_ns < TURN_NS && (int32_t)(pm_load(&queue->tail) - turn.number) > 0 &&
 	       (int32_t)(pm_load(&queue->head) - turn.number) <= MAX_OVERTAKEN;
 }
 
 pm_lock_ticket pm_lock_queue_ticket(pm_lock_queue *queue) {
 	uint64_t cpu_ns = pm_thread_cpu_ns();
-	if (!is_in_turn(queue, cpu_ns)) {
+	if (!keeps_ticket(queue, cpu_ns)) {
 		turn.queue = queue;
 		turn.number = pm_add(&queue->tail, 1);
 		turn.from_ns = cpu_ns;

@@ -1,5 +1,6 @@
 /* Processes that sleep on the lock get it in order of arrival, a starving one gets it before a running one, and one that is killed or stopped
- * is passed over. One that returns within its turn keeps its place. The test stretches the sleeps, so that it hangs if any of this depends on a timeout. */
+ * is passed over. One that returns within its turn keeps its place. The test stretches the sleeps, so that it hangs if
+ * any of this depends on a timeout. */
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>

@@ -135,7 +135,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeMembers(object as Record<string, unknown>, keys, p, depth + 1);
   }
 
-  /** Like `writeObject`, for an object with so many keys that listing them takes a third as long as writing them. */
+  /** Writes a dictionary. Its keys are not cached, so this avoids the repeated enumeration of `writeMembers`. */
   private writeDictionary(object: object, size: number, p: number, depth: number): number {
     const entries = ordinaryEntries(object, size);
     if (entries === null) return this.writeAs(this.typeIn(object), object, p, depth);
