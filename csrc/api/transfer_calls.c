@@ -26,6 +26,12 @@ static bool notify_of_send(pm_send_user *user, bool wake) {
 	return notify((const plasmid_store *)(const void *)((char *)user - offsetof(plasmid_store, sends)), wake);
 }
 
+/* The store may have become unusable during a poll, which aborts its transfers. Reports that cause instead. */
+static int32_t poll_result(const plasmid_store *store, int32_t result) {
+	int32_t cause = result < 0 ? pm_usable(store) : 0;
+	return cause != 0 ? cause : result;
+}
+
 PLASMID_API int32_t plasmid_receive_begin(plasmid_store *store, const plasmid_receive *order) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
@@ -41,7 +47,7 @@ PLASMID_API int32_t plasmid_receive_poll(plasmid_store *store, uint32_t order, p
 	if (r != 0)
 		return r;
 	pm_notify_arm(store);
-	return pm_receiver_poll(&store->receives, order, state);
+	return poll_result(store, pm_receiver_poll(&store->receives, order, state));
 }
 
 PLASMID_API int32_t plasmid_receive_end(plasmid_store *store, uint32_t order) {
@@ -65,7 +71,7 @@ PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint
 	if (r != 0)
 		return r;
 	pm_notify_arm(store);
-	return pm_sender_poll(&store->sends, order, sent);
+	return poll_result(store, pm_sender_poll(&store->sends, order, sent));
 }
 
 PLASMID_API int32_t plasmid_send_end(plasmid_store *store, uint32_t order) {

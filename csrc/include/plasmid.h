@@ -591,8 +591,7 @@ typedef struct plasmid_send {
 PLASMID_API int32_t plasmid_send_begin(plasmid_store *store, const plasmid_send *order);
 
 /* Polls a send and sets *sent to the offset reached. Returns 1 if it is pending, or 0 if everything was sent.
- * Errors: NODE_UNAVAILABLE: the connection closed; TIMED_OUT: the peer accepted no data for `idle_ms`; ABORTED: the
- * payload's memory is gone; SYSTEM. */
+ * Errors: NODE_UNAVAILABLE: the connection closed; TIMED_OUT: the peer accepted no data for `idle_ms`; SYSTEM. */
 PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint64_t *sent);
 
 /* Releases a send; if it is still pending, also shuts down the connection. Call it exactly once per order, before

@@ -273,7 +273,7 @@ static void a_truncated_store_confirms_no_chunk(void) {
 			CHECK(i < 20000);
 			wait_ms(1);
 		}
-		CHECK(r == 0 || r == PLASMID_E_DESTROYED || r == PLASMID_E_SYSTEM || r == PLASMID_E_ABORTED);
+		CHECK(r == 0 || r == PLASMID_E_DESTROYED || r == PLASMID_E_SYSTEM);
 		WELL(plasmid_send_end(store, (uint32_t)order));
 		shutdown(on.own, SHUT_RDWR);
 		pthread_join(other.thread, NULL);

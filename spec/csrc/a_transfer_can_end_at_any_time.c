@@ -1,5 +1,6 @@
 /* Several threads receive payloads concurrently. They cancel transfers at any time, close their stores, and truncate
  * the destination file. Once a transfer has finished, nothing writes to its memory. */
+#include "api/store.h"
 #include "node.h"
 
 #define PAYLOAD (2u * CHUNK + 99u)
@@ -219,6 +220,41 @@ static void a_truncated_store_ends_the_transfer(void) {
 }
 #endif
 
+static plasmid_store *refused_store;
+static uint32_t has_ended;
+
+/* The receiver holds its mutex while it reports the end, so a poll that begins now waits for this function. */
+static bool refuse_during_poll(pm_receive_user *user, bool has_result) {
+	(void)user;
+	if (has_result) {
+		pm_store(&has_ended, 1);
+		wait_ms(20);
+		pm_refuse(refused_store->client);
+	}
+	return false;
+}
+
+/* A truncation that is detected during a poll is reported as such, and not as the transfer that it aborted. */
+static void a_poll_reports_why_the_transfer_was_aborted(void) {
+	plasmid_received state;
+	plasmid_span to = allocate();
+	char path[256];
+	refused_store = open_for_receiving();
+	refused_store->receives.notify = refuse_during_poll;
+	snprintf(path, sizeof path, "%s", refused_store->client->file.path);
+	node_answer(&server, right());
+	int32_t order = begin_receive(refused_store, &server, &to, 1, 0, 0);
+	CHECK(order > 0);
+	for (uint32_t i = 0; pm_load(&has_ended) == 0; i++) {
+		CHECK(i < 20000);
+		wait_ms(1);
+	}
+	CHECK(plasmid_receive_poll(refused_store, (uint32_t)order, &state) == PLASMID_E_DESTROYED);
+	plasmid_close(refused_store);
+	unlink(path);
+	free(memory_of(&to));
+}
+
 /* A child inherits no transfers, and can start its own. */
 static void a_forked_child_receives_for_itself(void) {
 	plasmid_store *store = open_for_receiving();
@@ -265,6 +301,7 @@ int main(void) {
 #ifndef __SANITIZE_THREAD__
 	a_truncated_store_ends_the_transfer();
 #endif
+	a_poll_reports_why_the_transfer_was_aborted();
 	a_forked_child_receives_for_itself();
 	node_end(&server);
 	free(payload);
