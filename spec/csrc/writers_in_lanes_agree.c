@@ -21,6 +21,7 @@ static plasmid_options options;
 /* Shared by the test's processes. */
 static struct {
 	uint64_t puts, frees, calls;
+	uint64_t unnamed; /* unnamed objects that a writer may have put and has not freed yet */
 	uint32_t stop;
 } * totals;
 
@@ -193,9 +194,11 @@ static void operate(writer *w) {
 	} else if (choice < 800) {
 		free_key(w, NAMES / 2 + index / 2);
 	} else if (choice < 900) {
+		pm_add(&totals->unnamed, 1);
 		int32_t token = plasmid_put_small(w->store, 40);
 		WELL(token);
 		WELL(plasmid_free(w->store, REF(plasmid_exchange_of(w->store)->ref)));
+		pm_add(&totals->unnamed, UINT64_MAX);
 		collect(w->store, (uint32_t)token);
 		pm_add(&totals->puts, 1);
 		pm_add(&totals->frees, 1);
@@ -237,6 +240,21 @@ static void await_calls(uint64_t count) {
 	}
 }
 
+/* Frees the objects of writers that were killed between an unnamed put and its free, and returns their count. */
+static uint64_t free_unnamed(plasmid_store *store) {
+	plasmid_object_row row;
+	uint64_t count = 0;
+	for (uint32_t cursor = 1; cursor != 0;) {
+		const int32_t rows = plasmid_list(store, cursor, &row, 1, &cursor);
+		WELL(rows);
+		if (rows == 1 && row.name_bytes == 0) {
+			WELL(plasmid_free(store, REF(row.ref)));
+			count++;
+		}
+	}
+	return count;
+}
+
 static void writers_agree(uint32_t flags, bool kills) {
 	plasmid_item item;
 	pid_t pids[WRITERS];
@@ -264,6 +282,7 @@ static void writers_agree(uint32_t flags, bool kills) {
 		join(pids[i]);
 	store = open_store();
 	WELL(plasmid_reap(store));
+	CHECK(free_unnamed(store) <= totals->unnamed);
 	plasmid_stats stats = stats_of(store);
 	CHECK(stats.quarantined_total == 0 && stats.evicted_total == 0 && stats.objects <= (1 + 2 * WRITERS) * NAMES);
 	CHECK(kills || (stats.sealed_total == totals->puts && stats.freed_total == totals->frees));
