@@ -13,7 +13,7 @@ export const TWO: Team = { kind: "processes", count: 2 };
 export const EIGHT: Team = { kind: "processes", count: 8 };
 
 /** Speed-up goals for two processes over one. Reads of pinned objects take no lock, so they have no goal. */
-const TWO_VS_ONE: Partial<Record<WorkloadName, number>> = { peek: 1.8, mixed: 1.6, put: 1.6, replace: 1.4 };
+const TWO_VS_ONE: Partial<Record<WorkloadName, number>> = { peek: 1.8, mixed: 1.6, put: 1.8, replace: 1.6 };
 const EIGHT_VS_TWO = 0.9;
 const SLOWEST_VS_FASTEST = 0.7;
 /** If background load takes this fraction of the cores, results with more processes than cores are inconclusive. */

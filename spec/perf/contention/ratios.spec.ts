@@ -67,7 +67,7 @@ describe("the rows of a task on two cores", () => {
     ]);
     expect(rows.map(({ goal, reached }) => [goal, reached])).toEqual([
       [undefined, undefined],
-      ["at least 1.6", true],
+      ["at least 1.8", true],
       ["at least 0.9", false],
       ["at least 0.7", false],
     ]);
