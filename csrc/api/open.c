@@ -16,7 +16,6 @@
 #include "base/error.h"
 #include "object/lifecycle/event_log.h"
 #include "process/exit.h"
-#include "object/lifecycle/lifecycle.h"
 #include "process/fault_handler.h"
 #include "process/notifier.h"
 #include "segment/lock.h"
@@ -350,8 +349,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	return 0;
 }
 
-/* Enables payload checksums. Also revokes the entries preallocated for lock-free puts, because those puts would write
- * no checksum. */
+/* Enables payload checksums. */
 static int32_t add_sums(pm_client *client) {
 	bool locked;
 	if (pm_sums_enabled(client))
@@ -360,8 +358,6 @@ static int32_t add_sums(pm_client *client) {
 	if (r != 0)
 		return r;
 	r = pm_space_reserve_sums(client, &locked);
-	if (r == 0)
-		pm_preallocations_revoke_all(client);
 	if (locked)
 		pm_unlock(client);
 	return r;

@@ -52,13 +52,6 @@ static int32_t put_locked(plasmid_store *store, const plasmid_item *item, const 
 	return (int32_t)token;
 }
 
-/* Puts the object into a preallocated entry, without the lock. Returns its handle's token, or 0 if there is no such
- * entry. */
-static uint32_t put_reserved(plasmid_store *store, uint32_t granules, uint32_t bytes) {
-	return pm_sums_enabled(store->client) ? pm_preallocation_put_summed(store, granules, bytes)
-	                                      : pm_preallocation_put(store, granules, bytes);
-}
-
 /* Puts a small object under the lock. Not inlined, so that its lock-free caller does not pay for the error recovery
  * setup that taking the lock needs (PM_UNWIND_POINT in segment/lock.h). */
 static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, uint32_t bytes, bool preallocated) {
@@ -76,7 +69,7 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	/* Use a preallocated entry while the lock is still held, because other processes can revoke it afterwards. If
 	 * preallocating had to release the lock, the entry may be gone already; put_locked is the fallback. */
 	if (preallocated && r == 0)
-		r = (int32_t)put_reserved(store, layout.granules, bytes);
+		r = (int32_t)pm_preallocation_put(store, layout.granules, bytes);
 	if (r == 0)
 		r = put_locked(store, &item, &layout, &locked);
 	if (locked)
@@ -94,16 +87,15 @@ static __attribute__((noinline)) int32_t recycle_in_lane(plasmid_store *store, u
 	return 0;
 }
 
-/* Slow path of plasmid_put_small. Tries a preallocated entry again, because the fast path skips those if the store has
- * checksums. If there is none, puts under the lock. */
+/* Slow path of plasmid_put_small, when no entry is preallocated. Recycles some in the lane, or else puts under the lock. */
 static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	const uint32_t granules = pm_inband_granules(store->client, bytes);
-	uint32_t token = preallocated ? put_reserved(store, granules, bytes) : 0;
-	if (token == 0 && preallocated && pm_lane_wanted(store)) {
+	uint32_t token = 0;
+	if (preallocated && pm_lane_wanted(store)) {
 		int32_t r = recycle_in_lane(store, granules);
 		if (r != 0)
 			return r;
-		token = put_reserved(store, granules, bytes);
+		token = pm_preallocation_put(store, granules, bytes);
 	}
 	return token != 0 ? (int32_t)token : put_small_locked(store, bytes, preallocated);
 }

@@ -315,7 +315,6 @@ typedef struct pm_client {
 /* Reserved entries of one size for later puts; see object/space/reservation.h. */
 typedef struct pm_preallocation {
 	uint32_t count, puts;
-	uint32_t summed; /* replaces `count` if checksums are on, so that the fast put, which writes none, finds no entries */
 	uint32_t tokens[PM_PREALLOCATION_SLOTS];
 } pm_preallocation;
 

@@ -3,6 +3,7 @@
  * change. */
 #include <fcntl.h>
 
+#include "lanes.h"
 #include "object/table/payload_sum.h"
 #include "spilling.h"
 #include "worker.h"
@@ -223,6 +224,41 @@ static void the_store_has_them_for_all(void) {
 		CHECK(close(ready[i]) == 0 && close(go[i]) == 0);
 }
 
+/* Puts `count` named objects in the lane, and keeps their handles. */
+static void put_in_lane(plasmid_store *store, uint32_t first, uint32_t count) {
+	for (uint32_t i = first; i < first + count; i++) {
+		char name[16];
+		plasmid_item item = {.inband = (uint64_t)(uintptr_t) "value",
+		                     .inband_bytes = 5,
+		                     .name = (uint64_t)(uintptr_t)name,
+		                     .name_bytes = (uint16_t)snprintf(name, sizeof name, "%u", i)};
+		use_lane(store);
+		WELL(plasmid_put_many(store, &item, 1));
+	}
+}
+
+/* Named and unnamed puts share the preallocated entries. Each entry is used once, even if checksums are enabled while
+ * some are left. */
+static void they_are_enabled_beside_a_lane(void) {
+	const uint32_t count = PM_PREALLOCATION_SLOTS + 5;
+	const char *name = fresh_name();
+	plasmid_options options = {.capacity = 4u << 20, .max_objects = 8192};
+	plasmid_store *store, *other;
+	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	put_in_lane(store, 0, count);
+	CHECK(store->preallocations[0].count > 0);
+	options.flags = PLASMID_OPEN_CHECKSUM;
+	WELL(plasmid_open(DIRECTORY, name, &options, &other));
+	put_in_lane(store, count, count);
+	for (uint32_t i = 0; i < count; i++)
+		put_small_ref(store, 5);
+	expect_clean(store, 2 * count, count);
+	CHECK(stats_of(store).objects == 3 * count);
+	WELL(plasmid_close(other));
+	WELL(plasmid_close(store));
+	WELL(plasmid_destroy(DIRECTORY, name));
+}
+
 /* Random calls of all kinds, with spills, cause no false alarm. */
 static void right_payloads_pass(plasmid_store *store) {
 	plasmid_payload_check check;
@@ -254,5 +290,6 @@ int main(void) {
 	spilling_begin(&s, 1);
 	the_store_has_them_for_all();
 	spilling_end(&s);
+	they_are_enabled_beside_a_lane();
 	return 0;
 }

@@ -329,7 +329,6 @@ static void begin_ragged(void) {
 		WELL(plasmid_forget(store, tokens[i]));
 }
 
-/* This revokes the reserved entries. */
 static void do_add_sums(void) {
 	plasmid_store *other;
 	options.flags = PLASMID_OPEN_CHECKSUM;

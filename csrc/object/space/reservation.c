@@ -78,7 +78,6 @@ static bool has_spare_space(const pm_client *client, uint32_t granules) {
 
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked) {
 	pm_client *client = store->client;
-	const bool summed = pm_sums_enabled(client);
 	const uint32_t *count = pm_preallocation_count(store, granules), batch = pm_preallocation_batch(granules);
 	int32_t r = 0;
 	while (*count < batch && (*count == 0 || has_spare_space(client, granules))) {
@@ -87,8 +86,8 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 		if (r != 0)
 			break;
 		/* pm_space_take may have released the lock. Stop if a client has subscribed meanwhile, which rules out lock-free
-		 * puts. Also stop if checksums were enabled, which revoked the entries reserved so far. */
-		if (pm_subscribed(client) || pm_sums_enabled(client) != summed) {
+		 * puts. */
+		if (pm_subscribed(client)) {
 			pm_space_return(client, slot, node);
 			break;
 		}
@@ -114,13 +113,13 @@ int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *l
 	return *locked ? 0 : r;
 }
 
-/* Claims one of the *count reserved entries so that it cannot be revoked. Returns its token number and sets
- * *claimed, or returns 0 if none are left. */
-static inline uint32_t claim(plasmid_store *store, pm_preallocation *preallocation, uint32_t *count,
-                             pm_token **claimed) {
+/* Claims a reserved entry so that it cannot be revoked. Returns its token number and sets *claimed, or returns 0 if none
+ * are left. */
+static inline uint32_t claim(plasmid_store *store, uint32_t granules, pm_token **claimed) {
 	pm_client *client = store->client;
-	while (*count > 0) {
-		uint32_t token = preallocation->tokens[--*count];
+	pm_preallocation *preallocation = &store->preallocations[granules - 1];
+	while (preallocation->count > 0) {
+		uint32_t token = preallocation->tokens[--preallocation->count];
 		pm_token *at = pm_token_at(client, token);
 		pm_entry *entry = pm_entry_at(client, at->slot);
 		uint64_t created = pm_word(at->count, client->slot + 1, PLASMID_CREATED);
@@ -141,15 +140,13 @@ static inline uint32_t claim(plasmid_store *store, pm_preallocation *preallocati
 
 uint32_t pm_preallocation_claim(plasmid_store *store, uint32_t granules) {
 	pm_token *at;
-	return claim(store, &store->preallocations[granules - 1], pm_preallocation_count(store, granules), &at);
+	return claim(store, granules, &at);
 }
 
-static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, uint32_t granules, uint32_t bytes,
-                                                          bool summed) {
+uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes) {
 	pm_client *client = store->client;
-	pm_preallocation *preallocation = &store->preallocations[granules - 1];
 	pm_token *at;
-	uint32_t token = claim(store, preallocation, summed ? &preallocation->summed : &preallocation->count, &at);
+	uint32_t token = claim(store, granules, &at);
 	if (token == 0)
 		return 0;
 	/* Copy these to locals; otherwise the compiler would reload them after each atomic access. */
@@ -171,7 +168,7 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 	}
 	entry->made_s = pm_unix_seconds();
 	memcpy(client->heap_writable + pm_to_bytes(client, pm_packed_extent_start(extent)), exchange->data, bytes);
-	if (summed)
+	if (pm_sums_enabled(client))
 		pm_sum_write(client, slot);
 	pm_store_relaxed(&entry->check, pm_entry_checksum(entry));
 	pm_ref_of(client, slot, &exchange->ref);
@@ -180,21 +177,6 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 	PM_FAILPOINT("put:published");
 	pm_preallocation_used(client, at);
 	return token;
-}
-
-uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes) {
-	return put(store, granules, bytes, false);
-}
-
-uint32_t pm_preallocation_put_summed(plasmid_store *store, uint32_t granules, uint32_t bytes) {
-	return put(store, granules, bytes, true);
-}
-
-static void end_entries(pm_client *client, const uint32_t *tokens, uint32_t *count) {
-	while (*count > 0) {
-		uint32_t token = tokens[--*count];
-		pm_token_drop(client, token, true);
-	}
 }
 
 /* The counts belong to the store's thread, so this visits stale token numbers too. They lead to no entry, or to one that is
@@ -214,7 +196,7 @@ void pm_preallocation_revoke_store(const plasmid_store *store) {
 void pm_preallocation_end(plasmid_store *store) {
 	for (uint32_t i = 0; i < PM_PREALLOCATION_MAX_SIZE; i++) {
 		pm_preallocation *preallocation = &store->preallocations[i];
-		end_entries(store->client, preallocation->tokens, &preallocation->count);
-		end_entries(store->client, preallocation->tokens, &preallocation->summed);
+		while (preallocation->count > 0)
+			pm_token_drop(store->client, preallocation->tokens[--preallocation->count], true);
 	}
 }

@@ -19,7 +19,6 @@
 #ifndef PM_OBJECT_RESERVATION_H
 #define PM_OBJECT_RESERVATION_H
 
-#include "object/table/payload_sum.h"
 #include "segment/client.h"
 
 /* Returns how many entries of this size a store may preallocate. Larger sizes get fewer, so that none takes more bytes. */
@@ -42,8 +41,7 @@ int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *l
 
 /* Returns the store's count of entries of this size. */
 static inline uint32_t *pm_preallocation_count(plasmid_store *store, uint32_t granules) {
-	pm_preallocation *preallocation = &store->preallocations[granules - 1];
-	return pm_sums_enabled(store->client) ? &preallocation->summed : &preallocation->count;
+	return &store->preallocations[granules - 1].count;
 }
 
 /* Returns true if the store puts objects of this size often, and may preallocate another entry for them. */
@@ -63,10 +61,6 @@ static inline void pm_preallocation_used(pm_client *client, pm_token *at) {
 /* Puts an object into a preallocated entry without taking the lock. The payload is the first `bytes` bytes of the
  * store's exchange buffer, and must fit in `granules`. Returns the handle's token, or 0 if no entry is left. */
 uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes);
-
-/* Like pm_preallocation_put, but also writes the payload's checksum. With checksums enabled, only this function finds
- * preallocated entries, because they are counted separately. */
-uint32_t pm_preallocation_put_summed(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
 /* Revokes the entries of a store that may belong to another thread. Requires the lock. */
 void pm_preallocation_revoke_store(const plasmid_store *store);
