@@ -305,7 +305,8 @@ static int32_t rebuild_heap(pm_client *client, list *extents) {
 static void count_references(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
-	if (!pm_state_sealed(state) && state != PLASMID_CREATED)
+	/* Without refs, the fields that locate the trailer may be unchecked: in a preallocated entry, or a spilled object. */
+	if (entry->linked == 0 || (!pm_state_sealed(state) && state != PLASMID_CREATED))
 		return;
 	const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
 	for (uint32_t i = 0; i < entry->linked; i++) {

@@ -61,9 +61,10 @@ bool pm_disk_location_intact(const pm_client *client, uint32_t slot) {
 
 bool pm_trailer_in_heap(const pm_client *client, uint32_t slot) {
 	uint64_t trailer = client->locations[slot].trailer;
-	uint32_t granules = pm_trailer_granules(client, pm_entry_at(client, slot));
-	if (trailer == 0)
-		return granules == 0;
+	const pm_entry *entry = pm_entry_at(client, slot);
+	uint32_t granules = pm_trailer_granules(client, entry);
+	if (granules == 0 && !pm_oversize(client, entry)) /* an oversize object has an extent even for an empty trailer */
+		return trailer == 0;
 	return pm_packed_extent_granules(trailer) > 0 && pm_packed_extent_granules(trailer) >= granules &&
 	       (uint64_t)pm_packed_extent_start(trailer) + pm_packed_extent_granules(trailer) <= client->super->committed;
 }

@@ -39,7 +39,8 @@ uint32_t pm_disk_location_checksum(const pm_entry *entry, const pm_disk_location
  * the seal. */
 bool pm_disk_location_intact(const pm_client *client, uint32_t slot);
 
-/* Checks that a spilled object's trailer (its references and name) lies inside the heap. */
+/* Checks that a spilled object's trailer (its references and name) has an extent inside the heap if and only if it needs
+ * one. */
 bool pm_trailer_in_heap(const pm_client *client, uint32_t slot);
 
 /* Returns the checksum of a file's number and length. recovery/rebuild.c also uses it to correct a single flipped
