@@ -325,8 +325,10 @@ bool pm_preallocation_revoke(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
 	uint32_t creator = pm_word_creator(word);
-	if ((word & PM_WORD_PREALLOCATED) == 0 ||
-	    !pm_cas(&entry->word, &word, pm_word(pm_word_version(word), creator, PLASMID_GONE)))
+	if ((word & PM_WORD_PREALLOCATED) == 0)
+		return false;
+	PM_VERIFY(pm_word_state(word) == PLASMID_CREATED && creator - 1 < client->plan.max_clients);
+	if (!pm_cas(&entry->word, &word, pm_word(pm_word_version(word), creator, PLASMID_GONE)))
 		return false;
 	PM_FAILPOINT("revoke:published");
 	pm_slots_forget_preallocated(client, creator - 1, 1);
