@@ -977,8 +977,9 @@ static uint64_t number_from(const char *variable, uint64_t otherwise) {
 }
 
 /* Cases that have failed in longer runs. */
-static const uint64_t failed_once[] = {1798113109549, 1798120763402, 1798121198373, 1798121202939, 1798121204436,
-                                       1798501408455, 5009715,       5012513,       5016502,       6021907};
+static const uint64_t failed_once[] = {1798113109549, 1798120763402, 1798121198373, 1798121202939,
+                                       1798121204436, 1798501408455, 5009715,       5012513,
+                                       5016502,       6021907,       8029425};
 
 int main(void) {
 #if defined(PLASMID_DEBUG_CHECK) || defined(__SANITIZE_THREAD__)

@@ -38,6 +38,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
                                                        const plasmid_item *item, uint64_t bytes, uint32_t made_s,
                                                        bool promised) {
 	pm_entry *entry = pm_entry_at(client, slot);
+	/* A leftover trailer would redirect the writes of the refs and the name, some of which happen without the lock. */
+	PM_VERIFY(client->locations == NULL || client->locations[slot].trailer == 0);
 	/* Lock-free readers may be reading these fields, but they discard the result when they see that `word` has changed.
 	 * So a relaxed atomic store per field is enough. */
 	if (!promised) {
