@@ -51,7 +51,7 @@ static void reap_slot(pm_client *client, uint32_t slot, uint32_t record) {
 		else
 			pm_retire(client, slot, PLASMID_GONE);
 		if (pm_word_preallocated(word))
-			pm_slots_forget_preallocated(client, record, 1);
+			pm_slots_forget_preallocated(client, &client->records[record], 1);
 	} else if (pm_promise_owned_by(client, slot, record))
 		pm_retire(client, slot, PLASMID_GONE);
 	else if (held)

@@ -163,8 +163,8 @@ static bool drain_one(plasmid_store *store, bool *done) {
 /* Draining only as much as is needed leaves the other objects of a garbage collection for later puts to reuse. */
 bool pm_lane_drain(plasmid_store *store, uint32_t granules, uint32_t entries) {
 	bool done = false;
-	const uint32_t *count = pm_preallocation_count(store, granules);
-	for (uint32_t steps = 0; *count < entries && !done && steps < PM_DRAIN_BATCH; steps++)
+	for (uint32_t steps = 0; pm_preallocation_count(store, granules) < entries && !done && steps < PM_DRAIN_BATCH;
+	     steps++)
 		if (!drain_one(store, &done))
 			return false;
 	return true;

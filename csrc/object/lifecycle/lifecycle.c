@@ -324,14 +324,14 @@ bool pm_end_due_pins(pm_client *client) {
 bool pm_preallocation_revoke(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
-	uint32_t creator = pm_word_creator(word);
 	if ((word & PM_WORD_PREALLOCATED) == 0)
 		return false;
-	PM_VERIFY(pm_word_state(word) == PLASMID_CREATED && creator - 1 < client->plan.max_clients);
-	if (!pm_cas(&entry->word, &word, pm_word(pm_word_version(word), creator, PLASMID_GONE)))
+	PM_VERIFY(pm_word_state(word) == PLASMID_CREATED);
+	pm_client_record *creator = pm_creator_of(client, word);
+	if (!pm_cas(&entry->word, &word, pm_word(pm_word_version(word), pm_word_creator(word), PLASMID_GONE)))
 		return false;
 	PM_FAILPOINT("revoke:published");
-	pm_slots_forget_preallocated(client, creator - 1, 1);
+	pm_slots_forget_preallocated(client, creator, 1);
 	pm_update_retention(client, slot);
 	return true;
 }

@@ -42,7 +42,7 @@ bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
 
 bool pm_preallocation_has_room(plasmid_store *store, uint32_t granules) {
 	return store->preallocations[granules - 1].puts >= PM_PREALLOCATION_SLOTS &&
-	       *pm_preallocation_count(store, granules) < pm_preallocation_batch(granules) &&
+	       pm_preallocation_count(store, granules) < pm_preallocation_batch(granules) &&
 	       is_large_enough(store->client, granules);
 }
 
@@ -61,7 +61,8 @@ void pm_preallocation_add(plasmid_store *store, uint32_t granules, uint32_t toke
 	PM_FAILPOINT("preallocate:filled");
 	pm_store(&entry->word, pm_word(version, client->slot + 1, PLASMID_CREATED) | PM_WORD_PREALLOCATED);
 	PM_FAILPOINT("preallocate:published");
-	store->preallocations[granules - 1].tokens[(*pm_preallocation_count(store, granules))++] = token;
+	pm_preallocation *preallocation = &store->preallocations[granules - 1];
+	preallocation->tokens[preallocation->count++] = token;
 }
 
 /* Returns true if the store has room to preallocate one more entry of this size, possibly after an eviction. */
@@ -78,9 +79,10 @@ static bool has_spare_space(const pm_client *client, uint32_t granules) {
 
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked) {
 	pm_client *client = store->client;
-	const uint32_t *count = pm_preallocation_count(store, granules), batch = pm_preallocation_batch(granules);
+	const pm_preallocation *preallocation = &store->preallocations[granules - 1];
+	const uint32_t batch = pm_preallocation_batch(granules);
 	int32_t r = 0;
-	while (*count < batch && (*count == 0 || has_spare_space(client, granules))) {
+	while (preallocation->count < batch && (preallocation->count == 0 || has_spare_space(client, granules))) {
 		uint32_t slot, node;
 		r = pm_space_take(client, granules, 1, &slot, &node, locked);
 		if (r != 0)
@@ -102,11 +104,11 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 		client->super->sealed_total++;
 		pm_preallocation_add(store, granules, token);
 	}
-	return *count > 0 && *locked ? 0 : r;
+	return preallocation->count > 0 && *locked ? 0 : r;
 }
 
 int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *locked) {
-	if (!pm_preallocation_wanted(store, granules) || *pm_preallocation_count(store, granules) > 0 ||
+	if (!pm_preallocation_wanted(store, granules) || pm_preallocation_count(store, granules) > 0 ||
 	    !has_spare_space(store->client, granules))
 		return 0;
 	int32_t r = pm_preallocation_fill(store, granules, locked);

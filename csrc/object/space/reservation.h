@@ -40,8 +40,8 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *locked);
 
 /* Returns the store's count of entries of this size. */
-static inline uint32_t *pm_preallocation_count(plasmid_store *store, uint32_t granules) {
-	return &store->preallocations[granules - 1].count;
+static inline uint32_t pm_preallocation_count(const plasmid_store *store, uint32_t granules) {
+	return store->preallocations[granules - 1].count;
 }
 
 /* Returns true if the store puts objects of this size often, and may preallocate another entry for them. */

@@ -69,9 +69,9 @@ uint32_t pm_slots_preallocated(const pm_client *client) {
 	return sum;
 }
 
-void pm_slots_forget_preallocated(pm_client *client, uint32_t record, uint32_t count) {
+void pm_slots_forget_preallocated(pm_client *client, pm_client_record *record, uint32_t count) {
 	client->super->sealed_total -= count;
-	pm_add(&client->records[record].preallocated, -count);
+	pm_add(&record->preallocated, -count);
 }
 
 static uint64_t rotate(uint64_t x, int by) {

@@ -45,9 +45,8 @@ static inline bool pm_slot_is_object(uint64_t word) {
 /* Returns the total number of reserved entries (object/space/reservation.h), which superblock.objects includes. */
 uint32_t pm_slots_preallocated(const pm_client *client);
 
-/* Updates the counters after `count` preallocated entries of the client at index `record` were freed unused. Requires
- * the lock. */
-void pm_slots_forget_preallocated(pm_client *client, uint32_t record, uint32_t count);
+/* Updates the counters after `count` preallocated entries of a client were freed unused. Requires the lock. */
+void pm_slots_forget_preallocated(pm_client *client, pm_client_record *record, uint32_t count);
 
 /* Creates a new id of 128 random bits. */
 void pm_id_generate(pm_client *client, uint32_t id[4]);
