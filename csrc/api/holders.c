@@ -46,7 +46,7 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
 		for (uint64_t bits = lease_bits(client, slot, i); bits != 0; bits &= bits - 1)
 			add(&rows[i * 64 + (uint32_t)__builtin_ctzll(bits) + 1].leased, entry, bytes);
-		for (uint64_t bits = pm_handles_at(client, slot)[i]; bits != 0; bits &= bits - 1)
+		for (uint64_t bits = pm_handle_bits(client, slot, i); bits != 0; bits &= bits - 1)
 			add(&rows[i * 64 + (uint32_t)__builtin_ctzll(bits) + 1].handled, entry, bytes);
 	}
 }
@@ -158,7 +158,7 @@ PLASMID_API int32_t plasmid_holders_of(plasmid_store *store, uint32_t slot, uint
 			list_hold(&list, pm_process_of(client, pm_creator_of(client, pm_load(&entry->word))), PLASMID_HOLD_DRAFT, 1);
 		for (uint32_t i = 0; i < client->plan.holder_words; i++) {
 			list_bits(client, lease_bits(client, found, i), i, PLASMID_HOLD_LEASE, client->held.leases[found], &list);
-			list_bits(client, pm_handles_at(client, found)[i], i, PLASMID_HOLD_HANDLE, client->held.handles[found], &list);
+			list_bits(client, pm_handle_bits(client, found, i), i, PLASMID_HOLD_HANDLE, client->held.handles[found], &list);
 		}
 		list_hold(&list, (plasmid_process){0}, PLASMID_HOLD_PIN,
 		          pm_entry_retainable(entry) ? pm_entry_inline_pins(entry) : 0);

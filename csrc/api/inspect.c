@@ -22,6 +22,7 @@
 #include "recovery/reap.h"
 #include "object/space/free_pages.h"
 #include "object/table/object_table.h"
+#include "object/table/tombstones.h"
 #include "object/holders/token.h"
 #include "spill/file_table.h"
 #include "api/store.h"
@@ -37,6 +38,8 @@ static uint64_t metadata_bytes(const pm_client *client) {
 	uint64_t unit = sizeof(pm_entry) + 16u * client->plan.holder_words + sizeof(uint32_t) +
 	                (pm_sums_enabled(client) ? sizeof(uint64_t) : 0);
 	uint64_t fixed = pm_align(sizeof *super, PM_PAGE) + client->plan.names_at - client->plan.clients_at;
+	for (uint32_t lane = 0; lane < pm_lane_count(&client->plan); lane++)
+		fixed += pm_lane_has_tombstones(client, lane) ? sizeof(pm_lane_tombstones) : 0;
 	return fixed + super->entries_reserved * unit + (uint64_t)super->nodes_reserved * sizeof(pm_extent);
 }
 

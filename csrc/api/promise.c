@@ -7,6 +7,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
 #include "object/table/object_table.h"
+#include "object/table/tombstones.h"
 #include "object/lifecycle/promise.h"
 #include "object/space/space.h"
 #include "object/holders/token.h"

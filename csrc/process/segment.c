@@ -37,6 +37,7 @@ static void bind_pointers(pm_client *client) {
 	const pm_plan *plan = &client->plan;
 	client->records = (pm_client_record *)(client->base + plan->clients_at);
 	client->lanes = (pm_lane *)(client->base + plan->lanes_at);
+	client->lane_tombstones = (pm_lane_tombstones *)(client->base + plan->tombstones_at);
 	client->waits = (uint64_t *)(client->base + plan->waits_at);
 	client->names = (uint32_t *)(client->base + plan->names_at);
 	client->entries = (pm_entry *)(client->base + plan->entries_at);

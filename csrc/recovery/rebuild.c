@@ -66,17 +66,6 @@ static void find_living(const pm_client *client, uint8_t *living) {
 	}
 }
 
-static void clear_dead_bits(pm_client *client, uint32_t slot, const uint64_t *mask) {
-	uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
-	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
-		/* Clear the dead clients' bits atomically, because a live client may be setting its own bit without the lock. */
-		if ((pm_load_relaxed(&leases[i]) & ~mask[i]) != 0)
-			pm_and(&leases[i], mask[i]);
-		if ((pm_load_relaxed(&handles[i]) & ~mask[i]) != 0)
-			pm_and(&handles[i], mask[i]);
-	}
-}
-
 static void set_state(const pm_client *client, pm_entry *entry, uint32_t state) {
 	uint32_t creator = pm_word_creator(pm_load(&entry->word));
 	bool kept = state != PLASMID_ABSENT && creator <= client->plan.max_clients;
@@ -163,7 +152,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	uint64_t word = pm_load(&entry->word);
 	uint32_t state = pm_word_state(word);
 	if (state == PM_PIN) {
-		memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t)); /* a pin has no holders */
+		pm_holders_reset(client, slot); /* a pin has no holders */
 		rebuild_pin(client, entry, living);
 		return false;
 	}
@@ -222,10 +211,8 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	if (leased && !(pm_oversize(client, entry) && pm_disk_location_reserved(client, slot)))
 		pm_store_relaxed(&entry->granules, 0);
 	set_state(client, entry, keep ? state : PLASMID_ABSENT);
-	if (!keep) {
-		memset(pm_leases_at(client, slot), 0, client->plan.holder_words * sizeof(uint64_t));
-		memset(pm_handles_at(client, slot), 0, client->plan.holder_words * sizeof(uint64_t));
-	}
+	if (!keep)
+		pm_holders_reset(client, slot);
 	return false;
 }
 
@@ -321,10 +308,7 @@ static void count_references(pm_client *client, uint32_t slot) {
  * one) keeps it, and the other loses it permanently. */
 static void bind_name(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	uint32_t state = pm_state_of(entry);
-	if (entry->name_bytes == 0 || (!pm_state_sealed(state) && state != PLASMID_CREATED))
-		return;
-	if (state == PLASMID_CREATED && !entry->reserves)
+	if (!pm_entry_binds_name(entry))
 		return;
 	const uint8_t *name = pm_name_of(client, entry);
 	uint32_t hash = pm_name_hash(client, name, entry->name_bytes);
@@ -459,7 +443,7 @@ static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64
 	pm_superblock *super = client->super;
 	for (uint32_t slot = 1; slot <= super->entries_reserved; slot++) {
 		pm_entry *entry = pm_entry_at(client, slot);
-		clear_dead_bits(client, slot, mask);
+		pm_holders_restrict(client, slot, mask);
 		bool extent = rebuild_slot(client, slot, living);
 		entry->contained = entry->node = entry->pin_records = 0;
 		pm_store_relaxed(&entry->evictable, PM_RETAINED);

@@ -62,7 +62,7 @@ static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t sta
 	uint64_t on_disk = client->locations == NULL ? 0 : client->locations[slot].trailer;
 	uint32_t start = on_disk != 0 ? pm_packed_extent_start(on_disk) : entry->start;
 	uint32_t granules = on_disk != 0 ? pm_packed_extent_granules(on_disk) : entry->granules;
-	if (extent->start != start || extent->size < granules || PM_EXTENT_OWNER(*extent) != slot)
+	if (extent->start != start || extent->size < granules || !pm_owns_node(client, slot, extent))
 		FAULT("slot %u: extent %u+%u, but node %u has %u+%u of slot %u", slot, start, granules, entry->node, extent->start,
 		      extent->size, PM_EXTENT_OWNER(*extent));
 	sums->extents++;
@@ -132,9 +132,11 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 
 /* Checks that every lease and handle on the slot belongs to an existing client. */
 static int32_t check_holders(const pm_client *client, uint32_t slot) {
-	const uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
+	const uint64_t *leases = pm_leases_at(client, slot);
+	if (pm_first_handle(client, slot) > client->plan.max_clients)
+		FAULT("slot %u has a handle of client %u, which does not exist", slot, pm_first_handle(client, slot) - 1);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++)
-		for (uint64_t bits = pm_load(&leases[i]) | pm_load(&handles[i]); bits != 0; bits &= bits - 1) {
+		for (uint64_t bits = pm_load(&leases[i]) | pm_handle_bits(client, slot, i); bits != 0; bits &= bits - 1) {
 			uint32_t record = i * 64 + (uint32_t)__builtin_ctzll(bits);
 			if (record >= client->plan.max_clients || pm_load(&client->records[record].state) == PM_CLIENT_FREE)
 				FAULT("slot %u has a lease or handle of client %u, which does not exist", slot, record);
@@ -242,7 +244,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 			state == PLASMID_SEALED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0;
 	if (unreferenced != pm_evictable(entry))
 		FAULT("slot %u: %s", slot, unreferenced ? "unreferenced, but not evictable" : "referenced, but evictable");
-	bool named = entry->name_bytes != 0 && (pm_state_sealed(state) || (state == PLASMID_CREATED && entry->reserves));
+	bool named = pm_entry_binds_name(entry);
 	if (named != entry->named)
 		FAULT("slot %u: %s", slot, named ? "its name is not bound" : "it is bound to a name, but must not be");
 	if (named && pm_index_find_name(client, pm_name_of(client, entry), entry->name_bytes,

@@ -237,6 +237,7 @@ typedef struct pm_client {
 	pm_client_record *records;
 	uint64_t *waits;
 	pm_lane *lanes;
+	pm_lane_tombstones *lane_tombstones; /* each is valid only if marked in superblock.lane_tombstones */
 	uint32_t *names;
 	pm_entry *entries;
 	uint64_t *holder_bits;
@@ -259,16 +260,15 @@ typedef struct pm_client {
 	uint32_t slot, epoch, lock_word;
 	uint64_t lock_timeout_ns;
 	pm_client_stuck_lock stuck_lock;
-	pm_thread lock_thread;                  /* the thread of this process that holds the lock or is in the lane, or 0 */
-	pm_lane *lane;                          /* the lane, while `lock_thread` is in it; otherwise NULL */
-	uint32_t contention;                    /* enum pm_contention */
-	uint32_t tombstone_next, tombstone_end; /* the positions in the ring that this client has reserved for its lane */
-	pm_pending_wakeups pending_wakeups;     /* wake-ups to deliver on unlock; guarded by the store's lock */
-	uint32_t quota;                         /* heap granules that this client's objects may use; 0: no limit */
-	uint32_t index;                         /* position in this process's registry of clients */
-	bool enlisted;                          /* this client's record is published; true from attach to detach */
-	bool has_detached;                      /* set once any token has entered the state PM_TOKEN_DETACHED */
-	bool owns_pins;                         /* there may be pins to release when this process exits */
+	pm_thread lock_thread;              /* the thread of this process that holds the lock or is in the lane, or 0 */
+	pm_lane *lane;                      /* the lane, while `lock_thread` is in it; otherwise NULL */
+	uint32_t contention;                /* enum pm_contention */
+	pm_pending_wakeups pending_wakeups; /* wake-ups to deliver on unlock; guarded by the store's lock */
+	uint32_t quota;                     /* heap granules that this client's objects may use; 0: no limit */
+	uint32_t index;                     /* position in this process's registry of clients */
+	bool enlisted;                      /* this client's record is published; true from attach to detach */
+	bool has_detached;                  /* set once any token has entered the state PM_TOKEN_DETACHED */
+	bool owns_pins;                     /* there may be pins to release when this process exits */
 	/* the file is a copy of a store that was in use; cleared once plasmid_open reports it */
 	bool copied_in_use;
 	uint32_t refused; /* enum pm_refusal: the reason why all calls fail, or 0 */
@@ -482,9 +482,16 @@ static inline uint8_t *pm_payload_writable(const pm_client *client, const pm_ent
 	return client->heap_writable + pm_to_bytes(client, entry->start);
 }
 
+/* Returns true if the heap node belongs to the object in `slot`. */
+static inline bool pm_owns_node(const pm_client *client, uint32_t slot, const pm_extent *node) {
+	return __builtin_expect(PM_EXTENT_OWNER(*node) == slot, 1) ||
+	       (PM_EXTENT_OWNER(*node) == PM_OWNER_UNKNOWN && node->start == pm_entry_at(client, slot)->start);
+}
+
 /* Verifies that a heap node belongs to the object in `slot`, and returns it. Requires the lock. */
 static inline uint32_t pm_own_node(const pm_client *client, uint32_t slot, uint32_t node) {
-	PM_VERIFY(node > 1 && node < pm_max_nodes(client->plan.max_objects) && PM_EXTENT_OWNER(client->nodes[node]) == slot);
+	PM_VERIFY(node > 1 && node < pm_max_nodes(client->plan.max_objects) &&
+	          pm_owns_node(client, slot, &client->nodes[node]));
 	return node;
 }
 

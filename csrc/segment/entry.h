@@ -56,6 +56,12 @@ static inline bool pm_entry_transient(const pm_entry *entry) {
 	return entry->transient && entry->name_bytes == 0;
 }
 
+/* Returns true if the object belongs in the name index. */
+static inline bool pm_entry_binds_name(const pm_entry *entry) {
+	uint64_t word = pm_load(&entry->word);
+	return (pm_state_sealed(pm_word_state(word)) || pm_word_reserves_name(word)) && entry->name_bytes != 0;
+}
+
 /* Returns true if refs, pins and containers can retain the object. That includes promised objects whose bytes have
  * not arrived. Requires the lock. */
 static inline bool pm_entry_retainable(const pm_entry *entry) {

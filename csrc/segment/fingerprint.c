@@ -19,7 +19,7 @@ static const fact of_plan[] = {
 	F(flags), F(clients_at), F(waits_at), F(names_at), F(entries_at), F(holder_bits_at), F(nodes_at), F(events_at),
 	F(heap_at), F(file_bytes), F(spill_at), F(locations_at), F(files_at), F(spill_directories), F(spill_sum), F(generation),
 	F(tables_at), F(promises_at), F(promise_heads_at), F(capacity_limit), F(first_objects), F(granule_shift),
-	F(sums_at), F(lanes_at), F(spare), F(seal)
+	F(sums_at), F(lanes_at), F(tombstones_at), F(spare), F(seal)
 };
 #undef T
 
@@ -32,7 +32,7 @@ static const fact of_superblock[] = {
 	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
-	F(promise_lists), F(tombstones), F(queue), F(lock_queue), F(chunks), F(collectable_changes), F(peer_lease), F(changed)
+	F(promise_lists), F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), F(chunks), F(collectable_changes), F(peer_lease), F(changed)
 };
 #undef T
 
@@ -89,6 +89,18 @@ static const fact of_lane[] = {
 };
 #undef T
 
+#define T pm_tombstone_bucket
+static const fact of_tombstone_bucket[] = {
+	ALL, F(added), F(digests)
+};
+#undef T
+
+#define T pm_lane_tombstones
+static const fact of_lane_tombstones[] = {
+	ALL, F(buckets)
+};
+#undef T
+
 #define T pm_entry
 static const fact of_entry[] = {
 	ALL, F(word), F(id), F(bytes), F(start), F(granules), F(extent), F(inband), F(buffers), F(parts), F(references),
@@ -96,7 +108,7 @@ static const fact of_entry[] = {
 	F(creator_epoch), F(name_order), F(stamp), F(pins), F(name_bytes), F(name_capacity), F(made_s), F(contained), F(node),
 	F(free_next), F(pin_records), F(name_next), F(list_prev), F(list_next), F(evictable), F(in_drop), F(latch), BIT(named), BIT(charged), BIT(marked), BIT(name_pins),
 	BIT(promised), BIT(expires), BIT(watched), BIT(transient),
-	F(reserves), F(name_hash), F(cold), F(expires_at)
+	F(first_handle), F(name_hash), F(cold), F(expires_at)
 };
 #undef T
 
@@ -185,6 +197,8 @@ uint64_t pm_fingerprint(void) {
 	FOLD(of_extent);
 	FOLD(of_client_record);
 	FOLD(of_lane);
+	FOLD(of_tombstone_bucket);
+	FOLD(of_lane_tombstones);
 	FOLD(of_entry);
 	FOLD(of_reference);
 	FOLD(of_buffer);

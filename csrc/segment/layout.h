@@ -13,6 +13,7 @@
  *   promise_heads_at u32[]: heads of the index of promised objects by id       / object/lifecycle/promise.h
  *   sums_at          u64[max_objects + 1]: checksums of the payloads in memory, which the first process that asks for
  *                    them reserves; see object/table/payload_sum.h
+ *   tombstones_at    pm_lane_tombstones, one per lane, which the lane's first free reserves; see object/table/tombstones.h
  *   spill_at         pm_spill, pm_spill_file[PM_SPILL_FILES], pm_disk_location[max_objects + 1]: only in stores that
  *                    spill; see object/table/spill_location.h
  *   heap_at          the payload, at a multiple of 64 KiB; it grows at the end of the file
@@ -23,9 +24,9 @@
  * PRIMARY AND DERIVED DATA
  *
  *   primary   of an entry: its word, id, extent (start, granules), parts (bytes, inband, buffers, references), name,
- *             pins, stamp, creator, linked; of a disk location: file_offset, sum, trailer, target, restorer; of a spill
- *             file: number, bytes, state, owner; of a promise: node, slot, check; the checksums of payloads; the holder
- *             bits; the client records; the marks of reserved and committed space; the rings of tombstones and of events
+ *             pins, first_handle, stamp, creator, linked; of a disk location: file_offset, sum, trailer, target, restorer;
+ *             of a spill file: number, bytes, state, owner; of a promise: node, slot, check; the checksums of payloads; the
+ *             holder bits; the client records; the marks of reserved and committed space; the tombstones; the events
  *   derived   everything else: chains, free lists, the order of recency, containment counts, heap nodes and bins,
  *             statistics
  *
@@ -79,9 +80,10 @@
 
 /* Values of on/off fields in the superblock. They are multi-bit patterns, so that one flipped bit cannot turn a field
  * on and a rebuild can repair a few wrong bits. */
-#define PM_PROMISES 0x6d6f7270u /* the promise tables are allocated */
-#define PM_NODE 0x65646f6eu     /* the store is a node of a cluster */
-#define PM_SUMS 0x736d7573u     /* payloads are checksummed, and the checksum table is allocated */
+#define PM_PROMISES 0x6d6f7270u  /* the promise tables are allocated */
+#define PM_NODE 0x65646f6eu      /* the store is a node of a cluster */
+#define PM_SUMS 0x736d7573u      /* payloads are checksummed, and the checksum table is allocated */
+#define PM_LANE_TOMBSTONES 0x74u /* the lane's table of tombstones is allocated */
 
 /* ---- a client's record (192 bytes) --------------------------------------------------------------
  * A slot's epoch is incremented each time a process takes the slot, so {slot, epoch} is not reused while anything
@@ -149,6 +151,21 @@ typedef struct pm_lane {
 	uint32_t deferred[PM_LANE_DEFERRED]; /* slots whose place in the eviction list and retention are out of date */
 } pm_lane;
 
+/* ---- the tombstones of a lane (16 KiB) ------------------------------------------------------------
+ * The buckets have room for twice PM_TOMBSTONES ids, so the last PM_TOMBSTONES are all there, except once in
+ * 100,000 times. */
+#define PM_TOMBSTONE_BUCKETS 32u
+#define PM_TOMBSTONE_DIGESTS 63u
+
+typedef struct pm_tombstone_bucket {
+	uint64_t added;                         /* number of ids added so far */
+	uint64_t digests[PM_TOMBSTONE_DIGESTS]; /* a ring */
+} pm_tombstone_bucket;
+
+typedef struct pm_lane_tombstones {
+	pm_tombstone_bucket buckets[PM_TOMBSTONE_BUCKETS];
+} pm_lane_tombstones;
+
 /* ---- an object's entry (128 bytes) ---------------------------------------------------------------
  *
  *   word   [ version:32 | creator slot + 1 : 16 | reservation : 8 | state : 8 ]   one atomic write changes the state
@@ -168,7 +185,7 @@ typedef struct pm_lane {
  * object/space/reservation.h.
  *
  *   slot in use       <=>  the state is not ABSENT
- *   holder bits != 0   =>  slot in use
+ *   a lease or handle  =>  slot in use
  *   extent in use     <=>  CREATED or SEALED; or FREED, GONE or PROMISED, with a lease bit and granules != 0
  *                          SPILLED: only the extent of its trailer, if it has one
  *                          oversize: only the extent of its trailer, if CREATED or SPILLED; `start` is PM_ON_DISK
@@ -224,7 +241,7 @@ typedef struct pm_entry {
 	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
 	uint8_t watched : 1;   /* primary: report its removal to the server; see object/lifecycle/changes.h */
 	uint8_t transient : 1; /* primary: see pm_entry_transient */
-	uint8_t reserves;      /* primary: the object reserves its name while still a draft (CREATED) */
+	uint8_t first_handle;  /* primary: 1 + a client that has a handle, or 0; see object/holders/holder_bits.h */
 	uint32_t name_hash;
 	union {
 		uint32_t cold;       /* while CREATED: number of granules at the extent's end that had never been written */
@@ -377,7 +394,8 @@ typedef struct pm_plan {
 	uint32_t granule_shift;  /* log2 of the granule's size in bytes */
 	uint64_t sums_at;
 	uint64_t lanes_at;
-	uint64_t spare[6]; /* zeroed; reserved for the offsets of future tables */
+	uint64_t tombstones_at;
+	uint64_t spare[5]; /* zeroed; reserved for the offsets of future tables */
 	uint64_t seal;
 } pm_plan;
 
@@ -495,7 +513,8 @@ typedef struct pm_superblock {
 	uint32_t promised;        /* number of promised objects; a rebuild recomputes this and promise_lists */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
 
-	uint32_t tombstones[PM_TOMBSTONES][4] __attribute__((aligned(64)));
+	uint8_t lane_tombstones[PM_LANES] __attribute__((aligned(64))); /* PM_LANE_TOMBSTONES or 0 */
+	uint32_t tombstones[PM_TOMBSTONES][4];
 	pm_queue queue;
 	pm_lock_queue lock_queue __attribute__((aligned(64)));
 	pm_chunk_map chunks __attribute__((aligned(64)));
@@ -508,6 +527,7 @@ _Static_assert(sizeof(pm_plan) == 272, "plan");
 _Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");
 _Static_assert(sizeof(pm_lane) == 1024, "lane");
+_Static_assert(sizeof(pm_lane_tombstones) % PM_PAGE == 0, "tombstones");
 _Static_assert(sizeof(pm_entry) == 128, "entry");
 _Static_assert(sizeof(pm_reference) == 24, "reference");
 _Static_assert(sizeof(pm_event) == 64, "event");
@@ -524,6 +544,10 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
  * disk even if the heap grows. */
 #define PM_ON_DISK UINT32_MAX
 
+/* The PM_EXTENT_OWNER of an extent that a lane has moved to another slot. Two heap nodes share a cache line, so a lane
+ * writes this once instead of each new slot. No single flipped bit turns it into a slot. */
+#define PM_OWNER_UNKNOWN 0xe0000000u
+
 #define PM_LOCK_WAITERS 0x80000000u /* flag in the word of the lock or a lane: a thread sleeps on it */
 
 /* Flags in pm_entry.latch. */
@@ -533,6 +557,7 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 /* Flags in the word of a CREATED entry. */
 #define PM_WORD_PREALLOCATED 0x100u /* set aside for a future put; any thread that holds the lock may revoke it */
 #define PM_WORD_CLAIMED 0x200u      /* a put has taken the preallocated entry and is about to seal it */
+#define PM_WORD_RESERVES 0x400u     /* the draft reserves its name until it is sealed */
 
 static inline uint32_t pm_word_state(uint64_t word) {
 	return (uint32_t)(word & 0xff);
@@ -545,6 +570,9 @@ static inline uint32_t pm_word_creator(uint64_t word) {
 }
 static inline bool pm_word_preallocated(uint64_t word) {
 	return (word & (PM_WORD_PREALLOCATED | PM_WORD_CLAIMED)) != 0;
+}
+static inline bool pm_word_reserves_name(uint64_t word) {
+	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_RESERVES) != 0;
 }
 static inline uint64_t pm_word(uint32_t version, uint32_t creator, uint32_t state) {
 	return (uint64_t)version << 32 | (uint64_t)creator << 16 | state;

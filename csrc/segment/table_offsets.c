@@ -72,6 +72,8 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 	at = pm_align(at + pm_promise_heads(plan->first_objects) * sizeof(uint32_t), PM_PAGE);
 	plan->sums_at = at;
 	at = pm_align(at + (objects + 1) * sizeof(uint64_t), PM_PAGE);
+	plan->tombstones_at = at;
+	at += pm_lane_count(plan) * sizeof(pm_lane_tombstones);
 	plan->spill_at = plan->locations_at = plan->files_at = 0;
 	if (plan->spill_directories > 0) {
 		plan->spill_at = at;

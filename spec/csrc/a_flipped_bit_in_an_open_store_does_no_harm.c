@@ -101,17 +101,22 @@ static void work_in_lane(uint64_t *random) {
 	}
 }
 
-/* Flips a bit in the lane, in the word that marks it as used, or in an entry that it has deferred. */
+/* Flips a bit in the lane, in its tombstones, in the marks of either, or in an entry that it has deferred. */
 static void turn_in_lane(uint64_t *random) {
 	pm_client *client = store->client;
 	pm_lane *lane = &client->lanes[pm_lane_index(client)];
-	uint32_t choice = roll(random) % 8, count = lane->deferred_count;
+	uint32_t choice = roll(random) % 10, count = lane->deferred_count;
 	if (count == 0) /* the notifier thread has just settled the lane */
 		return;
-	uint8_t *at = choice == 0  ? (uint8_t *)&client->super->lanes
-	              : choice < 4 ? (uint8_t *)lane + roll(random) % (offsetof(pm_lane, deferred) + 4 * count)
-	                           : (uint8_t *)pm_entry_at(client, lane->deferred[roll(random) % count]) +
-	                                 roll(random) % sizeof(pm_entry);
+	uint8_t *at =
+			choice == 0   ? (uint8_t *)&client->super->lanes
+			: choice == 1 ? &client->super->lane_tombstones[roll(random) % PM_LANES]
+			: choice == 2
+					? (uint8_t *)&client->lane_tombstones[pm_lane_index(client)].buckets[roll(random) % PM_TOMBSTONE_BUCKETS] +
+								roll(random) % 16
+			: choice < 6
+					? (uint8_t *)lane + roll(random) % (offsetof(pm_lane, deferred) + 4 * count)
+					: (uint8_t *)pm_entry_at(client, lane->deferred[roll(random) % count]) + roll(random) % sizeof(pm_entry);
 	*at ^= (uint8_t)(1u << (roll(random) % 8));
 }
 

@@ -1,10 +1,12 @@
 /* The first system call of an operation fails, then the second, and so on until none fails. Each runs with each possible error. After every
  * failure, the error has a code, the checker finds no fault, and a retry succeeds. No descriptor and no mapping is left. */
 #include "injector.h"
+#include "lanes.h"
 #include "leftovers.h"
 
 #include <sys/resource.h>
 
+#include "object/table/tombstones.h"
 #include "segment/client.h"
 #include "platform/atomic.h"
 
@@ -199,6 +201,28 @@ static void an_open_that_fails_leaves_no_store(void) {
 	options.flags = 0;
 }
 
+/* The first free in a lane allocates that lane's table of tombstones. */
+static void a_free_needs_no_space(void) {
+	uint32_t without_table = 0;
+	for (uint32_t nth = 1, met = 1; met != 0; nth++) {
+		plasmid_item item = {0};
+		strcpy(name, fresh_name());
+		prepare();
+		WELL(plasmid_put_many(store, &item, 1));
+		WELL(plasmid_forget(store, item.token));
+		use_lane(store);
+		arm(nth, ENOSPC);
+		WELL(plasmid_free(store, REF(item.ref)));
+		met = disarm();
+		CHECK(met || pm_lane_has_tombstones(store->client, 0));
+		without_table += !pm_lane_has_tombstones(store->client, 0);
+		CHECK(plasmid_peek(store, REF(item.ref)) == PLASMID_E_FREED);
+		WELL(plasmid_close(store));
+		WELL(plasmid_destroy(DIRECTORY, name));
+	}
+	CHECK(without_table > 0);
+}
+
 /* The shell that runs the test may leak descriptors. They would leave gaps, and the test limits the highest descriptor
  * number. */
 static void close_leaked_descriptors(void) {
@@ -238,6 +262,7 @@ int main(void) {
 		fail_each_call_of_open(true, ERRORS[i]);
 		WELL(plasmid_destroy(DIRECTORY, name));
 	}
+	a_free_needs_no_space();
 	an_open_that_fails_leaves_no_store();
 	printf("%u calls failed; %u of the operations succeeded in spite of that\n", failures, survived);
 	CHECK(failures > 100);

@@ -45,6 +45,11 @@ static const uint64_t *holder_bits_at(const segment_view *view, uint32_t slot) {
 	       (uint64_t)slot * 2 * view->super->plan.holder_words;
 }
 
+static uint64_t handles_at(const segment_view *view, uint32_t slot) {
+	const uint32_t first = entry_at(view, slot)->first_handle;
+	return holder_bits_at(view, slot)[view->super->plan.holder_words] | (first != 0 ? 1ull << (first - 1) : 0);
+}
+
 static bool are_their_length(const uint8_t *bytes, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++)
 		if (bytes[i] != (uint8_t)count)
@@ -86,7 +91,7 @@ static void take_picture(const segment_view *view, picture *out) {
 		*at = (object){.slot = slot,
 		               .pins = pins_of(view, slot),
 		               .leased = (holder_bits_at(view, slot)[0] >> SURVIVOR & 1) != 0,
-		               .handled = (holder_bits_at(view, slot)[view->super->plan.holder_words] >> SURVIVOR & 1) != 0};
+		               .handled = (handles_at(view, slot) >> SURVIVOR & 1) != 0};
 		memcpy(at->id, entry->id, sizeof at->id);
 	}
 }
@@ -1304,7 +1309,7 @@ static void nothing_of_the_dead(const segment_view *view, uint32_t self) {
 	uint64_t living = 1ull << SURVIVOR | 1ull << self;
 	for (uint32_t slot = 1; slot <= view->super->entries_reserved; slot++) {
 		const pm_entry *entry = entry_at(view, slot);
-		CHECK(((holder_bits_at(view, slot)[0] | holder_bits_at(view, slot)[1]) & ~living) == 0);
+		CHECK(((holder_bits_at(view, slot)[0] | handles_at(view, slot)) & ~living) == 0);
 		CHECK(pm_word_state(entry->word) != PLASMID_CREATED);
 		if (pm_word_state(entry->word) != PLASMID_SEALED)
 			continue;

@@ -48,7 +48,7 @@ static uint64_t random_state, random_stream;
 static plasmid_store *store;
 static plasmid_ref refs[OBJECTS];
 static char folder[128], name[64];
-static bool spills, summed, in_lane;
+static bool spills, summed, in_lane, changes_tombstones;
 
 static uint32_t below(uint32_t limit) {
 	return limit == 0 ? 0 : roll(&random_state) % limit;
@@ -275,7 +275,7 @@ static const field of_entry[] = {F(pm_entry, word),          F(pm_entry, id),
                                  F(pm_entry, node),          F(pm_entry, free_next),
                                  F(pm_entry, name_next),     F(pm_entry, list_prev),
                                  F(pm_entry, list_next),     F(pm_entry, evictable),
-                                 F(pm_entry, in_drop),       F(pm_entry, reserves),
+                                 F(pm_entry, in_drop),       F(pm_entry, first_handle),
                                  F(pm_entry, name_hash),     F(pm_entry, cold),
                                  F(pm_entry, creator_epoch), {"pm_entry.flags", offsetof(pm_entry, in_drop) + 1, 1}};
 static const field of_lane[] = {F(pm_lane, lock),           F(pm_lane, names),
@@ -283,6 +283,8 @@ static const field of_lane[] = {F(pm_lane, lock),           F(pm_lane, names),
                                 F(pm_lane, sealed),         F(pm_lane, order),
                                 F(pm_lane, deferred_count), {"pm_lane.deferred", offsetof(pm_lane, deferred), 32}};
 static const field of_lanes[] = {F(pm_superblock, lanes)}, of_chain[] = {{"names", 0, 4}};
+static const field of_tombstone_marks[] = {F(pm_superblock, lane_tombstones)};
+static const field of_bucket[] = {F(pm_tombstone_bucket, added), F(pm_tombstone_bucket, digests)};
 static const field of_node[] = {F(pm_extent, start), F(pm_extent, size), F(pm_extent, prev), F(pm_extent, next),
                                 F(pm_extent, link)};
 static const field of_place[] = {F(pm_disk_location, file_offset), F(pm_disk_location, sum),
@@ -478,8 +480,20 @@ static void change_lane(target *t) {
 	}
 }
 
+static void change_tombstones(target *t) {
+	uint32_t index = below(PM_TOMBSTONE_BUCKETS);
+	if (below(2) == 0)
+		change((uint8_t *)t->super, of_tombstone_marks, 0);
+	else
+		change(t->base + t->plan.tombstones_at + index * sizeof(pm_tombstone_bucket), PICK(of_bucket), index);
+}
+
 static void change_segment(target *t) {
 	uint32_t index;
+	if (changes_tombstones && below(2) == 0) {
+		change_tombstones(t);
+		return;
+	}
 	if (in_lane && below(2) == 0) {
 		change_lane(t);
 		return;
@@ -889,6 +903,7 @@ static void run_case(uint64_t seed) {
 	spills = below(2) == 0;
 	summed = seed % 3 == 0;
 	in_lane = !spills && seed % 5 < 2;
+	changes_tombstones = in_lane && seed % 7 == 6;
 	uint32_t way = below(5), changes = below(3) == 0 ? 1 + below(4) : 1;
 	note("case %llu: %s, %s\n", (unsigned long long)seed, spills ? "spilling" : "in memory",
 	     way < 3    ? "in use"

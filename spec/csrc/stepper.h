@@ -59,7 +59,7 @@ typedef struct part {
 	uint64_t at, bytes;
 } part;
 
-#define PARTS 13
+#define PARTS 14
 #define FILES_LOOKED_AT 8u /* more files than any operation here creates */
 
 static inline uint32_t later_of(uint32_t end, uint64_t span) {
@@ -101,6 +101,11 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 	}
 	if (s->sums == PM_SUMS)
 		parts[count++] = (part){s->plan.sums_at, slots * sizeof(uint64_t)};
+	for (uint32_t lane = pm_lane_count(&s->plan); lane > 0; lane--)
+		if (s->lane_tombstones[lane - 1] != 0) {
+			parts[count++] = (part){s->plan.tombstones_at, lane * sizeof(pm_lane_tombstones)};
+			break;
+		}
 	if (s->plan.files_at == 0)
 		return count;
 	parts[count++] = (part){s->plan.spill_at, sizeof(pm_spill)};

@@ -14,6 +14,7 @@
 #define WRITERS 4u
 #define NAMES 24u
 #define HELD 48u
+#define FREED 400u
 
 static const char *name;
 static plasmid_options options;
@@ -23,6 +24,7 @@ static struct {
 	uint64_t puts, frees, calls;
 	uint64_t unnamed; /* unnamed objects that a writer may have put and has not freed yet */
 	uint32_t stop;
+	plasmid_ref freed[2][FREED];
 } * totals;
 
 static plasmid_store *open_store(void) {
@@ -347,18 +349,58 @@ static void a_steady_loop_needs_no_lock(void) {
 	end(store);
 }
 
+static void free_in_lane(uint32_t key) {
+	plasmid_item item;
+	plasmid_store *store = open_store();
+	pm_notifier_stop(store->client); /* while it has the lock, frees would not use the lane */
+	warm_up(store, key);
+	for (uint32_t i = 0; i < FREED; i++) {
+		WELL(put(store, key, 1, PLASMID_ITEM_REPLACE, &item));
+		WELL(plasmid_free(store, REF(item.ref)));
+		collect(store, item.token);
+		totals->freed[key][i] = item.ref;
+	}
+	CHECK(store->client->super->tombstone_cursor == 0);
+}
+
+/* The writers die, and the second takes over the lane of the first. */
 static void a_freed_id_is_remembered(void) {
-	plasmid_item items[100];
+	begin(0);
+	join(start(free_in_lane, 0));
+	join(start(free_in_lane, 1));
+	plasmid_store *store = open_store();
+	for (uint32_t i = 0; i < 2 * FREED; i++) {
+		plasmid_ref ref = totals->freed[i % 2][i / 2];
+		CHECK(plasmid_peek(store, REF(ref)) == PLASMID_E_FREED);
+		ref.id[i / 32 % 4] ^= 1u << i % 32;
+		CHECK(plasmid_peek(store, REF(ref)) == PLASMID_E_LOST);
+	}
+	end(store);
+}
+
+/* A free in a lane moves the extent to another slot, without recording that slot in the heap. */
+static void a_moved_extent_is_freed_under_the_lock(void) {
+	plasmid_item item;
 	begin(0);
 	plasmid_store *store = open_store();
+	pm_notifier_stop(store->client);
 	warm_up(store, 1);
-	for (uint32_t i = 0; i < 100; i++) {
-		WELL(put(store, 2, 1, 0, &items[i]));
-		WELL(plasmid_forget(store, items[i].token));
-		WELL(plasmid_free(store, REF(items[i].ref)));
+	for (uint32_t i = 0; i < 10; i++) {
+		WELL(put(store, 2, 1, 0, &item));
+		WELL(plasmid_free(store, REF(item.ref)));
+		if (i == 0)
+			stats_of(store); /* frees the first extent, so that its slot can take over the next one */
+		collect(store, item.token);
 	}
-	for (uint32_t i = 0; i < 100; i++)
-		CHECK(plasmid_peek(store, REF(items[i].ref)) == PLASMID_E_FREED);
+	WELL(put(store, 2, 1, 0, &item));
+	WELL(plasmid_forget(store, item.token));
+	const pm_extent *node = &store->client->nodes[pm_entry_at(store->client, item.ref.slot)->node];
+	CHECK(PM_EXTENT_OWNER(*node) == PM_OWNER_UNKNOWN);
+	CHECK(pm_owns_node(store->client, item.ref.slot, node) && !pm_owns_node(store->client, item.ref.slot + 1, node));
+	WELL(plasmid_check(store));
+	pm_store(&store->client->contention, PM_UNCONTENDED);
+	WELL(plasmid_free(store, REF(item.ref)));
+	CHECK(get(store, 2) == 0 && stats_of(store).recovered_total == 0);
 	end(store);
 }
 
@@ -425,6 +467,7 @@ int main(void) {
 	CHECK(totals != MAP_FAILED);
 	a_steady_loop_needs_no_lock();
 	a_freed_id_is_remembered();
+	a_moved_extent_is_freed_under_the_lock();
 	a_waiter_is_woken();
 	a_subscriber_misses_nothing();
 	an_idle_writer_returns_its_cache();

@@ -1,6 +1,9 @@
 /* Two processes take turns in a steady loop, one operation each. Every write to the segment is trapped, and counts as shared
  * if the other process was the last to write that cache line. The test prints the shared lines per operation, with lanes
- * and with the lock alone; docs/internals/benchmark-harness.md bases its prediction for many cores on them. */
+ * and with the lock alone; docs/internals/benchmark-harness.md bases its prediction for many cores on them.
+ *
+ * In lanes, only name chains may be shared: their heads, and the links between colliding names. Holder bits and heap nodes
+ * are smaller than a line, so whether they are shared depends on the store's history. Lanes must not write them at all. */
 #include <signal.h>
 #include <stdbool.h>
 #include <ucontext.h>
@@ -17,12 +20,13 @@
 #define NAMES 16u
 #define GARBAGE 128u /* handles that each garbage collection releases */
 #define WARM_UP (80u * GARBAGE)
+#define MAX_OBJECTS 8192u
 #define MAX_LINES (1u << 20)
 
 enum {
 	LOCK,
-	CHAINS,
-	TOMBSTONES,
+	HEADS,
+	LINKS,
 	OTHER,
 	KINDS
 };
@@ -30,7 +34,9 @@ enum {
 /* Shared by the test's processes. */
 static struct {
 	uint32_t lines[KINDS];
+	uint32_t narrow_writes; /* to holder bits and heap nodes */
 	uint8_t last_writer[MAX_LINES];
+	bool taken_for_link[MAX_LINES]; /* the last writer took the line from the other process to change a link */
 } * tally;
 
 static plasmid_store *store;
@@ -47,9 +53,9 @@ static int kind_of(uint64_t at) {
 	if (at / LINE == offsetof(pm_superblock, lock) / LINE)
 		return LOCK;
 	if (at >= plan->names_at && at < plan->entries_at)
-		return CHAINS;
-	bool ring = at - offsetof(pm_superblock, tombstones) < sizeof store->client->super->tombstones;
-	return ring || at == offsetof(pm_superblock, tombstone_cursor) ? TOMBSTONES : OTHER;
+		return HEADS;
+	bool in_entry = at >= plan->entries_at && at < plan->holder_bits_at;
+	return in_entry && at % sizeof(pm_entry) == offsetof(pm_entry, name_next) ? LINKS : OTHER;
 }
 
 /* Records the write, and lets its instruction run alone. */
@@ -62,7 +68,11 @@ static void on_write(int signal, siginfo_t *info, void *context) {
 			in_heap ? client->plan.heap_at + (uint64_t)(address - client->heap_writable) : (uint64_t)(address - client->base);
 	CHECK(at / LINE < MAX_LINES && unprotected_count < 2);
 	uint8_t *last = &tally->last_writer[at / LINE];
-	tally->lines[kind_of(at)] += counts && *last != 0 && *last != self;
+	if (*last != 0 && *last != self) {
+		tally->lines[tally->taken_for_link[at / LINE] ? LINKS : kind_of(at)] += counts;
+		tally->taken_for_link[at / LINE] = kind_of(at) == LINKS;
+	}
+	tally->narrow_writes += counts && at >= client->plan.holder_bits_at && at < client->plan.events_at;
 	*last = self;
 	uint8_t *page = unprotected[unprotected_count++] = address - (uintptr_t)address % PM_PAGE;
 	CHECK(mprotect(page, PM_PAGE, PROT_READ | PROT_WRITE) == 0);
@@ -140,18 +150,36 @@ static void put_and_free(uint32_t step) {
 	WELL(plasmid_free(store, REF(plasmid_exchange_of(store)->ref)));
 }
 
+static void all_three(uint32_t step) {
+	(step % 2 == 0 ? replace : put_and_free)(step / 2);
+}
+
 /* ---- taking turns ------------------------------------------------------------------------------------ */
 
 typedef struct loop {
 	const char *what;
 	void (*operate)(uint32_t step);
-	/* Limit on the shared lines per operation with lanes, besides those of chains and tombstones. A line of holder bits has
-	 * four slots, so objects that two processes created in turns share one. */
-	double most;
+	bool evicts; /* which needs the lock, because the store has one eviction order */
 } loop;
 
+/* Fills half of the table and frees it in random order, so that neighboring slots end up in different processes. */
+static void shuffle_slots(void) {
+	static plasmid_ref refs[MAX_OBJECTS / 2];
+	uint64_t random = 1;
+	for (uint32_t i = 0; i < MAX_OBJECTS / 2; i++) {
+		plasmid_item item = {.inband = (uint64_t)(uintptr_t) "value", .inband_bytes = 5};
+		WELL(plasmid_put_many(store, &item, 1));
+		WELL(plasmid_forget(store, item.token));
+		const uint32_t other = roll(&random) % (i + 1);
+		refs[i] = refs[other];
+		refs[other] = item.ref;
+	}
+	for (uint32_t i = 0; i < MAX_OBJECTS / 2; i++)
+		WELL(plasmid_free(store, REF(refs[i])));
+}
+
 static void take_turns(const loop *run, const char *name, bool lanes, uint32_t measured, int from, int to) {
-	plasmid_options options = {.capacity = 4u << 20, .max_objects = 8192};
+	plasmid_options options = {.capacity = 4u << 20, .max_objects = MAX_OBJECTS};
 	char turn;
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
 	pm_notifier_stop(store->client); /* it would take the lock at random times, and put the core's signal handlers back */
@@ -160,6 +188,8 @@ static void take_turns(const loop *run, const char *name, bool lanes, uint32_t m
 		bool traced = step >= WARM_UP;
 		if (traced || step % GARBAGE == 0)
 			CHECK(read(from, &turn, 1) == 1);
+		if (step == 0 && self == 1)
+			shuffle_slots();
 		if (step == WARM_UP) {
 			mark_own_objects();
 			trap_writes();
@@ -198,21 +228,24 @@ static void measure(const loop *run, bool lanes) {
 	double per[KINDS];
 	for (int kind = 0; kind < KINDS; kind++)
 		per[kind] = tally->lines[kind] / (2.0 * measured);
-	printf("%-26s %-5s  lock %.2f  chains %.2f  tombstones %.2f  other %.2f\n", run->what, lanes ? "lanes" : "lock",
-	       per[LOCK], per[CHAINS], per[TOMBSTONES], per[OTHER]);
+	printf("%-26s %-5s  lock %.2f  chains %.2f  other %.2f  narrow writes %u\n", run->what, lanes ? "lanes" : "lock",
+	       per[LOCK], per[HEADS] + per[LINKS], per[OTHER], tally->narrow_writes);
 	fflush(stdout);
-	if (lanes)
-		CHECK(per[LOCK] + per[OTHER] <= run->most && per[CHAINS] <= 1 && per[TOMBSTONES] <= 0.5);
-	else
+	if (!lanes)
 		CHECK(per[LOCK] > 0);
+	else if (run->evicts)
+		CHECK(per[LOCK] + per[OTHER] <= 3);
+	else
+		CHECK(tally->lines[LOCK] + tally->lines[OTHER] + tally->narrow_writes == 0 && per[HEADS] <= 1 && per[LINKS] <= 2);
 }
 
 int main(void) {
 	static const loop loops[] = {
-			{"replace own names", replace, 1},
-			{"set own cache keys", set_cached, 1},
-			{"put and free", put_and_free, 0.1},
-			{"put into a full store", put, 3},
+			{.what = "replace own names", .operate = replace},
+			{.what = "set own cache keys", .operate = set_cached},
+			{.what = "put and free", .operate = put_and_free},
+			{.what = "put, replace and free", .operate = all_three},
+			{.what = "put into a full store", .operate = put, .evicts = true},
 	};
 	tally = mmap(NULL, sizeof *tally, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	CHECK(tally != MAP_FAILED);

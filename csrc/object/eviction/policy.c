@@ -80,7 +80,7 @@ static void prefetch_next(const pm_client *client, uint32_t slot) {
 		return;
 	const pm_entry *next = pm_entry_linked(client, first);
 	pm_prefetch_write(&client->nodes[next->node]);
-	pm_prefetch_write(pm_leases_at(client, first));
+	pm_prefetch_read(pm_leases_at(client, first));
 	pm_prefetch_write(&client->held.handles[first]);
 	pm_prefetch_write(client->heap_writable + pm_to_bytes(client, next->start));
 	if (next->list_prev == 0)

@@ -1,5 +1,7 @@
 #include "object/holders/holder_bits.h"
 
+#include <string.h>
+
 #include "base/failpoint.h"
 #include "platform/atomic.h"
 
@@ -18,11 +20,8 @@ static bool any(const uint64_t *words, uint32_t count) {
 	return all != 0;
 }
 
-static uint32_t bits(const uint64_t *words, uint32_t count) {
-	uint32_t sum = 0;
-	for (uint32_t i = 0; i < count; i++)
-		sum += (uint32_t)__builtin_popcountll(pm_load_relaxed(&words[i]));
-	return sum;
+static void set_first_handle(pm_client *client, uint32_t slot, uint32_t holder) {
+	pm_store(&pm_entry_at(client, slot)->first_handle, (uint8_t)holder);
 }
 
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
@@ -64,7 +63,10 @@ void pm_handle_add(pm_client *client, uint32_t slot) {
 	if (count != 0)
 		return;
 	pm_held_block_use(client, slot);
-	set(pm_handles_at(client, slot), client->slot);
+	if (pm_first_handle(client, slot) == 0 && client->slot < UINT8_MAX)
+		set_first_handle(client, slot, client->slot + 1);
+	else
+		set(pm_handles_at(client, slot), client->slot);
 }
 
 bool pm_lease_drop(pm_client *client, uint32_t slot) {
@@ -82,8 +84,17 @@ bool pm_handle_drop(pm_client *client, uint32_t slot) {
 	pm_store_relaxed(&client->held.handles[slot], count);
 	if (count != 0)
 		return false;
-	clear(pm_handles_at(client, slot), client->slot);
+	if (pm_first_handle(client, slot) == client->slot + 1)
+		set_first_handle(client, slot, 0);
+	else
+		clear(pm_handles_at(client, slot), client->slot);
 	return true;
+}
+
+uint64_t pm_handle_bits(const pm_client *client, uint32_t slot, uint32_t word) {
+	const uint32_t first = pm_first_handle(client, slot);
+	const uint64_t bit = first != 0 && (first - 1) / 64 == word ? 1ull << (first - 1) % 64 : 0;
+	return pm_load_relaxed(&pm_handles_at(client, slot)[word]) | bit;
 }
 
 bool pm_leased(const pm_client *client, uint32_t slot) {
@@ -91,15 +102,21 @@ bool pm_leased(const pm_client *client, uint32_t slot) {
 }
 
 bool pm_handled(const pm_client *client, uint32_t slot) {
-	return any(pm_handles_at(client, slot), client->plan.holder_words);
+	return pm_first_handle(client, slot) != 0 || any(pm_handles_at(client, slot), client->plan.holder_words);
 }
 
 uint32_t pm_lease_clients(const pm_client *client, uint32_t slot) {
-	return bits(pm_leases_at(client, slot), client->plan.holder_words);
+	uint32_t count = 0;
+	for (uint32_t i = 0; i < client->plan.holder_words; i++)
+		count += (uint32_t)__builtin_popcountll(pm_load_relaxed(&pm_leases_at(client, slot)[i]));
+	return count;
 }
 
 uint32_t pm_handle_clients(const pm_client *client, uint32_t slot) {
-	return bits(pm_handles_at(client, slot), client->plan.holder_words);
+	uint32_t count = 0;
+	for (uint32_t i = 0; i < client->plan.holder_words; i++)
+		count += (uint32_t)__builtin_popcountll(pm_handle_bits(client, slot, i));
+	return count;
 }
 
 bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record) {
@@ -107,9 +124,31 @@ bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t *leases = pm_leases_at(client, slot) + record / 64;
 	uint64_t *handles = pm_handles_at(client, slot) + record / 64;
 	uint64_t leased = pm_load_relaxed(leases), handled = pm_load_relaxed(handles);
+	const bool first = pm_first_handle(client, slot) == record + 1;
+	if (first)
+		set_first_handle(client, slot, 0);
 	if (((leased | handled) & bit) == 0)
-		return false;
+		return first;
 	pm_store(leases, leased & ~bit);
 	pm_store(handles, handled & ~bit);
 	return true;
+}
+
+void pm_holders_restrict(pm_client *client, uint32_t slot, const uint64_t *kept) {
+	uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
+	const uint32_t first = pm_first_handle(client, slot);
+	if (first != 0 && (first > client->plan.max_clients || (kept[(first - 1) / 64] >> (first - 1) % 64 & 1) == 0))
+		set_first_handle(client, slot, 0);
+	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
+		/* Clear the bits atomically, because a live client may be setting its own without the lock. */
+		if ((pm_load_relaxed(&leases[i]) & ~kept[i]) != 0)
+			pm_and(&leases[i], kept[i]);
+		if ((pm_load_relaxed(&handles[i]) & ~kept[i]) != 0)
+			pm_and(&handles[i], kept[i]);
+	}
+}
+
+void pm_holders_reset(pm_client *client, uint32_t slot) {
+	set_first_handle(client, slot, 0);
+	memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t));
 }

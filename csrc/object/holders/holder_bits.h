@@ -3,8 +3,11 @@
  *
  * For each kind: bit(slot, client) == (that client's count for the slot > 0).
  *
+ * One handle per object is recorded in pm_entry.first_handle instead of its bit. Several slots share a cache line of bits,
+ * so processes that put unrelated objects would otherwise write to the same lines.
+ *
  * Only the first acquire and the last release touch the segment, each with a single store, so the primary data is
- * always consistent. All functions require the lock. */
+ * always consistent. All functions require the lock, or the object's latch in a lane. */
 #ifndef PM_OBJECT_HOLDER_BITS_H
 #define PM_OBJECT_HOLDER_BITS_H
 
@@ -33,6 +36,13 @@ static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
 /* Counts the objects that this process leases, and those that it has handles on. */
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled);
 
+static inline uint32_t pm_first_handle(const pm_client *client, uint32_t slot) {
+	return pm_load_relaxed(&pm_entry_at(client, slot)->first_handle);
+}
+
+/* Returns one 64-bit word of the bitmap of clients that have a handle on the object, including the first. */
+uint64_t pm_handle_bits(const pm_client *client, uint32_t slot, uint32_t word);
+
 bool pm_leased(const pm_client *client, uint32_t slot);
 bool pm_handled(const pm_client *client, uint32_t slot);
 uint32_t pm_lease_clients(const pm_client *client, uint32_t slot);
@@ -41,6 +51,8 @@ uint32_t pm_handle_clients(const pm_client *client, uint32_t slot);
 /* Returns true if any client has a lease or a handle on the object. The two bitmaps are adjacent, so one loop covers
  * both. Inline because a put into a full store calls it twice. */
 static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) {
+	if (pm_first_handle(client, slot) != 0)
+		return true;
 	const uint64_t *words = pm_leases_at(client, slot), *end = words + 2 * client->plan.holder_words;
 	uint64_t all = 0;
 	for (; words != end; words += 2)
@@ -50,5 +62,11 @@ static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) 
 
 /* Clears the lease and handle bits of the client at index `record`. Returns true if any were set. */
 bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record);
+
+/* Clears the leases and handles of all clients that are not in the bitmap `kept`. */
+void pm_holders_restrict(pm_client *client, uint32_t slot, const uint64_t *kept);
+
+/* Clears all leases and handles. */
+void pm_holders_reset(pm_client *client, uint32_t slot);
 
 #endif

@@ -14,13 +14,13 @@
 
 /* A pin record is stored in a pm_entry. These macros name the entry fields that it reuses for other purposes. */
 #define TARGET(record) ((record)->references)
-#define KIND(record) ((record)->reserves)
+#define KIND(record) ((record)->made_s)
 #define SINCE_MS(record) ((record)->stamp)
 #define TTL_MS(record) ((record)->name_order)
 
 static uint32_t checksum_with(const pm_entry *record, uint64_t ttl_ms) {
 	uint64_t sum = pm_mix(record->bytes ^ 0x9e3779b97f4a7c15ull, record->parts ^ 0xa0761d6478bd642full);
-	sum ^= pm_mix((uint64_t)record->id[0] << 32 | record->id[1], (uint64_t)TARGET(record) << 8 | KIND(record));
+	sum ^= pm_mix((uint64_t)record->id[0] << 32 | record->id[1], (uint64_t)TARGET(record) << 32 | KIND(record));
 	sum ^= pm_mix(SINCE_MS(record) ^ 0xe7037ed1a0b428dbull, ttl_ms ^ 0xd6e8feb86659fd93ull);
 	return (uint32_t)(sum ^ sum >> 32);
 }
@@ -107,11 +107,10 @@ void pm_pin_create(pm_client *client, uint32_t slot, const pm_pin_options *terms
 	TTL_MS(record) = terms->ttl_ms;
 	record->pins = 1;
 	record->name_capacity = 0;
-	record->made_s = 0;
 	pm_store_relaxed(&record->evictable, PM_RETAINED);
 	record->in_drop = 0;
 	record->named = record->charged = record->marked = record->name_pins = record->promised = 0;
-	KIND(record) = (uint8_t)terms->kind;
+	KIND(record) = terms->kind;
 	pm_store_relaxed(&record->check, pm_pin_checksum(record));
 	PM_FAILPOINT("pin:filled");
 	uint32_t owner = terms->owned ? client->slot + 1 : 0;

@@ -117,7 +117,7 @@ static void prefetch_drop(const pm_client *client, uint32_t slot) {
 	const char *entry = (const char *)pm_entry_at(client, slot);
 	pm_prefetch_write(entry);
 	pm_prefetch_write(entry + 64);
-	pm_prefetch_write(pm_handles_at(client, slot));
+	pm_prefetch_read(pm_handles_at(client, slot));
 	pm_prefetch_write(&client->held.handles[slot]);
 }
 

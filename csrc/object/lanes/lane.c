@@ -15,6 +15,7 @@
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
 #include "object/table/payload_sum.h"
+#include "object/table/tombstones.h"
 #include "platform/clock.h"
 #include "segment/entry.h"
 #include "segment/map_for_write.h"
@@ -275,7 +276,7 @@ bool pm_lane_free(plasmid_store *store, uint32_t slot, const uint32_t id[4]) {
 		unlatch(entry);
 		return false;
 	}
-	pm_tombstone_add_shared(client, id);
+	pm_tombstone_add_in_lane(client, id);
 	client->lane->freed++;
 	remove_as(client, entry, PLASMID_FREED);
 	if (named) {

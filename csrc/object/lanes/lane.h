@@ -6,8 +6,8 @@
  *   its lane         the slots that it has freed, the slots whose retention is deferred, and its share of the statistics
  *   its own entries  the preallocated ones (object/space/reservation.h); it adds the extents that it frees to them
  *   a name's chain   after locking that chain (object/table/name_index.h)
- *   an object        its entry and holder bits, after taking the entry's latch
- *   tombstones       cells of the ring that it has reserved
+ *   an object        its entry, holder bits and heap node's owner, after taking the entry's latch
+ *   its tombstones   object/table/tombstones.h
  *
  * It never waits for a chain or a latch. If one is busy, or if anything else is out of the ordinary, the operation
  * returns false before it has changed the object, and the caller repeats it under the lock.
@@ -54,7 +54,7 @@ bool pm_lane_drain(plasmid_store *store, uint32_t granules, uint32_t entries);
 /* Puts an item without buffers or refs, and sets its ref and token. `hash` is the hash of its name, if it has one. */
 bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t hash);
 
-/* Frees a sealed object. */
+/* Frees a sealed object. The lane must have its table of tombstones. */
 bool pm_lane_free(plasmid_store *store, uint32_t slot, const uint32_t id[4]);
 
 /* Ends a handle's token, but does not recycle it. */

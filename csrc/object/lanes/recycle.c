@@ -55,8 +55,6 @@ static void preallocate(plasmid_store *store, uint32_t slot, uint32_t node, uint
 	pm_id_generate(client, id);
 	for (int i = 0; i < 4; i++)
 		pm_store_relaxed(&entry->id[i], id[i]);
-	if (PM_EXTENT_OWNER(client->nodes[node]) != slot) /* another process may write to the neighboring node */
-		PM_EXTENT_OWNER(client->nodes[node]) = slot;
 	entry->node = node;
 	pm_store_relaxed(&entry->extent, extent);
 	pm_store_relaxed(&entry->bytes, 0);
@@ -67,7 +65,7 @@ static void preallocate(plasmid_store *store, uint32_t slot, uint32_t node, uint
 	entry->name_order = 0;
 	entry->linked = entry->pins = entry->contained = entry->pin_records = 0;
 	entry->named = entry->charged = entry->name_pins = entry->promised = entry->expires = entry->transient = 0;
-	entry->watched = entry->reserves = 0;
+	entry->watched = 0;
 	entry->creator_epoch = client->epoch;
 	if (!pm_evictable(entry)) /* the list is sorted by stamp */
 		entry->stamp = client->super->clock;
@@ -93,6 +91,8 @@ static bool cache_extent(plasmid_store *store, uint32_t slot, bool handled) {
 			cache_slot(client, target);
 		return false;
 	}
+	if (handled && PM_EXTENT_OWNER(client->nodes[node]) != PM_OWNER_UNKNOWN)
+		PM_EXTENT_OWNER(client->nodes[node]) = PM_OWNER_UNKNOWN;
 	entry->node = 0;
 	preallocate(store, target, node, extent, token);
 	return true;

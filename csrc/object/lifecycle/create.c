@@ -69,7 +69,6 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	if (!promised)
 		entry->transient = item->name_bytes > 0 || (item->flags & PLASMID_ITEM_TRANSIENT) != 0;
 	entry->name_pins = (item->flags & PLASMID_ITEM_PIN_NAME) != 0;
-	entry->reserves = reserves_name(item);
 	const pm_extent *extent = &client->nodes[node];
 	uint32_t end = extent->start + extent->size, touched = client->super->touched;
 	/* `touched` is the end of the part of the heap that has ever been used. Write it only when it changes, because every
@@ -242,9 +241,10 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
 	pm_entry *entry = pm_entry_at(client, *slot);
 	write_name(client, entry, item);
 	PM_FAILPOINT("create:filled");
-	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), client->slot + 1, PLASMID_CREATED));
+	const uint64_t created = pm_word(pm_word_version(pm_load(&entry->word)), client->slot + 1, PLASMID_CREATED);
+	pm_store(&entry->word, created | (reserves_name(item) ? PM_WORD_RESERVES : 0));
 	PM_FAILPOINT("create:published");
-	if (entry->reserves)
+	if (reserves_name(item))
 		pm_index_add_name(client, *slot, hash);
 	return 0;
 }

@@ -161,7 +161,6 @@ static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	entry->in_drop = 0;
 	entry->named = entry->charged = entry->marked = entry->name_pins = 0;
 	entry->promised = 1;
-	entry->reserves = 0;
 }
 
 void pm_promise_create(pm_client *client, uint32_t slot, const uint32_t id[4], const plasmid_home *home) {

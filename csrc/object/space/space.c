@@ -18,6 +18,7 @@
 #include "object/space/space_queue.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
+#include "segment/lane_lock.h"
 #include "segment/table_offsets.h"
 #include "segment/bulk_write.h"
 
@@ -127,6 +128,14 @@ int32_t pm_space_reserve_sums(pm_client *client, bool *locked) {
 	const optional_table table = {
 			.mark = &client->super->sums, .set = PM_SUMS, .at = client->plan.sums_at, .unit = sizeof(uint64_t)};
 	return reserve_optional(client, &table, locked);
+}
+
+int32_t pm_space_reserve_tombstones(pm_client *client) {
+	const uint64_t lane = pm_lane_index(client), bytes = sizeof(pm_lane_tombstones);
+	int32_t r = reserve_range(client, client->plan.tombstones_at, lane * bytes, (lane + 1) * bytes);
+	if (r == 0)
+		pm_store(&client->super->lane_tombstones[lane], PM_LANE_TOMBSTONES);
+	return r;
 }
 
 static int32_t grow_nodes(pm_client *client, bool *locked) {

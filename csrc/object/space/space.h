@@ -31,6 +31,9 @@ int32_t pm_space_reserve_promises(pm_client *client, bool *locked);
 /* Allocates the checksum table and enables checksums if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
 
+/* Allocates the table of tombstones for this client's lane. Needs no lock. Returns 0 or an error. */
+int32_t pm_space_reserve_tombstones(pm_client *client);
+
 /* Frees a slot and an extent that were allocated but not used. */
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node);
 

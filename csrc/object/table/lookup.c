@@ -7,6 +7,7 @@
 #include "segment/lock.h"
 #include "platform/atomic.h"
 #include "object/table/object_table.h"
+#include "object/table/tombstones.h"
 
 int32_t pm_state_code(uint32_t state) {
 	switch (state) {

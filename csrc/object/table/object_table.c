@@ -4,9 +4,8 @@
 
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"
+#include "object/holders/holder_bits.h"
 #include "platform/prefetch.h"
-
-#define TOMBSTONE_BATCH 16u
 
 /* Takes a never-used slot. No integrity check covers such slots, so it is reinitialized in case a bit has flipped. */
 static uint32_t take_unused(pm_client *client) {
@@ -17,7 +16,7 @@ static uint32_t take_unused(pm_client *client) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	/* Keep the version, because the slot may have been in use before a rebuild, and readers may still refer to it. */
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), 0, PLASMID_ABSENT));
-	memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t));
+	pm_holders_reset(client, slot);
 	if (client->locations != NULL)
 		memset(&client->locations[slot], 0, sizeof(pm_disk_location));
 	return slot;
@@ -27,7 +26,6 @@ static uint32_t take_unused(pm_client *client) {
 static void prefetch_slot(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(&pm_entry_at(client, slot)->word);
 	pm_prefetch_write(&pm_entry_at(client, slot)->free_next);
-	pm_prefetch_write(pm_handles_at(client, slot));
 }
 
 uint32_t pm_slot_allocate(pm_client *client) {
@@ -95,31 +93,4 @@ static uint64_t next_random(uint64_t *state) {
 void pm_id_generate(pm_client *client, uint32_t id[4]) {
 	const uint64_t bits[2] = {next_random(client->random), next_random(client->random)};
 	memcpy(id, bits, sizeof bits);
-}
-
-static void write_tombstone(pm_superblock *super, uint32_t position, const uint32_t id[4]) {
-	for (int i = 0; i < 4; i++)
-		pm_store_relaxed(&super->tombstones[position % PM_TOMBSTONES][i], id[i]);
-}
-
-void pm_tombstone_add(pm_client *client, const uint32_t id[4]) {
-	write_tombstone(client->super, client->super->tombstone_cursor++, id);
-}
-
-void pm_tombstone_add_shared(pm_client *client, const uint32_t id[4]) {
-	uint32_t *cursor = &client->super->tombstone_cursor;
-	/* Give up positions that were reserved long ago, because the ring would soon overwrite them. */
-	if (client->tombstone_next == client->tombstone_end ||
-	    pm_load_relaxed(cursor) - client->tombstone_next > PM_TOMBSTONES / 4) {
-		client->tombstone_next = pm_add(cursor, TOMBSTONE_BATCH);
-		client->tombstone_end = client->tombstone_next + TOMBSTONE_BATCH;
-	}
-	write_tombstone(client->super, client->tombstone_next++, id);
-}
-
-bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]) {
-	for (uint32_t i = 0; i < PM_TOMBSTONES; i++)
-		if (pm_id_equal(client->super->tombstones[i], id))
-			return true;
-	return false;
 }

@@ -1,4 +1,4 @@
-/* object_table.h - the slots of the object table, ids, and the tombstones of freed ids. */
+/* object_table.h - the slots of the object table, and ids. */
 #ifndef PM_OBJECT_OBJECT_TABLE_H
 #define PM_OBJECT_OBJECT_TABLE_H
 
@@ -50,10 +50,5 @@ void pm_slots_forget_preallocated(pm_client *client, pm_client_record *record, u
 
 /* Creates a new id of 128 random bits. */
 void pm_id_generate(pm_client *client, uint32_t id[4]);
-
-void pm_tombstone_add(pm_client *client, const uint32_t id[4]);
-/* Like pm_tombstone_add, for a thread in a lane. It reserves several cells of the ring at a time. */
-void pm_tombstone_add_shared(pm_client *client, const uint32_t id[4]);
-bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]);
 
 #endif

@@ -1,0 +1,96 @@
+/* A handle keeps its object, whether the entry or a holder bit records it (csrc/object/holders/holder_bits.h), and ends
+ * with its process. The clients have the slots at the bounds of both records. */
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+
+#include "support.h"
+
+#include "segment/client.h"
+
+static const uint32_t SLOTS[] = {1, 63, 64, 254, 255, 256, 319};
+#define CLIENTS ((uint32_t)(sizeof SLOTS / sizeof SLOTS[0]))
+
+static const char *name;
+
+static plasmid_store *open_store(void) {
+	plasmid_options options = {.capacity = 1u << 20, .max_clients = 320};
+	plasmid_store *store;
+	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	return store;
+}
+
+/* Holds the byte locks of all lower slots during the open. */
+static plasmid_store *open_in_slot(uint32_t slot) {
+	char path[256];
+	snprintf(path, sizeof path, "%s/%s.plasmid", DIRECTORY, name);
+	int fd = open(path, O_RDWR);
+	CHECK(fd >= 0);
+	for (uint32_t i = 0; i < slot; i++)
+		fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_start = (off_t)(PM_LOCK_BYTES_AT + i), .l_len = 1});
+	plasmid_store *store = open_store();
+	close(fd);
+	CHECK(store->client->slot == slot);
+	return store;
+}
+
+/* The first holder puts the shared object, and the others retain it. Each also puts an object of its own. */
+static pid_t start_holder(uint32_t slot, plasmid_ref *shared) {
+	int pipes[2];
+	CHECK(pipe(pipes) == 0);
+	pid_t pid = fork_beside_threads();
+	CHECK(pid >= 0);
+	if (pid == 0) {
+		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+		plasmid_store *store = open_in_slot(slot);
+		plasmid_item items[3] = {
+				{.flags = PLASMID_ITEM_TRANSIENT}, {.flags = PLASMID_ITEM_TRANSIENT}, {.flags = PLASMID_ITEM_TRANSIENT}};
+		WELL(plasmid_put_many(store, items, shared->slot == 0 ? 3 : 2));
+		WELL(plasmid_forget(store, items[0].token));
+		CHECK(plasmid_peek(store, REF(items[0].ref)) == PLASMID_E_LOST);
+		if (shared->slot == 0)
+			*shared = items[2].ref;
+		else
+			WELL(plasmid_retain(store, REF(*shared)));
+		CHECK(write(pipes[1], shared, sizeof *shared) == sizeof *shared);
+		pause();
+	}
+	close(pipes[1]);
+	CHECK(read(pipes[0], shared, sizeof *shared) == sizeof *shared);
+	close(pipes[0]);
+	return pid;
+}
+
+static void holders_die_in_turn(uint32_t first, bool rebuilds) {
+	plasmid_ref shared = {0};
+	plasmid_hold_row rows[CLIENTS + 1];
+	plasmid_stats stats;
+	pid_t pids[CLIENTS];
+	name = fresh_name();
+	WELL(plasmid_close(open_store()));
+	for (uint32_t i = 0; i < CLIENTS; i++)
+		pids[i] = start_holder(SLOTS[(first + i) % CLIENTS], &shared);
+	plasmid_store *store = open_store();
+	for (uint32_t i = 0; i < CLIENTS; i++) {
+		CHECK(plasmid_holders_of(store, REF(shared), rows, CLIENTS + 1) == (int32_t)(CLIENTS - i));
+		CHECK(kill(pids[i], SIGKILL) == 0 && waitpid(pids[i], NULL, 0) == pids[i]);
+		if (rebuilds)
+			__atomic_store_n(&store->client->super->damaged, 1, __ATOMIC_RELAXED);
+		else
+			WELL(plasmid_reap(store));
+		WELL(plasmid_check(store));
+		WELL(plasmid_stats_of(store, &stats));
+		CHECK(stats.objects == (i == CLIENTS - 1 ? 0 : CLIENTS - i));
+	}
+	CHECK(plasmid_peek(store, REF(shared)) == PLASMID_E_LOST);
+	WELL(plasmid_close(store));
+	WELL(plasmid_destroy(DIRECTORY, name));
+}
+
+int main(void) {
+	for (uint32_t first = 0; first < CLIENTS; first++) {
+		holders_die_in_turn(first, false);
+		holders_die_in_turn(first, true);
+	}
+	return 0;
+}
