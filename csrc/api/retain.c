@@ -97,7 +97,7 @@ PLASMID_API double plasmid_uptime_ms(void) {
 	return (double)pm_uptime_ns() / 1e6;
 }
 
-/* Returns 0, PM_LANE_DECLINED or an error, and so does end_in_lane. */
+/* Returns 0, PM_LANE_DECLINED or an error, and so do the other functions that try the lane. */
 static __attribute__((noinline)) int32_t free_in_lane(plasmid_store *store, uint32_t slot, const uint32_t id[4]) {
 	pm_client *client = store->client;
 	int32_t r = pm_usable(store);
@@ -237,14 +237,31 @@ PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token) {
 	return end_safely(store, token, true);
 }
 
+static __attribute__((noinline)) int32_t drain_in_lane(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	if (r == 0)
+		r = pm_lane_enter(store);
+	if (r != 0)
+		return r;
+	bool done = pm_lane_drain_all(store);
+	pm_lane_leave(store->client);
+	return done ? 0 : PM_LANE_DECLINED;
+}
+
 PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 	pm_client *client = store->client;
+	/* Disposing of a ref ends here. A server also calls this to poll a stuck lock, so it must take the lock. */
+	const bool in_lane =
+			pm_lane_wanted(store) && pm_load_relaxed(&client->tokens.released) != 0 && !pm_is_server_loop(client);
+	int32_t r = in_lane ? drain_in_lane(store) : PM_LANE_DECLINED;
+	if (r != PM_LANE_DECLINED)
+		return r == 0 ? 1 : r;
 	int32_t done = 0, some;
 	do {
-		int32_t r = pm_enter_call(store);
+		r = pm_enter_call(store);
 		if (r != 0)
 			return r;
-		pm_lock_unstuck(client); /* a server polls a stuck lock with this call */
+		pm_lock_unstuck(client);
 		some = (int32_t)pm_drain_released(client, PM_DRAIN_MANY);
 		some += pm_release_children(client, CHILDREN_PER_SECTION);
 		done += some;

@@ -650,6 +650,11 @@ static void do_lane_forget(void) {
 	do_forget();
 	was_in_lane();
 }
+static void do_lane_dispose(void) {
+	collect(store, target.token);
+	WELL(plasmid_drain(store));
+	was_in_lane();
+}
 static void begin_lane_held(void) {
 	begin_lane();
 	do_lane_put();
@@ -1227,6 +1232,7 @@ static const operation OPERATIONS[] = {
 		{.what = "lane, free, moves extent", .prepare = begin_lane_slot, .act = do_lane_free, LANE},
 		{.what = "lane, drop", .prepare = begin_lane_held, .act = do_lane_forget, LANE},
 		{.what = "lane, drop, freed", .prepare = begin_lane_freed, .act = do_lane_forget, LANE},
+		{.what = "lane, dispose", .prepare = begin_lane_freed, .act = do_lane_dispose, LANE},
 		{.what = "lane, settle", .prepare = begin_lane_unsettled, .act = do_lane_return, LANE},
 		{.what = "recover, a lane", .act = do_open, .dead = die_in_lane, .changes = 16, LANE, .repeats = true},
 		{.what = "structure, a new one", .prepare = begin, .act = do_open_structure},

@@ -150,6 +150,16 @@ static void put_and_free(uint32_t step) {
 	WELL(plasmid_free(store, REF(plasmid_exchange_of(store)->ref)));
 }
 
+/* Releases the handle at once, as `using` does. */
+static void put_free_and_dispose(uint32_t step) {
+	(void)step;
+	int32_t token = plasmid_put_small(store, 1);
+	WELL(token);
+	WELL(plasmid_free(store, REF(plasmid_exchange_of(store)->ref)));
+	collect(store, (uint32_t)token);
+	WELL(plasmid_drain(store));
+}
+
 static void all_three(uint32_t step) {
 	(step % 2 == 0 ? replace : put_and_free)(step / 2);
 }
@@ -244,6 +254,7 @@ int main(void) {
 			{.what = "replace own names", .operate = replace},
 			{.what = "set own cache keys", .operate = set_cached},
 			{.what = "put and free", .operate = put_and_free},
+			{.what = "put, free and dispose", .operate = put_free_and_dispose},
 			{.what = "put, replace and free", .operate = all_three},
 			{.what = "put into a full store", .operate = put, .evicts = true},
 	};

@@ -171,6 +171,14 @@ bool pm_lane_drain(plasmid_store *store, uint32_t granules, uint32_t entries) {
 	return true;
 }
 
+bool pm_lane_drain_all(plasmid_store *store) {
+	bool done = false;
+	for (uint32_t steps = 0; !done && steps < PM_DRAIN_BATCH; steps++)
+		if (!drain_one(store, &done))
+			return false;
+	return done;
+}
+
 /* ---- put ------------------------------------------------------------------------------------------- */
 
 /* Writes the item into a claimed entry, and seals it. Writes every field that the checksum covers, because the entry may

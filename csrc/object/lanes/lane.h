@@ -45,11 +45,14 @@ static inline bool pm_lane_wanted(plasmid_store *store) {
 #define pm_lane_enter(store) PM_UNWIND_POINT((store)->client, pm_lane_enter_within(store))
 int32_t pm_lane_enter_within(plasmid_store *store);
 
-/* The next four functions require the lane. */
+/* The remaining functions require the lane. */
 
 /* Ends handles that the garbage collector has released, until `entries` entries of this size are
  * preallocated. Returns false if it came to a token that needs the lock. */
 bool pm_lane_drain(plasmid_store *store, uint32_t granules, uint32_t entries);
+
+/* Ends all released handles. Returns false if there are many, or if one needs the lock. */
+bool pm_lane_drain_all(plasmid_store *store);
 
 /* Puts an item without buffers or refs, and sets its ref and token. `hash` is the hash of its name, if it has one. */
 bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t hash);
