@@ -93,6 +93,18 @@ static void notify_stores(pm_client *client, bool woken) {
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
+/* Returns true while puts in the lane keep up with the garbage collector, and nobody waits for space. Those puts reuse the
+ * released objects, whereas draining them here would stop all lanes and return the objects to the common heap. */
+static bool lane_keeps_up(pm_client *client) {
+	const uint32_t batches = pm_load_relaxed(&client->tokens.lane_batches);
+	const uint64_t now = pm_monotonic_ns();
+	if (batches != client->notifier.lane_batches)
+		client->notifier.next_drain_ns = now + IDLE_NS;
+	client->notifier.lane_batches = batches;
+	return now < client->notifier.next_drain_ns && pm_load(&client->closing) == 0 &&
+	       pm_load_relaxed(&client->super->space_watchers) == 0;
+}
+
 static void drain(pm_client *client) {
 	uint32_t drained;
 	/* The client is closing and may no longer use the store (`refused`), so it can never acquire the lock again. Process
@@ -213,7 +225,8 @@ static void *run(void *argument) {
 		pm_signal_reinstall();
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;
-		drain(client);
+		if (!lane_keeps_up(client))
+			drain(client);
 		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
 		/* In a server process, this thread always checks for dead clients, even if no event loop is waiting. The server's

@@ -172,12 +172,13 @@ typedef struct pm_client_truncation {
 /* The token table; see object/holders/token.h. The store's lock guards all fields except `released`. */
 typedef struct pm_client_tokens {
 	pm_token *chunks[PM_TOKEN_CHUNKS];
-	uint32_t high;      /* the lowest token number that has never been allocated */
-	uint32_t free;      /* head of the free list */
-	uint32_t free_tail; /* valid only while the free list is not empty */
-	uint32_t live;      /* number of tokens that still hold a lease, handle or draft */
-	uint32_t draining;  /* head of the list of tokens taken from `released` that still need processing */
-	uint32_t released;  /* stack of tokens whose deallocator has run; any thread pushes without a lock */
+	uint32_t high;         /* the lowest token number that has never been allocated */
+	uint32_t free;         /* head of the free list */
+	uint32_t free_tail;    /* valid only while the free list is not empty */
+	uint32_t live;         /* number of tokens that still hold a lease, handle or draft */
+	uint32_t draining;     /* head of the list of tokens taken from `released` that still need processing */
+	uint32_t released;     /* stack of tokens whose deallocator has run; any thread pushes without a lock */
+	uint32_t lane_batches; /* how often the lane has emptied `draining` and refilled it from `released` */
 } pm_client_tokens;
 
 /* This process's open stores on the segment. Guarded by pm_registry_mutex. */
@@ -204,6 +205,8 @@ typedef struct pm_client_notifier {
 	uint32_t stop;
 	uint32_t collectable_changes; /* the value of superblock.collectable_changes that the event loops were last told of */
 	uint64_t idle_check_ms;       /* monotonic time of the next check whether the lane is idle */
+	uint32_t lane_batches;        /* the value of tokens.lane_batches that the thread last saw */
+	uint64_t next_drain_ns;       /* monotonic time until which released tokens are left to the lane */
 	uint64_t first_sweep_ms;      /* monotonic time before which the thread does no housekeeping */
 	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
 } pm_client_notifier;

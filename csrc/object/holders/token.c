@@ -287,8 +287,10 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 }
 
 uint32_t pm_released_first(pm_client *client) {
-	if (client->tokens.draining == 0 && pm_load_relaxed(&client->tokens.released) != 0)
+	if (client->tokens.draining == 0 && pm_load_relaxed(&client->tokens.released) != 0) {
 		pm_store_relaxed(&client->tokens.draining, take_released(client));
+		pm_store_relaxed(&client->tokens.lane_batches, client->tokens.lane_batches + 1);
+	}
 	return client->tokens.draining;
 }
 

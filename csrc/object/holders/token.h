@@ -60,7 +60,7 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
 
-/* For callers that end released tokens themselves: pm_released_first returns the next one, or 0, and
+/* For the lane, which ends released tokens itself: pm_released_first returns the next one, or 0, and
  * pm_released_recycle_first recycles that token after it has ended. */
 uint32_t pm_released_first(pm_client *client);
 void pm_released_recycle_first(pm_client *client);
