@@ -139,7 +139,7 @@ static uint32_t retain_group(plasmid_store *store, const uint32_t *members, uint
 }
 
 /* Prefetches the memory needed to take handles on upcoming refs, whose objects may be anywhere in the table. The CPU
- * can load only a few cache lines at once, so this skips an object's holders if this process already has a handle
+ * can load only a few cache lines at once, so this skips an object's holder bits if this process already has a handle
  * on it. */
 static inline void prefetch_handles(const pm_client *client, const pm_reference *references, uint32_t i, uint32_t count,
                                     uint32_t used) {
@@ -150,10 +150,8 @@ static inline void prefetch_handles(const pm_client *client, const pm_reference 
 	}
 	if (i + PREFETCH_AHEAD / 2 < count) {
 		uint32_t slot = references[i + PREFETCH_AHEAD / 2].slot;
-		if (slot <= used && client->held.handles[slot] == 0) {
-			pm_prefetch_write(&pm_entry_at(client, slot)->first_handle);
+		if (slot <= used && client->held.handles[slot] == 0)
 			pm_prefetch_write(pm_handles_at(client, slot));
-		}
 	}
 }
 

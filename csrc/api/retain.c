@@ -11,7 +11,6 @@
 #include "platform/clock.h"
 #include "platform/futex.h"
 #include "segment/registry.h"
-#include "object/space/space.h"
 #include "object/table/tombstones.h"
 #include "api/store.h"
 #include "object/holders/token.h"
@@ -99,18 +98,13 @@ PLASMID_API double plasmid_uptime_ms(void) {
 
 /* Returns 0, PM_LANE_DECLINED or an error, and so do the other functions that try the lane. */
 static __attribute__((noinline)) int32_t free_in_lane(plasmid_store *store, uint32_t slot, const uint32_t id[4]) {
-	pm_client *client = store->client;
 	int32_t r = pm_usable(store);
-	if (r != 0)
-		return r;
-	/* A free must succeed even if the file system is full. */
-	if (!pm_lane_has_tombstones(client, pm_lane_index(client)) && pm_space_reserve_tombstones(client) != 0)
-		return PM_LANE_DECLINED;
-	r = pm_lane_enter(store);
+	if (r == 0)
+		r = pm_lane_prepare_free(store) ? pm_lane_enter(store) : PM_LANE_DECLINED;
 	if (r != 0)
 		return r;
 	bool done = pm_lane_free(store, slot, id);
-	pm_lane_leave(client);
+	pm_lane_leave(store->client);
 	return done ? 0 : PM_LANE_DECLINED;
 }
 

@@ -93,16 +93,15 @@ static void notify_stores(pm_client *client, bool woken) {
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
-/* Returns true while puts in the lane keep up with the garbage collector, and nobody waits for space. Those puts reuse the
- * released objects, whereas draining them here would stop all lanes and return the objects to the common heap. */
+/* Returns true while the lane keeps up with the garbage collector. It reuses the released objects, whereas draining
+ * them here would stop all lanes and return the objects to the common heap. */
 static bool lane_keeps_up(pm_client *client) {
 	const uint32_t batches = pm_load_relaxed(&client->tokens.lane_batches);
 	const uint64_t now = pm_monotonic_ns();
 	if (batches != client->notifier.lane_batches)
-		client->notifier.next_drain_ns = now + IDLE_NS;
+		pm_store_relaxed(&client->notifier.next_drain_ns, now + IDLE_NS);
 	client->notifier.lane_batches = batches;
-	return now < client->notifier.next_drain_ns && pm_load(&client->closing) == 0 &&
-	       pm_load_relaxed(&client->super->space_watchers) == 0;
+	return now < pm_load_relaxed(&client->notifier.next_drain_ns) && pm_load(&client->closing) == 0;
 }
 
 static void drain(pm_client *client) {
@@ -215,7 +214,7 @@ static uint64_t check_other_clients(pm_client *client) {
 static void *run(void *argument) {
 	pm_client *client = argument;
 	pm_client_record *record = &client->records[client->slot];
-	uint32_t *notifier_seq = &record->notifier_seq, last_wake_seq = 0;
+	uint32_t *notifier_seq = &record->notifier_seq, last_seen = 0, last_wake_seq = 0;
 	range ahead = {0};
 	uint64_t compaction_since = 0;
 	while (pm_load(&client->notifier.stop) == 0) {
@@ -225,8 +224,10 @@ static void *run(void *argument) {
 		pm_signal_reinstall();
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;
-		if (!lane_keeps_up(client))
+		/* A wake-up may mean that another process needs space, so it always drains. */
+		if (seen != last_seen || !lane_keeps_up(client))
 			drain(client);
+		last_seen = seen;
 		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
 		/* In a server process, this thread always checks for dead clients, even if no event loop is waiting. The server's

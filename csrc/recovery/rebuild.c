@@ -27,7 +27,7 @@
 /* The new state of each slot:
  *
  *   found                                          becomes
- *   ABSENT                                         ABSENT, holder bits cleared
+ *   ABSENT                                         ABSENT, leases and handles cleared
  *   CREATED, creator alive                         CREATED; the creator may seal a reserved entry at any time
  *                                                  (object/space/reservation.h)
  *   CREATED, oversize, its file is reserved        CREATED, with the extent of its trailer

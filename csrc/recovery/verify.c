@@ -133,8 +133,8 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 /* Checks that every lease and handle on the slot belongs to an existing client. */
 static int32_t check_holders(const pm_client *client, uint32_t slot) {
 	const uint64_t *leases = pm_leases_at(client, slot);
-	if (pm_first_handle(client, slot) > client->plan.max_clients)
-		FAULT("slot %u has a handle of client %u, which does not exist", slot, pm_first_handle(client, slot) - 1);
+	if (pm_inline_handle(client, slot) > client->plan.max_clients)
+		FAULT("slot %u has a handle of client %u, which does not exist", slot, pm_inline_handle(client, slot) - 1);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++)
 		for (uint64_t bits = pm_load(&leases[i]) | pm_handle_bits(client, slot, i); bits != 0; bits &= bits - 1) {
 			uint32_t record = i * 64 + (uint32_t)__builtin_ctzll(bits);

@@ -24,7 +24,7 @@
  * PRIMARY AND DERIVED DATA
  *
  *   primary   of an entry: its word, id, extent (start, granules), parts (bytes, inband, buffers, references), name,
- *             pins, first_handle, stamp, creator, linked; of a disk location: file_offset, sum, trailer, target, restorer;
+ *             pins, inline_handle, stamp, creator, linked; of a disk location: file_offset, sum, trailer, target, restorer;
  *             of a spill file: number, bytes, state, owner; of a promise: node, slot, check; the checksums of payloads; the
  *             holder bits; the client records; the marks of reserved and committed space; the tombstones; the events
  *   derived   everything else: chains, free lists, the order of recency, containment counts, heap nodes and bins,
@@ -80,10 +80,9 @@
 
 /* Values of on/off fields in the superblock. They are multi-bit patterns, so that one flipped bit cannot turn a field
  * on and a rebuild can repair a few wrong bits. */
-#define PM_PROMISES 0x6d6f7270u  /* the promise tables are allocated */
-#define PM_NODE 0x65646f6eu      /* the store is a node of a cluster */
-#define PM_SUMS 0x736d7573u      /* payloads are checksummed, and the checksum table is allocated */
-#define PM_LANE_TOMBSTONES 0x74u /* the lane's table of tombstones is allocated */
+#define PM_PROMISES 0x6d6f7270u /* the promise tables are allocated */
+#define PM_NODE 0x65646f6eu     /* the store is a node of a cluster */
+#define PM_SUMS 0x736d7573u     /* payloads are checksummed, and the checksum table is allocated */
 
 /* ---- a client's record (192 bytes) --------------------------------------------------------------
  * A slot's epoch is incremented each time a process takes the slot, so {slot, epoch} is not reused while anything
@@ -156,6 +155,7 @@ typedef struct pm_lane {
  * 100,000 times. */
 #define PM_TOMBSTONE_BUCKETS 32u
 #define PM_TOMBSTONE_DIGESTS 63u
+#define PM_LANE_TOMBSTONES 0x74u /* marks a lane's table as allocated; the lane's next free restores a damaged mark */
 
 typedef struct pm_tombstone_bucket {
 	uint64_t added;                         /* number of ids added so far */
@@ -219,7 +219,7 @@ typedef struct pm_entry {
 	uint32_t pins;          /* a count, and the bit PM_PEER_PIN */
 	uint16_t name_bytes;    /* length of the name, which is stored after the refs; 0: no name, or name removed */
 	uint16_t name_capacity; /* length of the name at creation; never changes */
-	uint32_t made_s;        /* creation time, in Unix seconds */
+	uint32_t made_s;        /* creation time, in Unix seconds; in a pin record, its kind */
 	/* After a crash, a rebuild recomputes the remaining fields, except any marked "primary". */
 	uint32_t contained; /* number of container objects that hold a ref to this one */
 	uint32_t node;      /* heap node of the extent, 0: none */
@@ -241,7 +241,7 @@ typedef struct pm_entry {
 	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
 	uint8_t watched : 1;   /* primary: report its removal to the server; see object/lifecycle/changes.h */
 	uint8_t transient : 1; /* primary: see pm_entry_transient */
-	uint8_t first_handle;  /* primary: 1 + a client that has a handle, or 0; see object/holders/holder_bits.h */
+	uint8_t inline_handle; /* primary: 1 + the creator while it has its handle; see object/holders/holder_bits.h */
 	uint32_t name_hash;
 	union {
 		uint32_t cold;       /* while CREATED: number of granules at the extent's end that had never been written */
@@ -555,9 +555,9 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 #define PM_DEFERRED 4u /* the slot is in the `deferred` list of a lane */
 
 /* Flags in the word of a CREATED entry. */
-#define PM_WORD_PREALLOCATED 0x100u /* set aside for a future put; any thread that holds the lock may revoke it */
-#define PM_WORD_CLAIMED 0x200u      /* a put has taken the preallocated entry and is about to seal it */
-#define PM_WORD_RESERVES 0x400u     /* the draft reserves its name until it is sealed */
+#define PM_WORD_PREALLOCATED 0x100u  /* set aside for a future put; any thread that holds the lock may revoke it */
+#define PM_WORD_CLAIMED 0x200u       /* a put has taken the preallocated entry and is about to seal it */
+#define PM_WORD_RESERVES_NAME 0x400u /* the draft reserves its name until it is sealed */
 
 static inline uint32_t pm_word_state(uint64_t word) {
 	return (uint32_t)(word & 0xff);
@@ -572,7 +572,7 @@ static inline bool pm_word_preallocated(uint64_t word) {
 	return (word & (PM_WORD_PREALLOCATED | PM_WORD_CLAIMED)) != 0;
 }
 static inline bool pm_word_reserves_name(uint64_t word) {
-	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_RESERVES) != 0;
+	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_RESERVES_NAME) != 0;
 }
 static inline uint64_t pm_word(uint32_t version, uint32_t creator, uint32_t state) {
 	return (uint64_t)version << 32 | (uint64_t)creator << 16 | state;

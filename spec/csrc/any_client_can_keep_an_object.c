@@ -4,9 +4,10 @@
 #include <signal.h>
 #include <sys/prctl.h>
 
+#include "lanes.h"
+#include "object/holders/holder_bits.h"
+#include "process/notifier.h"
 #include "support.h"
-
-#include "segment/client.h"
 
 static const uint32_t SLOTS[] = {1, 63, 64, 254, 255, 256, 319};
 #define CLIENTS ((uint32_t)(sizeof SLOTS / sizeof SLOTS[0]))
@@ -14,7 +15,7 @@ static const uint32_t SLOTS[] = {1, 63, 64, 254, 255, 256, 319};
 static const char *name;
 
 static plasmid_store *open_store(void) {
-	plasmid_options options = {.capacity = 1u << 20, .max_clients = 320};
+	plasmid_options options = {.capacity = 1u << 20, .max_objects = 8192, .max_clients = 320};
 	plasmid_store *store;
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
 	return store;
@@ -34,6 +35,13 @@ static plasmid_store *open_in_slot(uint32_t slot) {
 	return store;
 }
 
+static plasmid_item put_transient(plasmid_store *store) {
+	plasmid_item item = {.flags = PLASMID_ITEM_TRANSIENT};
+	use_lane(store);
+	WELL(plasmid_put_many(store, &item, 1));
+	return item;
+}
+
 /* The first holder puts the shared object, and the others retain it. Each also puts an object of its own. */
 static pid_t start_holder(uint32_t slot, plasmid_ref *shared) {
 	int pipes[2];
@@ -43,13 +51,15 @@ static pid_t start_holder(uint32_t slot, plasmid_ref *shared) {
 	if (pid == 0) {
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
 		plasmid_store *store = open_in_slot(slot);
-		plasmid_item items[3] = {
-				{.flags = PLASMID_ITEM_TRANSIENT}, {.flags = PLASMID_ITEM_TRANSIENT}, {.flags = PLASMID_ITEM_TRANSIENT}};
-		WELL(plasmid_put_many(store, items, shared->slot == 0 ? 3 : 2));
-		WELL(plasmid_forget(store, items[0].token));
-		CHECK(plasmid_peek(store, REF(items[0].ref)) == PLASMID_E_LOST);
+		pm_notifier_stop(store->client); /* while it has the lock, puts would not use the lane */
+		for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS; i++) {
+			const plasmid_item dropped = put_transient(store);
+			WELL(plasmid_forget(store, dropped.token));
+			CHECK(plasmid_peek(store, REF(dropped.ref)) == PLASMID_E_LOST);
+		}
+		CHECK(pm_inline_handle(store->client, put_transient(store).ref.slot) == (slot < 255 ? slot + 1 : 0));
 		if (shared->slot == 0)
-			*shared = items[2].ref;
+			*shared = put_transient(store).ref;
 		else
 			WELL(plasmid_retain(store, REF(*shared)));
 		CHECK(write(pipes[1], shared, sizeof *shared) == sizeof *shared);

@@ -46,7 +46,7 @@ static const uint64_t *holder_bits_at(const segment_view *view, uint32_t slot) {
 }
 
 static uint64_t handles_at(const segment_view *view, uint32_t slot) {
-	const uint32_t first = entry_at(view, slot)->first_handle;
+	const uint32_t first = entry_at(view, slot)->inline_handle;
 	return holder_bits_at(view, slot)[view->super->plan.holder_words] | (first != 0 ? 1ull << (first - 1) : 0);
 }
 

@@ -275,7 +275,7 @@ static const field of_entry[] = {F(pm_entry, word),          F(pm_entry, id),
                                  F(pm_entry, node),          F(pm_entry, free_next),
                                  F(pm_entry, name_next),     F(pm_entry, list_prev),
                                  F(pm_entry, list_next),     F(pm_entry, evictable),
-                                 F(pm_entry, in_drop),       F(pm_entry, first_handle),
+                                 F(pm_entry, in_drop),       F(pm_entry, inline_handle),
                                  F(pm_entry, name_hash),     F(pm_entry, cold),
                                  F(pm_entry, creator_epoch), {"pm_entry.flags", offsetof(pm_entry, in_drop) + 1, 1}};
 static const field of_lane[] = {F(pm_lane, lock),           F(pm_lane, names),

@@ -8,6 +8,7 @@
 #include "lanes.h"
 #include "object/lanes/lane.h"
 #include "object/table/object_table.h"
+#include "platform/futex.h"
 #include "process/notifier.h"
 #include "support.h"
 
@@ -350,29 +351,34 @@ static void a_steady_loop_needs_no_lock(void) {
 }
 
 /* Returns whether the notifier thread left released handles to a lane that has just taken them over. */
-static bool leaves_garbage_to_the_lane(plasmid_store *store) {
+static bool leaves_garbage_to_the_lane(plasmid_store *store, bool wakes) {
 	plasmid_item items[HELD];
-	const pm_client_tokens *tokens = &store->client->tokens;
+	pm_client *client = store->client;
+	const pm_client_tokens *tokens = &client->tokens;
 	use_lane(store);
 	for (uint32_t i = 0; i < HELD; i++)
 		WELL(put(store, 1, 1, PLASMID_ITEM_REPLACE, &items[i]));
 	for (uint32_t i = 0; i < HELD; i++)
 		collect(store, items[i].token);
-	WELL(plasmid_free(store, REF(items[HELD - 1].ref))); /* ends one of them */
-	pm_notifier_wake(store->client);
+	WELL(plasmid_free(store, REF(items[HELD - 1].ref)));           /* ends one of them */
+	pm_futex_wake(&client->records[client->slot].notifier_seq, 1); /* as if the thread's sleep had timed out */
 	wait_ms(20);
 	const bool left = pm_load(&tokens->draining) != 0;
+	if (wakes) {
+		pm_store_relaxed(&client->notifier.next_drain_ns, UINT64_MAX);
+		pm_notifier_wake(client);
+	}
 	while (pm_load(&tokens->draining) != 0 || pm_load(&tokens->released) != 0)
 		wait_ms(5);
 	return left;
 }
 
-/* The notifier thread ends released handles only once the lane has stopped reusing them. */
-static void garbage_waits_for_the_lane(void) {
+/* The notifier thread ends released handles only once the lane has stopped reusing them, or when it is woken. */
+static void garbage_waits_for_the_lane(bool wakes) {
 	begin(0);
 	plasmid_store *store = open_store();
 	warm_up(store, 1);
-	for (uint32_t attempt = 0; !leaves_garbage_to_the_lane(store); attempt++)
+	for (uint32_t attempt = 0; !leaves_garbage_to_the_lane(store, wakes); attempt++)
 		CHECK(attempt < 20); /* this thread may have been descheduled for too long */
 	CHECK(stats_of(store).objects == 0);
 	end(store);
@@ -495,7 +501,8 @@ int main(void) {
 	totals = mmap(NULL, sizeof *totals, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	CHECK(totals != MAP_FAILED);
 	a_steady_loop_needs_no_lock();
-	garbage_waits_for_the_lane();
+	garbage_waits_for_the_lane(false);
+	garbage_waits_for_the_lane(true);
 	a_freed_id_is_remembered();
 	a_moved_extent_is_freed_under_the_lock();
 	a_waiter_is_woken();

@@ -1,15 +1,15 @@
 #include "object/holders/collectable.h"
 
 #include "base/racy.h"
-#include "object/holders/holder_bits.h"
 #include "segment/entry.h"
 
+/* Only small objects have inline handles, so the scan reads no entry of an object that is not held. */
 static bool is_held_by(const pm_client *client, uint32_t slot, bool own) {
-	const uint64_t *leases = pm_leases_at(client, slot);
+	const uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
 	uint64_t holders = 0;
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
 		uint64_t self = i == client->slot / 64 ? 1ull << client->slot % 64 : 0;
-		holders |= (pm_load_relaxed(&leases[i]) | pm_handle_bits(client, slot, i)) & (own ? self : ~self);
+		holders |= (pm_load_relaxed(&leases[i]) | pm_load_relaxed(&handles[i])) & (own ? self : ~self);
 	}
 	return holders != 0;
 }

@@ -20,8 +20,8 @@ static bool any(const uint64_t *words, uint32_t count) {
 	return all != 0;
 }
 
-static void set_first_handle(pm_client *client, uint32_t slot, uint32_t holder) {
-	pm_store(&pm_entry_at(client, slot)->first_handle, (uint8_t)holder);
+static void set_inline_handle(pm_client *client, uint32_t slot, uint32_t holder) {
+	pm_store(&pm_entry_at(client, slot)->inline_handle, (uint8_t)holder);
 }
 
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
@@ -63,10 +63,17 @@ void pm_handle_add(pm_client *client, uint32_t slot) {
 	if (count != 0)
 		return;
 	pm_held_block_use(client, slot);
-	if (pm_first_handle(client, slot) == 0 && client->slot < UINT8_MAX)
-		set_first_handle(client, slot, client->slot + 1);
-	else
-		set(pm_handles_at(client, slot), client->slot);
+	set(pm_handles_at(client, slot), client->slot);
+}
+
+/* pm_preallocation_add has flagged the slot's block. The count is not 0 only if damage has freed a slot with handles. */
+void pm_handle_add_inline(pm_client *client, uint32_t slot) {
+	if (client->slot >= UINT8_MAX || client->held.handles[slot] != 0) {
+		pm_handle_add(client, slot);
+		return;
+	}
+	pm_store_relaxed(&client->held.handles[slot], 1);
+	set_inline_handle(client, slot, client->slot + 1);
 }
 
 bool pm_lease_drop(pm_client *client, uint32_t slot) {
@@ -84,16 +91,16 @@ bool pm_handle_drop(pm_client *client, uint32_t slot) {
 	pm_store_relaxed(&client->held.handles[slot], count);
 	if (count != 0)
 		return false;
-	if (pm_first_handle(client, slot) == client->slot + 1)
-		set_first_handle(client, slot, 0);
+	if (pm_inline_handle(client, slot) == client->slot + 1)
+		set_inline_handle(client, slot, 0);
 	else
 		clear(pm_handles_at(client, slot), client->slot);
 	return true;
 }
 
 uint64_t pm_handle_bits(const pm_client *client, uint32_t slot, uint32_t word) {
-	const uint32_t first = pm_first_handle(client, slot);
-	const uint64_t bit = first != 0 && (first - 1) / 64 == word ? 1ull << (first - 1) % 64 : 0;
+	const uint32_t holder = pm_inline_handle(client, slot);
+	const uint64_t bit = holder != 0 && (holder - 1) / 64 == word ? 1ull << (holder - 1) % 64 : 0;
 	return pm_load_relaxed(&pm_handles_at(client, slot)[word]) | bit;
 }
 
@@ -102,7 +109,7 @@ bool pm_leased(const pm_client *client, uint32_t slot) {
 }
 
 bool pm_handled(const pm_client *client, uint32_t slot) {
-	return pm_first_handle(client, slot) != 0 || any(pm_handles_at(client, slot), client->plan.holder_words);
+	return pm_inline_handle(client, slot) != 0 || any(pm_handles_at(client, slot), client->plan.holder_words);
 }
 
 uint32_t pm_lease_clients(const pm_client *client, uint32_t slot) {
@@ -124,11 +131,11 @@ bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t *leases = pm_leases_at(client, slot) + record / 64;
 	uint64_t *handles = pm_handles_at(client, slot) + record / 64;
 	uint64_t leased = pm_load_relaxed(leases), handled = pm_load_relaxed(handles);
-	const bool first = pm_first_handle(client, slot) == record + 1;
-	if (first)
-		set_first_handle(client, slot, 0);
+	const bool is_inline = pm_inline_handle(client, slot) == record + 1;
+	if (is_inline)
+		set_inline_handle(client, slot, 0);
 	if (((leased | handled) & bit) == 0)
-		return first;
+		return is_inline;
 	pm_store(leases, leased & ~bit);
 	pm_store(handles, handled & ~bit);
 	return true;
@@ -136,9 +143,9 @@ bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record) {
 
 void pm_holders_restrict(pm_client *client, uint32_t slot, const uint64_t *kept) {
 	uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
-	const uint32_t first = pm_first_handle(client, slot);
-	if (first != 0 && (first > client->plan.max_clients || (kept[(first - 1) / 64] >> (first - 1) % 64 & 1) == 0))
-		set_first_handle(client, slot, 0);
+	const uint32_t holder = pm_inline_handle(client, slot);
+	if (holder != 0 && (holder > client->plan.max_clients || (kept[(holder - 1) / 64] >> (holder - 1) % 64 & 1) == 0))
+		set_inline_handle(client, slot, 0);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
 		/* Clear the bits atomically, because a live client may be setting its own without the lock. */
 		if ((pm_load_relaxed(&leases[i]) & ~kept[i]) != 0)
@@ -149,6 +156,6 @@ void pm_holders_restrict(pm_client *client, uint32_t slot, const uint64_t *kept)
 }
 
 void pm_holders_reset(pm_client *client, uint32_t slot) {
-	set_first_handle(client, slot, 0);
+	set_inline_handle(client, slot, 0);
 	memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t));
 }

@@ -1,13 +1,12 @@
 /* holder_bits.h - leases and handles. The segment has one bit per object, client and kind; the counts are kept in
  * each process's own memory.
  *
- * For each kind: bit(slot, client) == (that client's count for the slot > 0).
- *
- * One handle per object is recorded in pm_entry.first_handle instead of its bit. Several slots share a cache line of bits,
- * so processes that put unrelated objects would otherwise write to the same lines.
+ * A client's bit is set while its count for the slot is positive, with one exception: a put into a preallocated entry
+ * records its handle in pm_entry.inline_handle instead, if the client's index fits. Several slots share a cache line of
+ * bits, so processes that put unrelated objects would otherwise write to the same lines.
  *
  * Only the first acquire and the last release touch the segment, each with a single store, so the primary data is
- * always consistent. All functions require the lock, or the object's latch in a lane. */
+ * always consistent. Changes require the lock, or the object's latch in a lane. */
 #ifndef PM_OBJECT_HOLDER_BITS_H
 #define PM_OBJECT_HOLDER_BITS_H
 
@@ -19,6 +18,9 @@ void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count);
  * object cannot be moved to private memory while this lease exists. */
 void pm_lease_add_fixed(pm_client *client, uint32_t slot);
 void pm_handle_add(pm_client *client, uint32_t slot);
+/* Like pm_handle_add, for a preallocated entry that this thread has claimed. Needs no lock, because no other process can
+ * have a handle on it yet. */
+void pm_handle_add_inline(pm_client *client, uint32_t slot);
 
 /* Each drops one lease or handle, and returns true if it was this process's last on the object. The caller must then
  * call pm_update_retention. */
@@ -36,11 +38,11 @@ static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
 /* Counts the objects that this process leases, and those that it has handles on. */
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled);
 
-static inline uint32_t pm_first_handle(const pm_client *client, uint32_t slot) {
-	return pm_load_relaxed(&pm_entry_at(client, slot)->first_handle);
+static inline uint32_t pm_inline_handle(const pm_client *client, uint32_t slot) {
+	return pm_load_relaxed(&pm_entry_at(client, slot)->inline_handle);
 }
 
-/* Returns one 64-bit word of the bitmap of clients that have a handle on the object, including the first. */
+/* Returns one 64-bit word of the bitmap of clients that have a handle on the object, including the inline one. */
 uint64_t pm_handle_bits(const pm_client *client, uint32_t slot, uint32_t word);
 
 bool pm_leased(const pm_client *client, uint32_t slot);
@@ -51,7 +53,7 @@ uint32_t pm_handle_clients(const pm_client *client, uint32_t slot);
 /* Returns true if any client has a lease or a handle on the object. The two bitmaps are adjacent, so one loop covers
  * both. Inline because a put into a full store calls it twice. */
 static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) {
-	if (pm_first_handle(client, slot) != 0)
+	if (pm_inline_handle(client, slot) != 0)
 		return true;
 	const uint64_t *words = pm_leases_at(client, slot), *end = words + 2 * client->plan.holder_words;
 	uint64_t all = 0;
@@ -60,7 +62,7 @@ static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) 
 	return all != 0;
 }
 
-/* Clears the lease and handle bits of the client at index `record`. Returns true if any were set. */
+/* Clears the lease and handle of the client at index `record`. Returns true if it had either. */
 bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record);
 
 /* Clears the leases and handles of all clients that are not in the bitmap `kept`. */

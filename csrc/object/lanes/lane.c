@@ -11,6 +11,7 @@
 #include "object/lanes/recycle.h"
 #include "object/lifecycle/event_log.h"
 #include "object/space/reservation.h"
+#include "object/space/space.h"
 #include "object/space/space_queue.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
@@ -29,7 +30,7 @@
 
 #define LATCH_CHECKS 64
 
-_Static_assert(PM_PREALLOCATION_MAX_SIZE < PM_COLLECTABLE_GRANULES, "a lane reports no collectable objects");
+_Static_assert(PM_PREALLOCATION_MAX_SIZE < PM_COLLECTABLE_GRANULES, "preallocated objects are never collectable");
 
 /* Returns true if the store has subscribers or waiters for space, or if work is due under the lock. */
 static bool needs_lock(pm_client *client) {
@@ -187,7 +188,7 @@ static void seal(pm_client *client, const pm_token *at, const plasmid_item *item
 	const uint32_t slot = at->slot, bytes = item->inband_bytes;
 	const uint64_t offset = pm_to_bytes(client, pm_packed_extent_start(at->extent));
 	pm_entry *entry = pm_entry_at(client, slot);
-	pm_handle_add(client, slot);
+	pm_handle_add_inline(client, slot);
 	pm_store_relaxed(&entry->extent, at->extent);
 	pm_store_relaxed(&entry->bytes, bytes);
 	pm_store_relaxed(&entry->parts, bytes);
@@ -268,6 +269,14 @@ bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, ui
 }
 
 /* ---- free ------------------------------------------------------------------------------------------ */
+
+bool pm_lane_prepare_free(plasmid_store *store) {
+	pm_client *client = store->client;
+	if (pm_lane_has_tombstones(client, pm_lane_index(client)) || pm_space_reserve_tombstones(client) == 0)
+		return true;
+	store->lane_pause = PAUSE_CALLS;
+	return false;
+}
 
 bool pm_lane_free(plasmid_store *store, uint32_t slot, const uint32_t id[4]) {
 	pm_client *client = store->client;

@@ -45,6 +45,9 @@ static inline bool pm_lane_wanted(plasmid_store *store) {
 #define pm_lane_enter(store) PM_UNWIND_POINT((store)->client, pm_lane_enter_within(store))
 int32_t pm_lane_enter_within(plasmid_store *store);
 
+/* Allocates the lane's table of tombstones if needed. If that fails, pauses the lane and returns false. */
+bool pm_lane_prepare_free(plasmid_store *store);
+
 /* The remaining functions require the lane. */
 
 /* Ends handles that the garbage collector has released, until `entries` entries of this size are
@@ -57,7 +60,7 @@ bool pm_lane_drain_all(plasmid_store *store);
 /* Puts an item without buffers or refs, and sets its ref and token. `hash` is the hash of its name, if it has one. */
 bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t hash);
 
-/* Frees a sealed object. The lane must have its table of tombstones. */
+/* Frees a sealed object. Call pm_lane_prepare_free before entering the lane. */
 bool pm_lane_free(plasmid_store *store, uint32_t slot, const uint32_t id[4]);
 
 /* Ends a handle's token, but does not recycle it. */

@@ -242,7 +242,7 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
 	write_name(client, entry, item);
 	PM_FAILPOINT("create:filled");
 	const uint64_t created = pm_word(pm_word_version(pm_load(&entry->word)), client->slot + 1, PLASMID_CREATED);
-	pm_store(&entry->word, created | (reserves_name(item) ? PM_WORD_RESERVES : 0));
+	pm_store(&entry->word, created | (reserves_name(item) ? PM_WORD_RESERVES_NAME : 0));
 	PM_FAILPOINT("create:published");
 	if (reserves_name(item))
 		pm_index_add_name(client, *slot, hash);

@@ -190,7 +190,7 @@ bool pm_queue_may_take_slot(pm_client *client) {
 /* The cost of waiting for this extent to be freed. A pinned object costs more, because it may never be freed. */
 static uint64_t cost_of(const pm_client *client, const pm_extent *extent) {
 	uint32_t owner = PM_EXTENT_OWNER(*extent);
-	if (owner == PM_OWNER_UNKNOWN) /* it may be pinned */
+	if (owner == PM_OWNER_UNKNOWN) /* it may be pinned, so it ranks between the two known cases */
 		return 8 * (uint64_t)extent->size;
 	bool pinned = owner != 0 && owner <= client->plan.max_objects && pm_entry_pinned(pm_entry_at(client, owner));
 	return pinned ? 64 * (uint64_t)extent->size : extent->size;

@@ -26,6 +26,7 @@ static uint32_t take_unused(pm_client *client) {
 static void prefetch_slot(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(&pm_entry_at(client, slot)->word);
 	pm_prefetch_write(&pm_entry_at(client, slot)->free_next);
+	pm_prefetch_write(pm_handles_at(client, slot));
 }
 
 uint32_t pm_slot_allocate(pm_client *client) {

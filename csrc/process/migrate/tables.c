@@ -89,7 +89,7 @@ static void convert_entry(const pm6_plan *plan, const pm5_entry *from, pm_entry 
 	to->pins = from->pins < PM_PEER_PIN ? from->pins : PM_PEER_PIN - 1;
 	to->name_bytes = from->name_bytes;
 	to->name_capacity = from->name_capacity;
-	to->made_s = state == PM_PIN ? from->reserves : from->made_s; /* these fields hold a pin's kind */
+	to->made_s = state == PM_PIN ? from->reserves : from->made_s; /* a pin's kind has moved to `made_s` */
 	/* An object that has already lost its name stays evictable, as it was. */
 	to->transient = from->name_bytes != 0;
 	if (plan->version == PM5_VERSION) {
