@@ -651,7 +651,7 @@ static void do_lane_forget(void) {
 	was_in_lane();
 }
 static void do_lane_dispose(void) {
-	collect(store, target.token);
+	collect(store, token);
 	WELL(plasmid_drain(store));
 	was_in_lane();
 }
