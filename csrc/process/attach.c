@@ -12,6 +12,7 @@
 #include "platform/clock.h"
 #include "platform/memory.h"
 #include "platform/random.h"
+#include "object/holders/token.h"
 #include "recovery/reap.h"
 #include "process/segment.h"
 
@@ -32,7 +33,8 @@ static int32_t allocate_counts(pm_client *client) {
 			return pm_fail_errno("allocating reference counts");
 		*all[i] = at;
 	}
-	return 0;
+	/* Fail now rather than at the first put, because an in-process open can collect closed stores and retry. */
+	return pm_tokens_reserve(client) ? 0 : pm_fail_errno("allocating handles");
 }
 
 /* Acquires the first free client slot. Returns 1 on success, 0 if all slots are in use, or an error: SYSTEM,

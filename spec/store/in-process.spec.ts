@@ -150,6 +150,23 @@ describe("an in-process store", () => {
     expect(await runText(program)).toEqual({ ...well, stdout: "312\n" });
   });
 
+  test("can be used once it has opened, however little memory is left", async () => {
+    // Searches for the largest capacity that fits beside three large stores.
+    const program = `${IN_PROCESS}
+      const open = (name, capacity) => Store.open(name, { capacity, maxObjects: 16, lifetime: "last-close" });
+      const large = ["a", "b", "c"].map(name => open(name, "1GiB"));
+      let fits = 0;
+      for (let step = 2 ** 29; step >= 2 ** 16; step /= 2) {
+        let store;
+        try { store = open("rest", fits + step); } catch { continue; }
+        fits += step;
+        store.put(1)[Symbol.dispose]();
+        store.close();
+      }
+      console.log(large.length, fits > 2 ** 29);`;
+    expect(await runText(program)).toEqual({ ...well, stdout: "3 true\n" });
+  });
+
   test("allocates memory on demand, because a large reservation would delay garbage collection", async () => {
     const program = `${IN_PROCESS}
       const { heapStats } = await import("bun:jsc");

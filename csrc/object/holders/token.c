@@ -18,6 +18,17 @@
 #define DRAIN_AHEAD 8u /* prefetch distance, in tokens */
 #define CHUNK_BYTES (PM_TOKEN_CHUNK * sizeof(pm_token))
 
+bool pm_tokens_reserve(pm_client *client) {
+	uint32_t chunk = client->tokens.high / PM_TOKEN_CHUNK;
+	if (chunk >= PM_TOKEN_CHUNKS)
+		return false;
+	/* Avoid calloc: once a block of this size has been freed, calloc zeroes later ones with memset, which makes all their
+	 * pages resident. */
+	if (client->tokens.chunks[chunk] == NULL)
+		pm_store(&client->tokens.chunks[chunk], (pm_token *)pm_memory_alloc(CHUNK_BYTES, false));
+	return client->tokens.chunks[chunk] != NULL;
+}
+
 uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t store) {
 	uint32_t token = client->tokens.free;
 	if (token != 0) {
@@ -27,18 +38,9 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		if (client->tokens.free != 0)
 			pm_prefetch_write(pm_token_at(client, client->tokens.free));
 	} else {
-		token = client->tokens.high;
-		uint32_t chunk = token / PM_TOKEN_CHUNK;
-		if (chunk >= PM_TOKEN_CHUNKS)
+		if (!pm_tokens_reserve(client))
 			return 0;
-		if (client->tokens.chunks[chunk] == NULL) {
-			/* Avoid calloc: once a block of this size has been freed, calloc zeroes later ones with memset, which makes all
-			 * their pages resident. */
-			pm_token *fresh = pm_memory_alloc(CHUNK_BYTES, false);
-			if (fresh == NULL)
-				return 0;
-			pm_store(&client->tokens.chunks[chunk], fresh);
-		}
+		token = client->tokens.high;
 		pm_store_relaxed(&client->tokens.high, token + 1); /* atomic, because api/draft.c reads `high` without the lock */
 	}
 	pm_token *at = pm_token_at(client, token);

@@ -20,6 +20,9 @@
 /* A larger limit than PM_DRAIN_BATCH, used by calls that report statistics or do nothing but release handles. */
 #define PM_DRAIN_MANY 1024u
 
+/* Allocates memory for the lowest unused token number, if needed. Returns false if out of memory. */
+bool pm_tokens_reserve(pm_client *client);
+
 /* Returns a new token, or 0 if out of memory. */
 uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t store);
 
