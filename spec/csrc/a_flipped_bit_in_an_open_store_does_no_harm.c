@@ -101,22 +101,27 @@ static void work_in_lane(uint64_t *random) {
 	}
 }
 
-/* Flips a bit in the lane, in its tombstones, in the marks of either, or in an entry that it has deferred. */
+/* Picks a byte in the lane, in its tombstones, in the marks of either, or in one of its `count` deferred entries. */
+static uint8_t *byte_of_lane(pm_lane *lane, uint32_t choice, uint32_t count, uint64_t *random) {
+	const pm_client *client = store->client;
+	pm_tombstone_bucket *buckets = client->lane_tombstones[pm_lane_index(client)].buckets;
+	if (choice == 0)
+		return (uint8_t *)&client->super->lanes;
+	if (choice == 1)
+		return &client->super->lane_tombstones[roll(random) % PM_LANES];
+	if (choice == 2)
+		return (uint8_t *)&buckets[roll(random) % PM_TOMBSTONE_BUCKETS] + roll(random) % 16;
+	if (choice < 6)
+		return (uint8_t *)lane + roll(random) % (offsetof(pm_lane, deferred) + 4 * count);
+	return (uint8_t *)pm_entry_at(client, lane->deferred[roll(random) % count]) + roll(random) % sizeof(pm_entry);
+}
+
 static void turn_in_lane(uint64_t *random) {
-	pm_client *client = store->client;
-	pm_lane *lane = &client->lanes[pm_lane_index(client)];
+	pm_lane *lane = &store->client->lanes[pm_lane_index(store->client)];
 	uint32_t choice = roll(random) % 10, count = lane->deferred_count;
 	if (count == 0) /* the notifier thread has just settled the lane */
 		return;
-	uint8_t *at =
-			choice == 0   ? (uint8_t *)&client->super->lanes
-			: choice == 1 ? &client->super->lane_tombstones[roll(random) % PM_LANES]
-			: choice == 2
-					? (uint8_t *)&client->lane_tombstones[pm_lane_index(client)].buckets[roll(random) % PM_TOMBSTONE_BUCKETS] +
-								roll(random) % 16
-			: choice < 6
-					? (uint8_t *)lane + roll(random) % (offsetof(pm_lane, deferred) + 4 * count)
-					: (uint8_t *)pm_entry_at(client, lane->deferred[roll(random) % count]) + roll(random) % sizeof(pm_entry);
+	uint8_t *at = byte_of_lane(lane, choice, count, random);
 	*at ^= (uint8_t)(1u << (roll(random) % 8));
 }
 

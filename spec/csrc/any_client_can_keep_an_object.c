@@ -6,6 +6,7 @@
 
 #include "lanes.h"
 #include "object/holders/holder_bits.h"
+#include "platform/bytelock.h"
 #include "process/notifier.h"
 #include "support.h"
 
@@ -28,7 +29,7 @@ static plasmid_store *open_in_slot(uint32_t slot) {
 	int fd = open(path, O_RDWR);
 	CHECK(fd >= 0);
 	for (uint32_t i = 0; i < slot; i++)
-		fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_start = (off_t)(PM_LOCK_BYTES_AT + i), .l_len = 1});
+		(void)pm_bytelock_take(fd, PM_LOCK_BYTES_AT + i); /* fails if a client has the slot */
 	plasmid_store *store = open_store();
 	close(fd);
 	CHECK(store->client->slot == slot);
@@ -85,7 +86,7 @@ static void holders_die_in_turn(uint32_t first, bool rebuilds) {
 		CHECK(plasmid_holders_of(store, REF(shared), rows, CLIENTS + 1) == (int32_t)(CLIENTS - i));
 		CHECK(kill(pids[i], SIGKILL) == 0 && waitpid(pids[i], NULL, 0) == pids[i]);
 		if (rebuilds)
-			__atomic_store_n(&store->client->super->damaged, 1, __ATOMIC_RELAXED);
+			pm_store_relaxed(&store->client->super->damaged, 1);
 		else
 			WELL(plasmid_reap(store));
 		WELL(plasmid_check(store));

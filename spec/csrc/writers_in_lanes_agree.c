@@ -384,6 +384,21 @@ static void garbage_waits_for_the_lane(bool wakes) {
 	end(store);
 }
 
+static void a_freed_id_is_remembered(void) {
+	plasmid_item items[100];
+	begin(0);
+	plasmid_store *store = open_store();
+	warm_up(store, 1);
+	for (uint32_t i = 0; i < 100; i++) {
+		WELL(put(store, 2, 1, 0, &items[i]));
+		WELL(plasmid_forget(store, items[i].token));
+		WELL(plasmid_free(store, REF(items[i].ref)));
+	}
+	for (uint32_t i = 0; i < 100; i++)
+		CHECK(plasmid_peek(store, REF(items[i].ref)) == PLASMID_E_FREED);
+	end(store);
+}
+
 static void free_in_lane(uint32_t key) {
 	plasmid_item item;
 	plasmid_store *store = open_store();
@@ -399,7 +414,7 @@ static void free_in_lane(uint32_t key) {
 }
 
 /* The writers die, and the second takes over the lane of the first. */
-static void a_freed_id_is_remembered(void) {
+static void a_freed_id_outlives_its_writer(void) {
 	begin(0);
 	join(start(free_in_lane, 0));
 	join(start(free_in_lane, 1));
@@ -504,6 +519,7 @@ int main(void) {
 	garbage_waits_for_the_lane(false);
 	garbage_waits_for_the_lane(true);
 	a_freed_id_is_remembered();
+	a_freed_id_outlives_its_writer();
 	a_moved_extent_is_freed_under_the_lock();
 	a_waiter_is_woken();
 	a_subscriber_misses_nothing();
