@@ -1,18 +1,10 @@
 import { expect, test } from "bun:test";
-import {
-  closeSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  readlinkSync,
-  statSync,
-  writeFileSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
+import { isMemoryFile } from "../../src/native/memory-file.ts";
 import { finishInTurns } from "../../src/server/turns.ts";
 import { publishSite, siteSteps } from "../../src/store/admin/site-file.ts";
 import { isLong } from "../support/long.ts";
@@ -30,9 +22,7 @@ async function siteOf(server: TestServer, name: unknown): Promise<string | undef
 
 function siteFilesOf(pid: number): string[] {
   const paths = readdirSync(`/proc/${pid}/fd`).map(descriptor => `/proc/${pid}/fd/${descriptor}`);
-  return paths.filter(
-    path => statSync(path, { throwIfNoEntry: false }) && readlinkSync(path).includes("plasmid-call-sites"),
-  );
+  return paths.filter(path => isMemoryFile(path, "plasmid-call-sites-1"));
 }
 
 /** Runs lines from line 3 of `program.ts` on, and then blocks the program's thread until it is killed. */
