@@ -18,10 +18,12 @@ interface Shape {
   fill: number;
 }
 
+type ObjectAct = "read" | "keep" | "pin" | "unpin" | "free";
+
 type Request =
   | { act: "open"; name: string }
   | { act: "put"; shape: Shape; name?: string; replace?: boolean; pin?: boolean }
-  | { act: "read" | "keep" | "pin" | "unpin" | "free"; ref: string }
+  | { act: ObjectAct; ref: string }
   | { act: "read name"; name: string }
   | { act: "drop" | "close" };
 
@@ -140,16 +142,26 @@ interface Truth {
   fate: "there" | "freed" | "gone";
   pins: number;
   keepers: Set<number>;
+  /** Its name has moved to a newer version. */
+  replaced: boolean;
 }
+
+const isHeld = ({ pins, keepers }: Truth) => pins > 0 || keepers.size > 0;
+
+/** True for a replaced version that nothing holds. The store removes it without waiting for eviction. */
+const isDoomed = (truth: Truth) => truth.fate === "there" && truth.replaced && !isHeld(truth);
 
 class Model {
   readonly objects: Truth[] = [];
   readonly names = new Map<string, Truth>();
 
   made(ref: string, shape: Shape, { name, pin }: PutRequest, keepers: number[]): void {
-    const truth: Truth = { ref, shape, fate: "there", pins: pin ? 1 : 0, keepers: new Set(keepers) };
+    const truth: Truth = { ref, shape, fate: "there", pins: pin ? 1 : 0, keepers: new Set(keepers), replaced: false };
     this.objects.push(truth);
-    if (name !== undefined) this.names.set(name, truth);
+    if (name === undefined) return;
+    const previous = this.names.get(name);
+    if (previous !== undefined) previous.replaced = true;
+    this.names.set(name, truth);
   }
 
   ended(truth: Truth, fate: "freed" | "gone"): void {
@@ -185,8 +197,7 @@ function compare(model: Model, store: Store): void {
   for (const truth of model.objects) {
     const row = rows.get(truth.ref);
     rows.delete(truth.ref);
-    const safe = truth.fate === "there" && (truth.pins > 0 || truth.keepers.size > 0);
-    if (truth.fate === "there" && !safe && row === undefined) model.ended(truth, "gone");
+    if (truth.fate === "there" && !isHeld(truth) && row === undefined) model.ended(truth, "gone");
     const there = truth.fate === "there";
     expect({ ref: truth.ref, there: row !== undefined }).toEqual({ ref: truth.ref, there });
     if (row === undefined) continue;
@@ -245,39 +256,56 @@ function codeOf({ fate }: Truth): string | undefined {
   return fate === "there" ? undefined : CODES[fate];
 }
 
-function onObject(act: "keep" | "pin" | "unpin") {
-  return fc.tuple(who, index).map(([who, i]) =>
-    step(
-      `${who}: ${act} ${i}`,
-      async (model, { cast }) => {
-        const truth = pick(model, i);
-        const { code } = await cast.ask(who, { act, ref: truth.ref });
-        const unpinned = act === "unpin" && truth.pins === 0 ? "ERR_PLASMID_NOT_PINNED" : undefined;
-        expect(code).toBe(codeOf(truth) ?? unpinned);
-        if (code !== undefined) return;
-        if (act === "keep") truth.keepers.add(who);
-        else truth.pins += act === "pin" ? 1 : -1;
-      },
-      some,
-    ),
+/**
+ * Sends a request about an object. A doomed object can disappear between `compare` and the request, because collected refs
+ * and those of dead processes are released in the background. The next `compare` checks that it is really gone.
+ */
+async function askAbout(model: Model, cast: Cast, who: number, act: ObjectAct, truth: Truth): Promise<Answer> {
+  const answer = await cast.ask(who, { act, ref: truth.ref });
+  if (isDoomed(truth) && (answer.code === CODES.gone || answer.freed === false)) model.ended(truth, "gone");
+  return answer;
+}
+
+function putStep(who: number, put: PutRequest): Command {
+  return step(`${who}: ${JSON.stringify(put)}`, async (model, { cast }) => {
+    const { code, ref } = await cast.ask(who, put);
+    const taken = put.name !== undefined && model.names.has(put.name) && !put.replace;
+    expect(code).toBe(taken ? "ERR_PLASMID_NAME_TAKEN" : undefined);
+    if (ref !== undefined) model.made(ref, put.shape, put, [who]);
+  });
+}
+
+function holdStep(who: number, act: "keep" | "pin" | "unpin", i: number): Command {
+  return step(
+    `${who}: ${act} ${i}`,
+    async (model, { cast }) => {
+      const truth = pick(model, i);
+      const { code } = await askAbout(model, cast, who, act, truth);
+      const unpinned = act === "unpin" && truth.pins === 0 ? "ERR_PLASMID_NOT_PINNED" : undefined;
+      expect(code).toBe(codeOf(truth) ?? unpinned);
+      if (code !== undefined) return;
+      if (act === "keep") truth.keepers.add(who);
+      else truth.pins += act === "pin" ? 1 : -1;
+    },
+    some,
   );
 }
 
+function dropStep(who: number): Command {
+  return step(`${who}: drop all and collect`, async (model, { cast }) => {
+    expect((await cast.ask(who, { act: "drop" })).code).toBeUndefined();
+    model.keepsNothing(who);
+  });
+}
+
 const commands = [
-  fc.tuple(who, putOf).map(([who, put]) =>
-    step(`${who}: ${JSON.stringify(put)}`, async (model, { cast }) => {
-      const { code, ref } = await cast.ask(who, put);
-      const taken = put.name !== undefined && model.names.has(put.name) && !put.replace;
-      expect(code).toBe(taken ? "ERR_PLASMID_NAME_TAKEN" : undefined);
-      if (ref !== undefined) model.made(ref, put.shape, put, [who]);
-    }),
-  ),
+  fc.tuple(who, putOf).map(([who, put]) => putStep(who, put)),
   fc.tuple(who, index).map(([who, i]) =>
     step(
       `${who}: read ${i}`,
       async (model, { cast }) => {
         const truth = pick(model, i);
-        const { code, shape } = await cast.ask(who, { act: "read", ref: truth.ref });
+        const { code, shape } = await askAbout(model, cast, who, "read", truth);
         expect(code).toBe(codeOf(truth));
         if (code === undefined) expect(shape).toEqual({ ...truth.shape, uniform: true });
       },
@@ -292,27 +320,20 @@ const commands = [
       expect(shape).toEqual(bound && { ...bound.shape, uniform: true });
     }),
   ),
-  onObject("keep"),
-  onObject("pin"),
-  onObject("unpin"),
+  ...(["keep", "pin", "unpin"] as const).map(act => fc.tuple(who, index).map(([who, i]) => holdStep(who, act, i))),
   fc.tuple(who, index).map(([who, i]) =>
     step(
       `${who}: free ${i}`,
       async (model, { cast }) => {
         const truth = pick(model, i);
-        const { freed } = await cast.ask(who, { act: "free", ref: truth.ref });
+        const { freed } = await askAbout(model, cast, who, "free", truth);
         expect(freed).toBe(truth.fate === "there");
         if (freed) model.ended(truth, "freed");
       },
       some,
     ),
   ),
-  who.map(who =>
-    step(`${who}: drop all and collect`, async (model, { cast }) => {
-      expect((await cast.ask(who, { act: "drop" })).code).toBeUndefined();
-      model.keepsNothing(who);
-    }),
-  ),
+  who.map(dropStep),
   who.map(who =>
     step(`${who}: close and reopen`, async (model, { store, cast }) => {
       expect((await cast.ask(who, { act: "close" })).code).toBeUndefined();
@@ -363,6 +384,7 @@ async function end(model: Model, { store, cast }: Real, room: number): Promise<v
   }
   withSegment(store.name, segment => segment.core.plasmid_reap(segment.at));
   compare(model, store);
+  expect(model.objects.filter(isDoomed)).toEqual([]);
   expect(store.stats().clients).toBe(1);
   for (const { leases, handles } of store.objects()) expect({ leases, handles }).toEqual({ leases: 0, handles: 0 });
   press(store);
@@ -380,6 +402,11 @@ async function end(model: Model, { store, cast }: Real, room: number): Promise<v
   store.check();
 }
 
+const NEW_VERSION: PutRequest = { act: "put", shape: { text: "", length: 40_000, fill: 1 }, name: "a", replace: true };
+
+/** The first version is still listed after the collection. The pin releases its ref, and then does not find it. */
+const PIN_AFTER_COLLECTION = [putStep(0, NEW_VERSION), putStep(1, NEW_VERSION), dropStep(0), holdStep(0, "pin", 0)];
+
 test("a store matches a model of its objects while processes use it and are killed", async () => {
   const cast = new Cast();
   await fc.assert(
@@ -393,6 +420,7 @@ test("a store matches a model of its objects while processes use it and are kill
       await end(model, real, room);
       store.close();
     }),
-    { numRuns: repetitions(scaled(2, 12)) },
+    // Shrinking would restart processes until the test times out, which hides the failed assertion.
+    { numRuns: 1 + repetitions(scaled(2, 12)), endOnFailure: true, examples: [[PIN_AFTER_COLLECTION]] },
   );
 }, 120_000);
