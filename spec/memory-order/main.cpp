@@ -35,6 +35,7 @@ int main(int count, char **) {
 	verbose = count > 1;
 	check<read_without_lock>("read_without_lock");
 	check<put_without_lock>("put_without_lock");
+	check<tombstone>("tombstone");
 	check<eviction_mark>("eviction_mark");
 	check<released_tokens>("released_tokens");
 	check<lock>("lock");

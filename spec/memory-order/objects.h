@@ -41,7 +41,7 @@ struct read_without_lock : rl::test_suite<read_without_lock, 2> {
 };
 
 /* A put fills a reserved entry without the lock, while the owner of the lock takes the entry back, or retains the new
- * object. Both clients have a bit in the same word of holders. */
+ * object. The put records its handle inline, or, if its client's index does not fit, in the word that has the other's bit. */
 struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 	static const int barriers = 3;
 	enum {
@@ -50,12 +50,13 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 		GONE,
 		SEALED
 	};
-	word<int> state, holders;
+	word<int> state, inline_handle, holders;
 	rl::var<int> payload;
 	bool retained;
 
 	void before() {
 		store<int>(state, PREALLOCATED);
+		store(inline_handle, 0);
 		store(holders, 0);
 		payload($) = 0;
 		retained = false;
@@ -70,7 +71,10 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 		} else if (!cas<int>(state, expected, CLAIMED)) {
 			return;
 		}
-		store(holders, load_relaxed(holders) | 1);
+		if (rl::rand(2) == 0)
+			store(inline_handle, 1);
+		else
+			store(holders, load_relaxed(holders) | 1);
 		payload($) = 1;
 		missing == 2 ? store_relaxed<int>(state, SEALED) : store<int>(state, SEALED);
 	}
@@ -82,11 +86,38 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 		}
 		if ((missing == 3 ? load_relaxed(state) : load(state)) != SEALED)
 			return;
-		RL_ASSERT(payload($) == 1);
+		RL_ASSERT(payload($) == 1 && handles() == 1);
 		store(holders, load_relaxed(holders) | 2);
 		retained = true;
 	}
-	void after() { RL_ASSERT(!retained || load(holders) == 3); }
+	int handles() { return load_relaxed(inline_handle) | load_relaxed(holders); }
+	void after() { RL_ASSERT(!retained || handles() == 3); }
+};
+
+/* A lane frees an object and reuses its slot, while a reader looks the object up. A reader that does not find the object
+ * must find its tombstone, or it would report a freed object as lost. */
+struct tombstone : rl::test_suite<tombstone, 2> {
+	static const int barriers = 2;
+	word<int> id, digest;
+
+	void before() {
+		store(id, 1);
+		store(digest, 0);
+	}
+	void thread(unsigned index) { index == 0 ? free_and_reuse() : look_up(); }
+	void free_and_reuse() {
+		store_relaxed(digest, 1);
+		if (missing != 1)
+			fence_release();
+		store_relaxed(id, 2);
+	}
+	void look_up() {
+		if (load_relaxed(id) == 1)
+			return;
+		if (missing != 2)
+			fence_acquire();
+		RL_ASSERT(load_relaxed(digest) == 1);
+	}
 };
 
 /* Two lanes change the same entry under its latch, or the same chain under the bit in its head. Both words have other

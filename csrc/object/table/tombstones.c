@@ -32,6 +32,7 @@ static bool bucket_has(const pm_tombstone_bucket *bucket, uint64_t digest) {
 }
 
 bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]) {
+	pm_fence_acquire(); /* the caller may have seen only the slot's new id, with a relaxed load */
 	for (uint32_t i = 0; i < PM_TOMBSTONES; i++)
 		if (pm_id_equal(client->super->tombstones[i], id))
 			return true;
