@@ -1,5 +1,6 @@
-/* lanes.pml - a model of two processes that replace the object of one name and drop their handles, in their lanes or under the
- * lock (csrc/object/lanes/lane.h). Each process chooses ROUNDS operations. One of them may be killed between any two steps.
+/* lanes.pml - a model of two processes that put under one name, free objects and drop their handles in their lanes
+ * (csrc/object/lanes/lane.h), and take handles under the lock. Each process chooses ROUNDS operations. One of them may be
+ * killed between any two steps.
  *
  * Each step is one access to shared memory, except that the work under the lock, which store.pml covers, is one d_step. The
  * model proves:
@@ -7,8 +8,8 @@
  *   - No living process is in a lane while another one works under the lock.
  *   - Whenever the lock is held, the derived data is right: the index has the one object with the name, the eviction list has
  *     exactly the unreferenced objects, and no replaced object is left without a handle.
- *   - An object is never removed or reused while a living process has a handle on it.
- *   - A replacement that has finished is never undone.
+ *   - While a living process has a handle on an object, only a free removes it, and its slot is not reused.
+ *   - A put that has finished is undone only by a free.
  *   - No process waits forever.
  *
  * MUTANT is the number of a planted error. The tests check that the model finds each of them. */
@@ -22,6 +23,9 @@
 #define NO_REBUILD 7       /* the lane of a dead process is released without a rebuild */
 #define UNBIND_FIRST 8     /* the old object loses its name before the new one is sealed */
 #define SAME_ORDER 9       /* the new object does not get a greater name order */
+#define IGNORE_INLINE 10   /* a lane checks the holder bits, but not the inline handle */
+#define REUSE_FREED 11     /* the slot of a freed object is reused although it has a handle */
+#define FREE_UNLOCKED 12   /* a free unbinds the name without locking its chain */
 #ifndef MUTANT
 #define MUTANT 0
 #endif
@@ -33,7 +37,7 @@
 #define NONE SLOTS
 #define OTHER (1 - me)
 
-mtype = { ABSENT, RESERVED, SEALED };
+mtype = { ABSENT, RESERVED, SEALED, FREED };
 
 /* ---- primary data: each process has a preallocated entry, and slot 2 has the name ---- */
 mtype state[SLOTS] = { RESERVED, RESERVED, SEALED };
@@ -41,6 +45,7 @@ byte creator[SLOTS] = { 0, 1, 0 };
 bool has_name[SLOTS] = { false, false, true };
 byte order[SLOTS];
 byte handles[SLOTS];   /* one bit per process, changed by a load and a store */
+byte inline_handle[SLOTS]; /* the process that put the object plus 1, until it drops its handle */
 
 /* ---- derived data ---- */
 byte lock;             /* the owner plus 1 */
@@ -57,21 +62,23 @@ bool listed[SLOTS] = { false, false, true };
 bool alive[2] = true;
 bool working[2];       /* it is admitted to its lane */
 byte held[2] = NONE;   /* the slot on which it has a handle */
-byte finished;         /* the greatest order of a finished replacement */
+byte finished;         /* the order of the last finished put, or 0 after its object was freed */
+bool unbound;          /* the object with the name was freed, and no put has finished since */
 
-#define KEPT(c) (!alive[c] || held[c] == NONE || state[held[c]] == SEALED)
+#define KEPT(c) (!alive[c] || held[c] == NONE || state[held[c]] == SEALED || state[held[c]] == FREED)
 proctype kept() {
 end:
 	!(KEPT(0) && KEPT(1)) -> assert(false)
 }
 
-#define UNREFERENCED(s) (state[s] == SEALED && handles[s] == 0)
+#define HANDLED(s) (handles[s] != 0 || inline_handle[s] != 0)
+#define UNREFERENCED(s) (state[s] == SEALED && !HANDLED(s))
 
 /* ---- under the lock: parts of one d_step ---- */
 
 inline update_retention(s) {
 	if
-	:: UNREFERENCED(s) && !has_name[s] -> state[s] = ABSENT
+	:: (UNREFERENCED(s) && !has_name[s]) || (state[s] == FREED && !HANDLED(s)) -> state[s] = ABSENT
 	:: else
 	fi;
 	listed[s] = UNREFERENCED(s);
@@ -93,6 +100,7 @@ inline rebuild() {
 	}
 	for (i : 0 .. SLOTS - 1) {
 		handles[i] = handles[i] & ((alive[0] -> 1 : 0) | (alive[1] -> 2 : 0));
+		inline_handle[i] = (inline_handle[i] != 0 && alive[inline_handle[i] - 1] -> inline_handle[i] : 0);
 		latched[i] = false;
 		update_retention(i)
 	}
@@ -111,10 +119,12 @@ inline settle() {
 
 inline verify() {
 	assert(!alive[OTHER] || !working[OTHER]);
-	assert(!chain_locked && chain != NONE && state[chain] == SEALED && has_name[chain] && order[chain] >= finished);
+	assert(!chain_locked);
+	assert((chain == NONE -> unbound : state[chain] == SEALED && has_name[chain] && order[chain] >= finished));
 	for (i : 0 .. SLOTS - 1) {
 		assert(listed[i] == UNREFERENCED(i) && !latched[i] && deferred[i] == 0);
-		assert(i == chain || state[i] != SEALED || (!has_name[i] && handles[i] != 0))
+		assert(i == chain || state[i] != SEALED || (!has_name[i] && HANDLED(i)));
+		assert(state[i] != FREED || HANDLED(i))
 	}
 	i = 0
 }
@@ -174,16 +184,21 @@ inline try_latch() {
 	d_step { ok = !latched[slot]; latched[slot] = true }
 }
 
+inline pm_chain_lock(skipped) {
+	d_step { ok = !chain_locked || skipped; chain_locked = true }
+}
+
 inline pm_lane_defer() {
 	deferred[slot] = (deferred[slot] == 0 -> me + 1 : deferred[slot])
 }
 
 inline update_and_unlatch() {
+	seen = (MUTANT != IGNORE_INLINE -> inline_handle[slot] : 0);
 	if
-	:: handles[slot] != 0
+	:: (seen != 0 || handles[slot] != 0) && !(MUTANT == REUSE_FREED && state[slot] == FREED)
 	:: else ->
 		if
-		:: has_name[slot] -> pm_lane_defer()
+		:: state[slot] == SEALED && has_name[slot] -> pm_lane_defer()
 		:: else ->
 			state[slot] = ABSENT;
 			if
@@ -196,15 +211,22 @@ inline update_and_unlatch() {
 	latched[slot] = false
 }
 
+inline unbind() {
+	if
+	:: slot != NONE -> has_name[slot] = false
+	:: else
+	fi
+}
+
 inline put_named() {
-	handles[fresh] = 1 << me;
-	d_step { has_name[fresh] = true; order[fresh] = order[slot] + (MUTANT != SAME_ORDER) };
+	inline_handle[fresh] = me + 1;
+	d_step { has_name[fresh] = true; order[fresh] = (slot == NONE -> 0 : order[slot] + (MUTANT != SAME_ORDER)) };
 #if MUTANT == UNBIND_FIRST
-	has_name[slot] = false;
+	unbind();
 #endif
 	d_step { state[fresh] = SEALED; held[me] = fresh };
-	has_name[slot] = false;
-	d_step { chain = fresh; finished = order[fresh] }
+	unbind();
+	d_step { chain = fresh; finished = order[fresh]; unbound = false }
 }
 
 #define OWN(s) (state[s] == RESERVED && creator[s] == me)
@@ -212,9 +234,10 @@ inline put_named() {
 
 inline pm_lane_put() {
 	fresh = (OWN(0) -> 0 : (OWN(1) -> 1 : 2));
-	d_step { ok = !chain_locked || MUTANT == NO_CHAIN_LOCK; chain_locked = true };
+	pm_chain_lock(MUTANT == NO_CHAIN_LOCK);
 	if
-	:: ok ->
+	:: ok && chain == NONE -> slot = NONE; put_named(); chain_locked = false
+	:: ok && chain != NONE ->
 		slot = chain;
 		try_latch();
 		if
@@ -231,11 +254,37 @@ inline pm_lane_end_token() {
 	try_latch();
 #endif
 	if
-	:: ok ->
+	:: ok && inline_handle[slot] == me + 1 -> d_step { held[me] = NONE; inline_handle[slot] = 0 }; update_and_unlatch()
+	:: ok && inline_handle[slot] != me + 1 ->
 		d_step { held[me] = NONE; seen = handles[slot] };
 		handles[slot] = seen & ~(1 << me);
 		update_and_unlatch()
 	:: else
+	fi
+}
+
+/* Frees the object on which the process has a handle, or else the one with the name. */
+inline pm_lane_free() {
+	slot = (held[me] != NONE -> held[me] : chain);
+	if
+	:: slot != NONE -> try_latch()
+	:: else -> ok = false
+	fi;
+	if
+	:: !ok
+	:: ok && state[slot] != SEALED -> latched[slot] = false
+	:: ok && state[slot] == SEALED && !has_name[slot] -> state[slot] = FREED; update_and_unlatch()
+	:: ok && state[slot] == SEALED && has_name[slot] ->
+		pm_chain_lock(MUTANT == FREE_UNLOCKED);
+		if
+		:: ok ->
+			d_step { state[slot] = FREED; finished = 0; unbound = true };
+			chain = NONE;
+			unbind();
+			chain_locked = false;
+			update_and_unlatch()
+		:: else -> latched[slot] = false
+		fi
 	fi
 }
 
@@ -250,6 +299,7 @@ inline live() {
 			if
 			:: ok && held[me] == NONE -> pm_lane_put()
 			:: ok && held[me] != NONE -> pm_lane_end_token()
+			:: ok -> pm_lane_free()
 			:: else
 			fi;
 			pm_lane_leave()
@@ -259,7 +309,8 @@ inline live() {
 			d_step {
 				verify();
 				if
-				:: held[me] == NONE -> held[me] = chain; handles[chain] = handles[chain] | 1 << me; listed[chain] = false
+				:: held[me] == NONE && chain != NONE ->
+					held[me] = chain; handles[chain] = handles[chain] | 1 << me; listed[chain] = false
 				:: else
 				fi;
 				lock = 0

@@ -107,7 +107,7 @@ describe.skipIf(spin === null)("two processes in their lanes, one of which may b
     expect(states).toBeGreaterThan(1e5);
   }, 300_000);
 
-  test("the model has 9 mutants", () => expect(laneMutants.length).toBe(9));
+  test("the model has 12 mutants", () => expect(laneMutants.length).toBe(12));
 
   for (const { name, number, planted } of laneMutants.filter((_, i) => isLong || i % 4 === 2)) {
     test(`the model fails if ${planted} (${name})`, async () => {
