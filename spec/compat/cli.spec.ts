@@ -28,7 +28,7 @@ test("help and version succeed, and an unknown command or flag causes exit code 
   for (const args of scaled(few, [...few, ["-h"], ["top", "--help"], ["inspect", "--help"]])) {
     expect(plasmid(...args)).toMatchObject({ code: 0, err: "" });
   }
-  expect(plasmid("--version").out).toMatch(/^\d+\.\d+\.\d+/);
+  expect(plasmid("--version").out).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect(plasmid().code).toBe(2);
   expect(plasmid("nothing").code).toBe(2);
   expect(plasmid("top", "--no-such-flag").code).toBe(2);

@@ -29,14 +29,12 @@ describe("messages of all releases", () => {
   });
 
   test("cover every type of the released format", () => {
-    const table = readFileSync(join(root, "docs/internals/format.md"), "utf8").matchAll(
-      /^\| (-?\d+) \| (?![^|]*format 2)[^|]+ \|/gm,
-    );
+    const table = readFileSync(join(root, "docs/internals/format.md"), "utf8").matchAll(/^\| (-?\d+) \| [^|]+ \|/gm);
     const released = new Set([...table].map(([, type]) => Number(type)).filter(type => type < 56 || type > 79));
     const seen = new Set(messages.flatMap(({ bytes }) => typesOf(Uint8Array.fromHex(bytes))));
     // Only the kept stores contain references, and 47 is the shared buffer.
     const missing = [...released].filter(type => !seen.has(type) && type !== 4 && type !== 47);
-    expect(missing.filter(type => type <= 83 || type === 127)).toEqual([]);
+    expect(missing).toEqual([]);
     expect(seen.size).toBeGreaterThan(40);
   });
 });
@@ -62,7 +60,7 @@ function typesOf(message: Uint8Array): number[] {
   return found;
 }
 
-describe.each(RELEASES.map(release => [release.commit, release] as const))("stores of %s", (_, release) => {
+describe.each(RELEASES.map(release => [release.name, release] as const))("stores of %s", (_, release) => {
   test("a closed store opens with all of its objects, including those on disk", async () => {
     using _spill = await release.restoreSpill();
     release.restoreStore(directory, "closed");

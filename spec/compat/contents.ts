@@ -28,5 +28,32 @@ export function queuedMessages(): unknown[] {
   return ["leased by the dead", { id: 1 }, new Map([["id", 2n]]), new Float64Array(10_000).fill(3), "last"];
 }
 
+/** Values by name that gain from message format 2: shapes, repeated strings, dictionaries and tuples. */
+export function repetitiveValues(): Record<string, unknown> {
+  const list = <T>(make: (i: number) => T): T[] => Array.from({ length: 300 }, (_, i) => make(i));
+  const shared = { id: -1 };
+  return {
+    shapes: Object.fromEntries(list(id => [`key ${id}`, { id, kind: "a repeated string", shared }])),
+    dictionary: list(i => ["red", "green", null][i % 3]),
+    tuples: list(i => [i, `row ${i}`]),
+    mixed: list(i => (i % 10 === 0 ? `text ${i}` : { id: i, half: i / 2 })),
+  };
+}
+
+/** The entries of the recorded maps, with every type of key, not in key order. Sets have the keys, and lists the values. */
+export function collectionEntries(): [string | number | bigint, unknown][] {
+  const products = Array.from({ length: 200 }, (_, i): [string, unknown] => [
+    `sku-${(i * 7) % 200}`,
+    { price: { net: (i * 7) % 200 }, tags: ["new", `tag ${i % 3}`] },
+  ]);
+  return [
+    ...products,
+    ["日本語 😀", new Map([[1n, new Date(77)]])],
+    [2n ** 70n, undefined],
+    [1.5, new Float64Array(5000).fill(2)],
+    [-3, null],
+  ];
+}
+
 /** Too long for the name of an object, so its entry has a hashed name. */
 export const LONG_KEY = "k".repeat(2000);

@@ -1,18 +1,19 @@
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { closeSync, openSync, readFileSync, readSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { CapacityError, ObjectLostError, type ObjectRef, Store, VersionError } from "../../src/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { installForTests } from "./installed.ts";
+import { env } from "./live.ts";
 import { FIRST_RELEASE, releaseOf } from "./releases.ts";
 
-// Stores of layout 6 that a running process of c123aaf0 writes, with the features that the recorded ones lack.
+// Stores of layout 6 that a running process of release 0.2 writes, with the features that the recorded ones lack.
 
 cleanUpAfterEach();
 
-const release = releaseOf("c123aaf0");
-const { PLASMID_LIBRARY: _, ...env } = process.env;
+const release = releaseOf("0.2");
 
 const fileOf = (name: string) => join(directory, `${name}.plasmid`);
 
@@ -32,14 +33,8 @@ function writeAt(file: string, at: number, bytes: NodeJS.ArrayBufferView): void 
 /** Sets the two words after the magic number: the layout, and the page size with the step of a conversion. */
 const markStep = (file: string, layout: number, page: number) => writeAt(file, 8, Uint32Array.of(layout, page));
 
-describe.skipIf(!release.runs)("a store of c123aaf0", () => {
-  let installed: ReturnType<typeof temporaryFolder>;
-  let entry: string;
-  beforeAll(() => {
-    installed = temporaryFolder("release");
-    ({ entry } = release.install(installed.path));
-  });
-  afterAll(() => installed[Symbol.dispose]());
+describe.skipIf(!release.runs)("a store of 0.2", () => {
+  const installed = installForTests(release);
 
   /** Runs code in a process of the release, which then waits to be killed. */
   const old = (code: string) =>
@@ -47,7 +42,7 @@ describe.skipIf(!release.runs)("a store of c123aaf0", () => {
       [
         process.execPath,
         "-e",
-        `const { Store } = await import(${JSON.stringify(entry)});
+        `const { Store } = await import(${JSON.stringify(join(installed.path, "src/index.ts"))});
         const say = value => require("node:fs").writeSync(1, JSON.stringify(value) + "\\n");
         const directory = ${JSON.stringify(directory)};
         const tried = work => { try { return work(); } catch (error) { return error.code; } };

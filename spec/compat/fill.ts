@@ -1,7 +1,8 @@
 // Run by make.ts: `bun fill.ts COMMIT CHECKOUT DIRECTORY NAME`. Fills one of the recorded stores with the code of a release, and prints the
 // facts that the specs need.
 import { join } from "node:path";
-import { CACHE, contents, LONG_KEY, queuedMessages } from "./contents.ts";
+import { formatOf } from "../../src/codec/wire/header.ts";
+import { CACHE, collectionEntries, contents, LONG_KEY, queuedMessages, repetitiveValues } from "./contents.ts";
 import { type Facts, releaseOf } from "./releases.ts";
 
 const [commit, checkout, directory, name] = process.argv.slice(2) as [string, string, string, string];
@@ -15,6 +16,9 @@ const fillers: Record<string, () => void | Promise<void>> = {
   killed: fillKilled,
   structures: fillStructures,
   "cache/pages": fillCache,
+  collections: fillCollections,
+  deliveries: fillDeliveries,
+  main: fillNode,
 };
 await fillers[name]!();
 
@@ -101,6 +105,10 @@ async function fillCache(): Promise<void> {
   cache.set("expired", "expired", { ttl: 1 });
   cache.set("untagged", "untagged", { tags: ["deleted"] });
   cache.deleteByTag("deleted");
+  if (releaseOf(commit).isAtLeast("0.3")) {
+    cache.set("expired by tag", "expired by tag", { grace: "3650d", tags: ["expired"] });
+    cache.expireByTag("expired");
+  }
   cache.set(LONG_KEY, "long");
   cache.namespace("users").set("1", "Ada", { tags: ["a"] });
   cache.namespace("cleared").set("1", "cleared");
@@ -110,6 +118,72 @@ async function fillCache(): Promise<void> {
   const error = Object.assign(new RangeError("recorded"), { stack: "" });
   await cache.getOrSet("failed", () => Promise.reject(error), { errorTtl: "3650d" }).catch(() => {});
   cache.get("forever");
+}
+
+/** Its process is killed while it reads a collection. */
+async function fillCollections(): Promise<void> {
+  const { SharedList, SharedMap, SharedSet } = (await load(
+    "collections",
+  )) as typeof import("../../src/collections/index.ts");
+  const store = Store.open(name, { ...small, checksum: true });
+  const entries = collectionEntries();
+  const keys = entries.map(([key]) => key);
+  const values = {
+    ...repetitiveValues(),
+    map: SharedMap.from(entries),
+    "sorted map": SharedMap.from(entries, { sorted: true }),
+    set: SharedSet.from(keys),
+    "sorted set": SharedSet.from(keys, { sorted: true }),
+    list: SharedList.from(entries.map(([, value]) => value)),
+    nested: SharedMap.from({ inner: SharedMap.from({ list: SharedList.from([store.put("kept by a list")]) }) }),
+    empty: [SharedMap.from([]), SharedSet.from([]), SharedList.from([])],
+  };
+  const { encode } = (await load("codec")) as typeof import("../../src/codec/index.ts");
+  for (const [key, value] of Object.entries(repetitiveValues())) {
+    if (formatOf(encode(value)) !== 2) throw new Error(`${key} does not have format 2`);
+  }
+  for (const [key, value] of Object.entries(values)) store.put(value, { name: key, pin: "name" });
+  if (store.lease("map").value) process.kill(process.pid, "SIGKILL");
+}
+
+/** Its process is killed during the last attempt at a message. */
+async function fillDeliveries(): Promise<void> {
+  const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
+  const store = Store.open(name, small);
+  const open = (channel: string) => Channel.open<unknown>(store, channel, { capacity: 8 });
+  const [failing, failed, delayed] = [open("failing"), open("failed"), open("delayed")];
+
+  await failing.sendMany([{ to: "nobody" }, repetitiveValues().shapes, "fatal"]);
+  const attempts = failing.leased({ maxAttempts: 1, deadLetter: "failed", leaseTimeout: "1h" });
+  for (let i = 0; i < 2; i++) (await attempts.next()).value!.retry();
+  const held = await attempts.next();
+
+  // A channel's clock counts from boot. Delays of years are still pending on every machine.
+  await delayed.send("retried");
+  const retries = delayed.leased();
+  (await retries.next()).value!.retry({ delay: "7300d" });
+  await retries.return!();
+  await delayed.send("late", { delay: "3650d" });
+  await delayed.send("ready");
+  await delayed.send("due", { delay: 200 });
+  if (held.value?.value !== "fatal" || failed.length !== 2 || delayed.delayed !== 3)
+    throw new Error("the channels are not as planned");
+  process.kill(process.pid, "SIGKILL");
+}
+
+/** Submits tasks to the node that make.ts has started. They are sent as code, so that no file is needed to repeat them. */
+async function fillNode(): Promise<void> {
+  const { Pool, task } = (await load("tasks")) as typeof import("../../src/tasks/index.ts");
+  // The real path would record a directory of this machine.
+  const meta = { ...import.meta, path: "/app/tasks.ts" };
+  const options = { code: true, idempotent: true, resources: { far: 1 } };
+  // Results of this size stay on the node that computes them.
+  const add = task(meta, "add", (bytes: Uint8Array, n: number) => new Uint8Array(100_000).fill(bytes[0]! + n), options);
+  await using pool = await Pool.connect(name, { directory, code: true });
+  const input = pool.store.put(Uint8Array.of(1));
+  pool.store.put([add.submit(add.submit(input, 10), 100)], { name: "results", pin: true });
+  add.submit(input, 0);
+  while (pool.progress().done < 3) await Bun.sleep(10);
 }
 
 function printFacts(store: Store, refs: Record<string, string>): void {

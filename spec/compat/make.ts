@@ -3,7 +3,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
+import { startDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
+import { clusterFlags, serve, untilJoined } from "./live.ts";
 import { FIRST_RELEASE, fixtureOf, RELEASES, releaseOf } from "./releases.ts";
 
 const [commit, given] = process.argv.slice(2);
@@ -25,6 +29,13 @@ if (!isFirst) {
   writeStore("cache/pages");
   writeStore("structures");
   writeSaveFile("structures");
+}
+if (release.isAtLeast("0.3")) {
+  writeSaveFile("cache/pages");
+  writeStore("collections");
+  writeSaveFile("collections");
+  writeStore("deliveries");
+  await writeNode();
 }
 
 async function writeBundle(): Promise<void> {
@@ -85,15 +96,44 @@ function writeSpillingStore(): void {
   }
 }
 
+/** The store and the lineage file of a killed node. The results of its tasks were only on a second node. */
+async function writeNode(): Promise<void> {
+  await using redis = await startDirectory();
+  const flags = [...clusterFlags(redis, temporary.path), "--capacity", "2MiB", "--workers", "1", "--allow-code"];
+  await using owner = await serve(checkout, stores.path, [...flags, "--node-name", "owner"]);
+  await using runner = await serve(checkout, join(stores.path, "runner"), [
+    ...flags,
+    "--node-name",
+    "runner",
+    "--resources",
+    "far=1",
+  ]);
+  await untilJoined(owner, runner);
+  fill("main");
+  // The third task's result is unreferenced, so the file ends with a frame that drops it.
+  await until(async () => /^plasmid_cluster_lineage_tasks 2$/m.test(await (await owner.fetch("/metrics")).text()));
+  await owner[Symbol.asyncDispose]();
+  writeSegment("main");
+  write("main.lineage", readFileSync(lineageFileOf("main", stores.path)));
+}
+
 function writeStore(name: string): void {
+  fill(name);
+  writeSegment(name);
+}
+
+function fill(name: string): void {
   const facts = run(process.execPath, join(import.meta.dir, "fill.ts"), release.commit, checkout, stores.path, name);
   if (facts.length > 0) write(`${fixtureOf(name)}.json`, facts);
+}
+
+function writeSegment(name: string): void {
   write(`${fixtureOf(name)}.plasmid`, readFileSync(join(stores.path, `${encodeURIComponent(name)}.plasmid`)));
 }
 
 function writeSaveFile(name: string): void {
   const cli = join(checkout, "src", "cli", "main.ts");
-  write(`${name}.save`, run(process.execPath, cli, "save", name, "-", "--directory", stores.path));
+  write(`${fixtureOf(name)}.save`, run(process.execPath, cli, "save", name, "-", "--directory", stores.path));
 }
 
 /** Returns the output of a command. Some fillers kill themselves on purpose. */

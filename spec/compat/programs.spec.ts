@@ -16,7 +16,7 @@ const LONG_PROGRAMS = ["cli.ts", "cluster.ts"];
 const fields = (line: string) => line.split(": ")[1]!.split(" ");
 
 for (const [index, release] of RELEASES.entries()) {
-  describe(`the programs of ${release.commit}`, () => {
+  describe(`the programs of ${release.name}`, () => {
     test("use every function, class and method, together with those of earlier releases", () => {
       const texts = RELEASES.slice(0, index + 1)
         .flatMap(each => programsOf(each).map(name => readFileSync(join(each.programs, name), "utf8")))

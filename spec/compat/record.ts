@@ -15,8 +15,8 @@ const FIRST_PUBLIC_MEMBERS: Record<string, string[]> = {
   Subscription: ["[Symbol.asyncDispose]", "[Symbol.asyncIterator]", "next", "return"],
 };
 
-/** A switch for debugging the codec, and one that a host sets for its own workers. */
-const INTERNAL_VARIABLES = ["PLASMID_CODEC_DEBUG", "PLASMID_TASK_WORKER"];
+/** A switch for debugging the codec, one that a host sets for its own workers, and one for the specs. */
+const INTERNAL_VARIABLES = ["PLASMID_CODEC_DEBUG", "PLASMID_TASK_WORKER", "PLASMID_TEST_TIMEOUTS"];
 
 const [commit, given] = process.argv.slice(2);
 if (given === undefined) throw new Error("usage: bun spec/compat/record.ts COMMIT CHECKOUT");

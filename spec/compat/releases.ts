@@ -11,6 +11,9 @@ export interface Facts {
 }
 
 interface ReleaseOptions {
+  readonly commit: string;
+  readonly layout: number;
+  readonly messageFormat: number;
   /** The name under which its programs import the package. */
   readonly packageName?: string;
   /** The directory of its fixtures, relative to this file. */
@@ -20,7 +23,12 @@ interface ReleaseOptions {
 
 /** A released commit and its fixtures, which make.ts and record.ts write. */
 export class Release {
+  /** What the manual calls it, such as "0.3". */
+  readonly name: string;
   readonly commit: string;
+  readonly layout: number;
+  /** The newest message format that it reads. */
+  readonly messageFormat: number;
   readonly packageName: string;
   readonly fixtures: string;
   /** The directory of the recorded spill files: a store finds them by their absolute path. */
@@ -29,8 +37,11 @@ export class Release {
   readonly programs: string;
   readonly surfaceFile: string;
 
-  constructor(commit: string, options: ReleaseOptions = {}) {
+  constructor(name: string, { commit, layout, messageFormat, ...options }: ReleaseOptions) {
+    this.name = name;
     this.commit = commit;
+    this.layout = layout;
+    this.messageFormat = messageFormat;
     this.packageName = options.packageName ?? "plasmid-store";
     this.fixtures = join(import.meta.dir, options.fixtures ?? `released/${commit}`);
     this.spill = options.spill ?? `/tmp/plasmid-released-${commit}/spill`;
@@ -41,6 +52,16 @@ export class Release {
   /** Whether its recorded library is for this processor. */
   get runs(): boolean {
     return this.has(`libplasmid-${process.arch}.so`);
+  }
+
+  /** Whether its processes can share a store with those of this version. */
+  get hasThisLayout(): boolean {
+    return this.layout === protocol.layout;
+  }
+
+  /** Whether it has the features that came with the release `name`. */
+  isAtLeast(name: string): boolean {
+    return RELEASES.indexOf(this) >= RELEASES.indexOf(releaseOf(name));
   }
 
   has(fixture: string): boolean {
@@ -111,22 +132,28 @@ export class Release {
 }
 
 /** It has only the store and the codec. The C tests read its fixtures too. */
-export const FIRST_RELEASE = new Release("820d8cf", {
+export const FIRST_RELEASE = new Release("0.1", {
+  commit: "820d8cf",
+  layout: 5,
+  messageFormat: 1,
   packageName: "plasmid",
   fixtures: "released",
   spill: "/tmp/plasmid-released/spill",
 });
 
 /** The releases that also have caches, channels, tasks, a server and Python. To add one, list it here and run make.ts and record.ts. */
-export const LATER_RELEASES: readonly Release[] = [new Release("c123aaf0")];
+export const LATER_RELEASES: readonly Release[] = [
+  new Release("0.2", { commit: "c123aaf0", layout: 6, messageFormat: 1 }),
+  new Release("0.3", { commit: "6ac651d5", layout: 7, messageFormat: 2 }),
+];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];
 
-/** @throws if the commit is not in `RELEASES` */
-export function releaseOf(commit: string | undefined): Release {
-  const release = RELEASES.find(each => each.commit === commit);
+/** @throws if no release has this name or commit */
+export function releaseOf(given: string | undefined): Release {
+  const release = RELEASES.find(({ name, commit }) => given === name || given === commit);
   if (release !== undefined) return release;
-  throw new Error(`${commit} is not a release: give one of ${RELEASES.map(each => each.commit).join(", ")}`);
+  throw new Error(`${given} is not a release: give one of ${RELEASES.map(each => each.name).join(", ")}`);
 }
 
 /** The name of a store's fixtures, without an extension. */

@@ -55,7 +55,11 @@ export async function runRecorded(release: Release, program: string, checkout: s
   // runProgram starts Bun, which runs shell scripts too.
   const launcher = join(project.path, "python.sh");
   writeFileSync(launcher, `"${python()}" -B "${script}"`);
-  return await runProgram(launcher, project.path, { ...process.env, PYTHONPATH: join(checkout, "python") });
+  return await runProgram(launcher, project.path, {
+    ...process.env,
+    PYTHONPATH: join(checkout, "python"),
+    BUN: process.execPath,
+  });
 }
 
 const withRedis: Companion = async () => {

@@ -1,21 +1,32 @@
 import { describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import { root } from "../../scripts/paths.ts";
 import { useArrow } from "../../src/arrow/index.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel, ChannelEndedError } from "../../src/channel/index.ts";
+import { connect } from "../../src/cluster/index.ts";
+import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import type { ObjectRef, Store } from "../../src/index.ts";
 import { Counter, Lock, Semaphore } from "../../src/sync/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
+import { FAST_DEATH } from "../cluster/cluster.ts";
+import { TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
-import { LONG_KEY, queuedMessages } from "./contents.ts";
-import { LATER_RELEASES } from "./releases.ts";
+import { startDirectory, withoutDirectory } from "../support/directory.ts";
+import { timeoutsEnv } from "../support/timeouts.ts";
+import { collectionEntries, LONG_KEY, queuedMessages, repetitiveValues } from "./contents.ts";
+import { clusterFlags, serve } from "./live.ts";
+import { fixtureOf, LATER_RELEASES } from "./releases.ts";
 
-// The caches, channels, counters, tensors, tables and saved stores that fill.ts and make.ts recorded.
+// The caches, channels, counters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
 
 cleanUpAfterEach();
 useArrow(flechette);
+
+type Product = { price: { net: number } };
 
 function expectValues(store: Store): void {
   const tensor = store.peek<Tensor>("tensor")!;
@@ -32,7 +43,45 @@ function expectValues(store: Store): void {
   expect(Object.fromEntries(pins)).toEqual({ tensor: 2, table: true, outer: 1 });
 }
 
-describe.each(LATER_RELEASES.map(release => [release.commit, release] as const))("data of %s", (_, release) => {
+function expectRepetitiveValues(store: Store): void {
+  for (const [name, value] of Object.entries(repetitiveValues())) expect(store.peek(name)).toEqual(value);
+  const shapes = store.peek<Record<string, { shared: object }>>("shapes")!;
+  expect(shapes["key 0"]!.shared).toBe(shapes["key 299"]!.shared);
+}
+
+function expectCollections(store: Store): void {
+  const entries = collectionEntries();
+  const keys = entries.map(([key]) => key);
+  const sortedKeys = [-3, 1.5, 2n ** 70n, ...keys.filter(key => typeof key === "string").sort()];
+  for (const [prefix, order] of [
+    ["", keys],
+    ["sorted ", sortedKeys],
+  ] as const) {
+    const [map, set] = [
+      store.peek<SharedMap<Key, unknown>>(`${prefix}map`)!,
+      store.peek<SharedSet<Key>>(`${prefix}set`)!,
+    ];
+    expect([map instanceof SharedMap, set instanceof SharedSet]).toEqual([true, true]);
+    expect([[...map.keys()], [...set]]).toEqual([order, order]);
+    // Lookups use the stored index, so they fail if the hash function changes.
+    expect(keys.map(key => [key, map.get(key)])).toEqual(entries);
+    expect(keys.filter(key => !map.has(key) || !set.has(key))).toEqual([]);
+    expect([map.has("sku-200"), set.has(2)]).toEqual([false, false]);
+  }
+  const sorted = store.peek<SharedMap<Key, Product>>("sorted map")!;
+  expect([sorted.getIn("sku-17", "price", "net"), sorted.floor(1)?.[0]]).toEqual([17, -3]);
+  expect([...store.peek<SharedSet<Key>>("sorted set")!.withPrefix("sku-99")]).toEqual(["sku-99"]);
+
+  const list = store.peek<SharedList<Product>>("list")!;
+  expect(list).toBeInstanceOf(SharedList);
+  expect<unknown>([...list]).toEqual(entries.map(([, value]) => value));
+  expect([...list.column("price", "net").take(3)]).toEqual([0, 7, 14]);
+  const nested = store.peek<SharedMap<string, SharedMap<string, SharedList<ObjectRef>>>>("nested")!;
+  expect(store.peek(nested.get("inner")!.get("list")!.at(0)!)).toBe("kept by a list");
+  expect(store.peek<Iterable<unknown>[]>("empty")!.map(collection => [...collection])).toEqual([[], [], []]);
+}
+
+describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("data of %s", (_, release) => {
   const restore = (name: string) => {
     release.restoreStore(directory, name);
     return freshStore({ capacity: undefined }, name);
@@ -111,12 +160,99 @@ describe.each(LATER_RELEASES.map(release => [release.commit, release] as const))
     expect(present()).toEqual([false, false, false, false]);
   });
 
-  test("plasmid load reads a saved store", () => {
+  const load = (name: string) => {
     const command = [process.execPath, join(root, "src", "cli", "main.ts"), "load", "-", "--directory", directory];
-    const { exitCode, stderr } = Bun.spawnSync(command, { stdin: release.read("structures.save") });
+    const { exitCode, stderr } = Bun.spawnSync(command, { stdin: release.read(`${fixtureOf(name)}.save`) });
     expect([exitCode, stderr.toString()]).toEqual([0, ""]);
-    const store = freshStore({ capacity: undefined, mustExist: true }, "structures");
+    return freshStore({ capacity: undefined, mustExist: true }, name);
+  };
+
+  test("plasmid load reads a saved store", () => {
+    const store = load("structures");
     expect(store.stats().capacity).toBe(1 << 20);
     expectValues(store);
   });
+
+  if (!release.isAtLeast("0.3")) return;
+
+  test("a cache keeps its expired tags", () => {
+    restore("cache/pages");
+    using cache = Cache.open("pages", { directory });
+    expect(cache.entry("expired by tag")).toMatchObject({ value: "expired by tag", isStale: true });
+  });
+
+  test("a saved cache keeps its entries, deletions and tags", () => {
+    load("cache/pages");
+    using cache = Cache.open("pages", { directory });
+    expect(["forever", "other tag", "untagged", "expired by tag"].map(key => cache.has(key))).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
+    cache.deleteByTag("c");
+    expect([cache.get("forever"), cache.get("other tag")]).toEqual([{ html: "<p>" }, undefined]);
+  });
+
+  test.each([
+    ["a store whose process was killed", restore],
+    ["a saved store", load],
+  ])("messages of format 2 and collections are intact in %s", (_, open) => {
+    const store = open("collections");
+    expectRepetitiveValues(store);
+    expectCollections(store);
+    // A saved file has its own checksums, and does not record the option.
+    store.check({ payloads: open === restore });
+    expect(store.stats()).toMatchObject({ clients: 1, quarantinedTotal: 0 });
+  });
+
+  test("delayed messages stay hidden until they are due", async () => {
+    const store = restore("deliveries");
+    using delayed = Channel.open(store, "delayed");
+    const messages = delayed.leased();
+    for (const expected of ["ready", "due"]) {
+      const job = (await messages.next()).value!;
+      expect([job.value, job.attempts, job.done()]).toEqual([expected, 1, true]);
+    }
+    await delayed.send("new", { delay: 1 });
+    const job = (await messages.next()).value!;
+    expect([job.value, job.done()]).toEqual(["new", true]);
+    await messages.return!();
+    expect([delayed.length, delayed.delayed]).toEqual([2, 2]);
+    store.check();
+  });
+
+  test("dead letters are kept, and joined by the message whose last attempt the dead process had begun", async () => {
+    const store = restore("deliveries");
+    using failing = Channel.open(store, "failing");
+    using failed = Channel.open(store, "failed");
+    expect(failed.length).toBe(2);
+    await failing.end();
+    const delivered: unknown[] = [];
+    await failing.each(value => void delivered.push(value), { maxAttempts: 1, deadLetter: "failed" });
+    await failed.end();
+    expect(delivered).toEqual([]);
+    expect(await Array.fromAsync(failed)).toEqual([{ to: "nobody" }, repetitiveValues().shapes, "fatal"]);
+    store.check();
+  });
+
+  test.skipIf(withoutDirectory)(
+    "a node recomputes lost results from the lineage file of its killed server",
+    async () => {
+      await using redis = await startDirectory();
+      using stores = new TestFolder();
+      release.restoreStore(stores.path, "main");
+      writeFileSync(lineageFileOf("main", stores.path), release.read("main.lineage"), { mode: 0o600 });
+      const flags = [...clusterFlags(redis, stores.path), "--workers", "1", "--allow-code", "--resources", "far=1"];
+      await using server = await serve(root, stores.path, flags, timeoutsEnv(FAST_DEATH));
+      const metric = async (name: string) =>
+        new RegExp(`^plasmid_cluster_${name} (.*)$`, "m").exec(await (await server.fetch("/metrics")).text())?.[1];
+      expect(await metric("lineage_tasks")).toBe("2");
+      using node = await connect("main", { directory: stores.path });
+      const [result] = node.store.peek<ObjectRef[]>("results")!;
+      expect(await node.get(result!)).toEqual(new Uint8Array(100_000).fill(111));
+      expect(await metric("recomputed_tasks_total")).toBe("2");
+    },
+    60_000,
+  );
 });

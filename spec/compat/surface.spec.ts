@@ -9,10 +9,10 @@ import { readSurface, SECTIONS, type Section } from "./surface/index.ts";
 for (const section of Object.keys(SECTIONS) as Section[]) {
   describe.skipIf(section === "python" && python() === undefined)(section, () => {
     let current: Set<string> | undefined;
-    for (const { commit, surfaceFile } of RELEASES) {
+    for (const { name, surfaceFile } of RELEASES) {
       const recorded = readSurface(surfaceFile)[section];
       if (recorded === undefined) continue;
-      test(`nothing of ${commit} is missing`, async () => {
+      test(`nothing of ${name} is missing`, async () => {
         current ??= new Set(await SECTIONS[section](root));
         expect(recorded).not.toBeEmpty();
         expect(recorded.filter(fact => !current!.has(fact))).toEqual([]);

@@ -26,6 +26,8 @@ interface NodeOptions {
   readonly sessions?: Sessions;
   /** The `serveChannel` of a release. The node then has no support for Upgrade. */
   readonly released?: (request: IncomingMessage, response: ServerResponse, channel: ServedChannel) => Promise<void>;
+  /** The functions of a release that supports Upgrade, in place of this version's. */
+  readonly upgrades?: { readonly serveChannel: typeof serveChannel; readonly routeUpgrades: typeof routeUpgrades };
 }
 
 /** The server of a node, with the routes of links and one that returns what it gets. */
@@ -41,7 +43,10 @@ export class LinkNode implements AsyncDisposable {
   stopping = new AbortController();
   #work: (message: unknown) => unknown = message => message;
 
-  private constructor(identity: LinkIdentity, { tls, sessions, released }: NodeOptions) {
+  private constructor(
+    identity: LinkIdentity,
+    { tls, sessions, released, upgrades = { serveChannel, routeUpgrades } }: NodeOptions,
+  ) {
     this.link = new LinkServer(identity, sessions);
     const routes: Route<Context>[] = [
       {
@@ -69,7 +74,7 @@ export class LinkNode implements AsyncDisposable {
             return this.#work(message);
           };
           const channel = { key: this.link.channelKey(request), stopping: this.stopping.signal, answer };
-          return released?.(request, response, channel) ?? serveChannel(response, channel);
+          return released?.(request, response, channel) ?? upgrades.serveChannel(response, channel);
         },
       },
       {
@@ -110,7 +115,7 @@ export class LinkNode implements AsyncDisposable {
       }
     };
     this.#server = tls === undefined ? createServer(handle) : (createTlsServer(tls, handle) as unknown as Server);
-    if (released === undefined) routeUpgrades(this.#server);
+    if (released === undefined) upgrades.routeUpgrades(this.#server);
   }
 
   static async start(identity: Partial<LinkIdentity> = {}, options: NodeOptions = {}): Promise<LinkNode> {

@@ -84,7 +84,9 @@ async function metricsOf(checkout: string): Promise<string[]> {
     node: zeros({ fetches: zeros(), traffic: zeros(), nodes: () => [] }),
   };
   const text = await metricsText(context as unknown as ServerContext);
-  return [...text.matchAll(/^# TYPE (.*)|^(\w+\{.*\})/gm)].map(([, type, series]) => type ?? series!);
+  // The values of these labels change with every release.
+  const stable = text.replace(/^plasmid_build_info\{.*/m, line => line.replaceAll(/="[^"]*"/g, ""));
+  return [...stable.matchAll(/^# TYPE (.*)|^(\w+\{.*\})/gm)].map(([, type, series]) => type ?? series!);
 }
 
 async function settingsOf(checkout: string): Promise<string[]> {

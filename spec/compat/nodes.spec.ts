@@ -1,0 +1,278 @@
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import type { DrainStatus } from "../../src/cluster/drain/drain.ts";
+import { Store } from "../../src/index.ts";
+import { PATIENT } from "../cluster/cluster.ts";
+import { GUEST, LinkNode, SECRET } from "../cluster/link/link-node.ts";
+import { type ServeProcess, TestFolder } from "../server/serve.ts";
+import { Child, endProcesses } from "../store/process.ts";
+import { startDirectory, withoutDirectory } from "../support/directory.ts";
+import { isLong } from "../support/long.ts";
+import { timeoutsEnv } from "../support/timeouts.ts";
+import { until } from "../support/until.ts";
+import { installForTests } from "./installed.ts";
+import { type App, clusterFlags, createApp, env, serve, untilJoined } from "./live.ts";
+import { LATER_RELEASES } from "./releases.ts";
+
+// A node of a release beside one of this version. Each has its own store, so the release runs on its own core.
+
+afterEach(endProcesses);
+
+/** Prints what becomes of a task near the other node's object, of one that needs its resource, and of its actor. */
+const CLUSTER_APP = `
+  import { actor, Pool, task } from "plasmid-store/tasks";
+  const host = task(import.meta, "host", rows => [process.ppid, rows.length]);
+  const Host = actor(import.meta, "Host", class { pid() { return process.ppid; } echo(x) { return x; } });
+  const [here, there, otherScript, resource] = process.argv.slice(2);
+  if (import.meta.main && there === undefined) {
+    await using pool = await Pool.connect("main", { directory: here });
+    await using far = await Host.create({ name: "far" });
+    console.log(String(pool.store.put(new Float64Array(10_000), { pin: true })));
+    await Bun.stdin.text();
+  } else if (import.meta.main) {
+    const other = Bun.spawn([process.execPath, otherScript, there], { stdin: "pipe" });
+    const ref = new TextDecoder().decode((await other.stdout.getReader().read()).value).trim();
+    await using pool = await Pool.connect("main", { directory: here });
+    const rows = pool.store.parse(ref);
+    const needy = pool.get(host.with({ resources: { [resource]: 1 } }).submit(rows)).catch(error => error.message);
+    const results = [pool.get(host.with({ near: rows }).submit(rows)), needy, (await Host.lookup("far")).pid()];
+    // This version stores these in message format 2.
+    const records = Array.from({ length: 100 }, (_, id) => ({ id, kind: "a repeated string" }));
+    results.push((await Host.lookup("far")).echo(records).then(echoed => Bun.deepEquals(echoed, records)));
+    const printed = JSON.stringify(await Promise.all(results));
+    await Promise.all([other.stdin.end(), other.exited]);
+    console.log(printed);
+  }`;
+
+/** As a home, prints the pins of an object as another node holds and drops it, and whether that node freed a second one. */
+const REFS_APP = `
+  import { ObjectRef } from "plasmid-store";
+  import { connect } from "plasmid-store/cluster";
+  const [here, there, otherScript] = process.argv.slice(2);
+  using node = await connect("main", { directory: here });
+  const { store } = node;
+  const until = async holds => { while (!holds()) await Bun.sleep(10); };
+  if (otherScript === undefined) {
+    const [held, freed] = there.split(",").map(text => store.parse(text));
+    console.log((await store.get(freed)).length);
+    await Bun.stdin.text();
+    store.free(freed);
+    held[Symbol.dispose]();
+  } else {
+    const texts = [1, 2].map(() => String(store.put(new Uint8Array(100_000), { pin: true })));
+    const pins = () => store.holders(ObjectRef.parse(texts[0])).reduce((sum, { kind, count }) => sum + (kind === "pin" ? count : 0), 0);
+    const other = Bun.spawn([process.execPath, otherScript, there, texts.join()], { stdin: "pipe" });
+    const length = Number(new TextDecoder().decode((await other.stdout.getReader().read()).value));
+    await until(() => pins() === 2);
+    other.stdin.end();
+    await until(() => pins() === 1 && !store.contains(ObjectRef.parse(texts[1])));
+    console.log(length);
+  }`;
+
+/** Runs on both nodes at once. Prints what becomes of tasks that need the other node, of its actor and of its published name. */
+const TASKS_APP = `
+  import { SharedMap } from "plasmid-store/collections";
+  import { actor, Pool, task } from "plasmid-store/tasks";
+  const echo = task(import.meta, "echo", (...args) => ({ server: process.ppid, worker: Bun.main, args }));
+  const fail = task(import.meta, "fail", () => { throw new RangeError("no"); });
+  const count = task(import.meta, "count", function* (to) { for (let i = 1; i <= to; i++) yield i; });
+  const Host = actor(import.meta, "Host", class { server() { return process.ppid; } });
+  if (import.meta.main) {
+    const [directory, own, other] = process.argv.slice(2);
+    const pool = await Pool.connect("main", { directory });
+    await Host.create({ name: own });
+    await pool.store.putAsync(own, { name: own, pin: true, anywhere: true });
+    const published = await pool.store.get(other, { anywhere: true });
+
+    const far = { resources: { [other]: 1 } };
+    // Message format 2, a collection, and an argument and a result that are too large to travel with the call.
+    const rows = Array.from({ length: 100 }, (_, id) => ({ id, kind: "a repeated string" }));
+    const samples = new Float64Array(10_000).fill(2);
+    const { server, worker, args } = await pool.run(echo.with(far), rows, SharedMap.from({ a: [1] }), pool.store.put(samples));
+    console.log(JSON.stringify({
+      published,
+      server,
+      worker,
+      echoed: Bun.deepEquals([args[0], args[1].get("a"), args[2]], [rows, [1], samples], true),
+      error: await pool.run(fail.with(far)).catch(error => error.cause.name),
+      stream: await pool.store.get(await Array.fromAsync(count.with(far).submit(3))),
+      actor: await (await Host.lookup(other)).server(),
+    }));
+    await Bun.stdin.text();
+  }`;
+
+/** Runs a line of code with the store of a node, and prints its result. */
+const STORE_APP = `
+  import { connect } from "plasmid-store/cluster";
+  using node = await connect("main", { directory: process.argv[2] });
+  const { store } = node;
+  for await (const line of console) console.log(JSON.stringify(await eval(line)));`;
+
+const PROGRAMS = { "cluster.js": CLUSTER_APP, "refs.js": REFS_APP, "tasks.js": TASKS_APP, "store.js": STORE_APP };
+
+interface Node {
+  /** The name of the resource that only this node has. */
+  readonly resource: string;
+  readonly checkout: string;
+  readonly directory: string;
+  readonly app: App;
+  readonly server: ServeProcess;
+}
+
+for (const release of LATER_RELEASES) {
+  describe.skipIf(!release.runs)(`a node of ${release.name} and one of this version`, () => {
+    const installed = installForTests(release);
+
+    // Without a channel, messages fall back to HTTP requests, so a working cluster does not prove that channels open.
+    test("open channels to each other", async () => {
+      const load = (file: string) => import(join(installed.path, "src", file));
+      await using home = await LinkNode.start();
+      const { LinkClient } = await load("cluster/link/link-client.ts");
+      using oldClient = new LinkClient(home.address, { node: GUEST, secret: SECRET });
+      await until(async () => (await oldClient.send("/echo", 1)) === 1 && home.inChannels > 0);
+
+      const { serveChannel } = await load("cluster/link/channel-server.ts");
+      const options = release.isAtLeast("0.3")
+        ? { upgrades: { serveChannel, routeUpgrades: (await load("rpc/accept.ts")).routeUpgrades } }
+        : { released: serveChannel };
+      await using oldHome = await LinkNode.start({}, options);
+      using client = oldHome.client();
+      await until(async () => (await client.send("/echo", 2)) === 2 && oldHome.inChannels > 0);
+    });
+
+    describe.skipIf(withoutDirectory)("in one cluster", () => {
+      const stack = new AsyncDisposableStack();
+      /** Each node with the other one, starting with the release's. */
+      let pairs: [own: Node, other: Node][];
+
+      beforeAll(async () => {
+        const redis = stack.use(await startDirectory());
+        // Release 0.2 has fixed timeouts.
+        const timeouts = release.isAtLeast("0.3") ? timeoutsEnv(PATIENT) : {};
+        const start = async (checkout: string, resource: string): Promise<Node> => {
+          const [app, stores] = [stack.use(createApp(checkout, PROGRAMS)), stack.use(new TestFolder())];
+          const flags = [...clusterFlags(redis, app.path), "--capacity", "16MiB", "--workers", "1", "--allow-code"];
+          flags.push("--modules", app.path, "--resources", `${resource}=1`);
+          const server = stack.use(await serve(checkout, stores.path, flags, timeouts));
+          return { resource, checkout, directory: stores.path, app, server };
+        };
+        const [old, current] = [await start(installed.path, "old"), await start(root, "new")];
+        await untilJoined(old.server, current.server);
+        pairs = [
+          [old, current],
+          [current, old],
+        ];
+      }, 60_000);
+      afterAll(() => stack.disposeAsync());
+
+      test("fetch, keep, release and free each other's objects", async () => {
+        const homes = pairs.map(
+          ([own, other]) =>
+            new Child(own.app.command("refs.js", own.directory, other.directory, join(other.app.path, "refs.js")), env),
+        );
+        for (const home of homes) expect(await home.json<number>()).toBe(100_000);
+      }, 60_000);
+
+      if (release.isAtLeast("0.3")) {
+        test("run each other's tasks, call each other's actors and read each other's names", async () => {
+          const clients = pairs.map(
+            ([own, other]) => new Child(own.app.command("tasks.js", own.directory, own.resource, other.resource), env),
+          );
+          for (const [i, [, other]] of pairs.entries()) {
+            expect(await clients[i]!.json<unknown>()).toEqual({
+              published: other.resource,
+              server: other.server.child.pid,
+              worker: join(other.checkout, "src/tasks/worker/main.ts"),
+              echoed: true,
+              error: "RangeError",
+              stream: [1, 2, 3],
+              actor: other.server.child.pid,
+            });
+          }
+        }, 60_000);
+
+        test.skipIf(!isLong)(
+          "hand their objects over to each other when they are drained",
+          async () => {
+            for (const [own, other] of pairs) {
+              const [writer, reader] = [own, other].map(
+                node => new Child(node.app.command("store.js", node.directory), env),
+              );
+              writer!.send(`String(store.put("of ${own.resource}", { pin: true }))`);
+              const ref = await writer!.line();
+              await writer!.kill();
+              const drain = async (method: string) =>
+                (await (await own.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
+              await drain("POST");
+              await until(async () => (await drain("GET")).state !== "draining");
+              expect(await drain("GET")).toMatchObject({ state: "drained" });
+              // Unlike a get, a peek cannot fetch the object from the drained node.
+              reader!.send(`store.peek(store.parse(${ref}))`);
+              expect(await reader!.json<unknown>()).toBe(`of ${own.resource}`);
+              await reader!.kill();
+              await drain("DELETE");
+              await until(async () => {
+                const { nodes } = (await (await other.server.fetch("/v1/cluster")).json()) as {
+                  nodes: { state: string }[];
+                };
+                return nodes.every(({ state }) => state === "active");
+              });
+            }
+          },
+          60_000,
+        );
+      } else {
+        test.skipIf(!isLong)(
+          "run their own tasks with each other's objects, and call each other's actors",
+          async () => {
+            for (const [own, other] of pairs) {
+              const args = [own.directory, other.directory, join(other.app.path, "cluster.js"), other.resource];
+              const client = new Child(own.app.command("cluster.js", ...args), env);
+              expect(await client.json<unknown>()).toEqual([
+                [own.server.child.pid, 10_000],
+                expect.stringContaining(own.checkout === root ? "it runs another release" : 'needs 1 of "new"'),
+                other.server.child.pid,
+                true,
+              ]);
+            }
+          },
+          60_000,
+        );
+      }
+    });
+
+    if (!release.isAtLeast("0.3")) {
+      test.skipIf(!isLong || withoutDirectory)(
+        "a drain does not hand objects over to the old node, and fails if that needs one",
+        async () => {
+          await using redis = await startDirectory();
+          using oldStores = new TestFolder();
+          using newStores = new TestFolder();
+          const flags = [...clusterFlags(redis, newStores.path), "--capacity", "16MiB", "--workers", "1"];
+          await using _oldNode = await serve(installed.path, oldStores.path, [...flags, "--modules", oldStores.path]);
+          await using node = await serve(root, newStores.path, [...flags, "--modules", newStores.path]);
+          await node.logged("node joined");
+          using store = Store.open("main", { directory: newStores.path, mustExist: true });
+          const pinned = store.put("pinned", { pin: true });
+          await node.fetch("/v1/cluster/drain", { method: "POST" });
+          await node.logged("drain failed");
+          expect(node.log).toContain("no other node can take 1 object");
+
+          const program = `
+          import { Store } from ${JSON.stringify(join(installed.path, "src/index.ts"))};
+          const store = Store.open("main", { directory: ${JSON.stringify(oldStores.path)}, mustExist: true });
+          const ref = store.parse(${JSON.stringify(String(pinned))});
+          setInterval(() => ref, 1000);`;
+          const holder = Bun.spawn([process.execPath, "-e", program], { env, stdio: ["ignore", "ignore", "inherit"] });
+          using _ = { [Symbol.dispose]: () => holder.kill("SIGKILL") };
+          await until(() => [...store.objects()].some(({ pins }) => pins === 2));
+          await node.fetch("/v1/cluster/drain", { method: "POST" });
+          await node.logged("must be upgraded first");
+          expect((await node.fetch("/readyz")).status).toBe(200);
+        },
+        60_000,
+      );
+    }
+  });
+}
