@@ -59,7 +59,8 @@ test("the command reports that it needs Bun when Bun is missing", async () => {
   // The program may have another name in npm's package of Bun.
   symlinkSync(process.execPath, join(folder.path, "bun"));
   const byBun = await run([command, "--version"], { env: { PATH: folder.path } });
-  expect(byBun).toMatchObject({ code: 0, output: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
+  expect(byBun.code).toBe(0);
+  expect(byBun.output).toMatch(/^\d+\.\d+\.\d+\nstore layout \d+, message format \d+\n$/);
 });
 
 test("a Bun version below the minimum in package.json is refused", () => {

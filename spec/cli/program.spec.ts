@@ -73,7 +73,7 @@ test("the options of a store may precede the command", async () => {
   expect(await output(["--json", `--store=${store.name}`, "--directory", directory, "touch", "ls"])).toBe(
     '{"name":"ls"}\n',
   );
-  expect(await output(["-v"])).toBe(await output(["--version"]));
+  expect(await run(["-v"])).toEqual({ ...(await run(["--version"])), code: 0 });
   expect((await run(["--store", store.name])).code).toBe(2);
 });
 

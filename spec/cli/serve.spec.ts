@@ -2,6 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
+import { VERSION_INFO } from "../../src/server/version.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -147,5 +148,5 @@ test("serve --json prints its options and its log as JSON", async () => {
   });
   const { server, ready } = await serve([name, "--json"]);
   server.kill();
-  expect(JSON.parse(ready)).toMatchObject({ event: "ready" });
+  expect(JSON.parse(ready)).toMatchObject({ event: "ready", ...VERSION_INFO });
 });

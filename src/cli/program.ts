@@ -1,15 +1,20 @@
-import { Command } from "commander";
-import packageJson from "../../package.json" with { type: "json" };
+import { Command, CommanderError } from "commander";
 import { checkShared } from "../native/backend.ts";
+import { VERSION_INFO } from "../server/version.ts";
 import { COMMANDS } from "./commands.ts";
-import { write, writeError } from "./shared/output.ts";
+import { print, printJson, write, writeError } from "./shared/output.ts";
 
 /** Builds the CLI with the named commands, or with all of them by default. */
 export async function program(names: readonly string[] = Object.keys(COMMANDS)): Promise<Command> {
   const plasmid = new Command("plasmid")
     .usage("COMMAND")
     .description("Immutable objects in shared memory.")
-    .version(packageJson.version, "-v, --version", "print the version")
+    .option("-v, --version", "print the version, store layout and message format; as JSON with --json")
+    .on("option:version", () => {
+      // Commander has not parsed the later arguments yet.
+      printVersion(process.argv.includes("--json"));
+      throw new CommanderError(0, "commander.version", VERSION_INFO.version);
+    })
     .helpOption("-h, --help", "print this help")
     .helpCommand(false)
     .configureHelp({
@@ -35,4 +40,14 @@ export async function program(names: readonly string[] = Object.keys(COMMANDS)):
     plasmid.addCommand(command.showHelpAfterError(`See plasmid ${name} --help.`));
   }
   return plasmid;
+}
+
+function printVersion(asJson: boolean): void {
+  if (asJson) {
+    printJson(VERSION_INFO);
+    return;
+  }
+  // Scripts compare the whole of stdout with a version number, so the rest goes to stderr.
+  print(VERSION_INFO.version);
+  writeError(`store layout ${VERSION_INFO.layout}, message format ${VERSION_INFO.messageFormat}\n`);
 }

@@ -1,5 +1,4 @@
 import type { RequestListener } from "node:http";
-import packageJson from "../../package.json" with { type: "json" };
 import { messageFor } from "../base/advice.ts";
 import { now } from "../base/clock.ts";
 import { WaitGroup } from "../base/wait-group.ts";
@@ -36,6 +35,7 @@ import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
+import { VERSION_INFO } from "./version.ts";
 
 const OPENAPI_ROUTE: ServerRoute = {
   method: "GET",
@@ -44,7 +44,7 @@ const OPENAPI_ROUTE: ServerRoute = {
   access: null,
   answers: { 200: "an OpenAPI 3.1 document" },
   handle: ({ context, response }) =>
-    sendJson(response, 200, openApi(ROUTES, packageJson.version, context.settings.basePath)),
+    sendJson(response, 200, openApi(ROUTES, VERSION_INFO.version, context.settings.basePath)),
 };
 
 export const ROUTES: readonly ServerRoute[] = [

@@ -25,7 +25,7 @@ export const save = storeCommand("save", {
 })
   .argument("[store]")
   .argument("[file]")
-  .option("--format-1", "convert the values to message format 1, so that earlier releases can load the file")
+  .option("--format-1", "convert the values to message format 1, so that release 0.2 can load the file")
   .action(async (first: string | undefined, second: string | undefined, options: Options) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
     const { directory, json, format1 } = options;

@@ -11,6 +11,7 @@ import {
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
 import { Supervisor } from "../../server/supervisor.ts";
+import { VERSION_INFO } from "../../server/version.ts";
 import { collect, command, Failure, UsageError } from "../shared/command.ts";
 import { printableLines, printJson, write, writeError } from "../shared/output.ts";
 
@@ -93,7 +94,7 @@ async function run(start: () => Promise<PlasmidServer>, log: Log, read: () => Se
   });
   const server = await starting;
   supervisor.ready();
-  log.write("ready", { pid: process.pid, addresses: server.addresses });
+  log.write("ready", { pid: process.pid, addresses: server.addresses, ...VERSION_INFO });
   log.write("stopping", { signal: await signal.promise });
   supervisor.stopping();
   await server.stop();

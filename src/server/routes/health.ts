@@ -1,15 +1,16 @@
 import type { ServerRoute } from "../context.ts";
 import { HttpError, stoppingError } from "../http/http-error.ts";
 import { sendJson } from "../http/send.ts";
+import { VERSION_INFO } from "../version.ts";
 
 export const HEALTH_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/healthz",
-    about: "Liveness check: succeeds while the server is running.",
+    about: "Liveness check: succeeds while the server is running. Returns its version, layout and message format.",
     access: null,
     answers: { 200: "alive" },
-    handle: ({ response }) => sendJson(response, 200, { status: "ok", pid: process.pid }),
+    handle: ({ response }) => sendJson(response, 200, { status: "ok", pid: process.pid, ...VERSION_INFO }),
   },
   {
     method: "GET",

@@ -4,6 +4,7 @@ import type { NodeService } from "../../cluster/node-service.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
+import { VERSION_INFO } from "../version.ts";
 
 type Metric = readonly [stat: keyof StoreStats, name: string, help: string];
 
@@ -35,6 +36,17 @@ function register(registry: Registry, name: string, help: string, value: number 
   const metric = name.endsWith("_total") ? new Counter(options) : new Gauge(options);
   if (isSingle) metric.inc(value);
   else for (const [store, amount] of value) metric.inc({ store }, amount);
+}
+
+/** By Prometheus convention, a version is a label of a gauge that is always 1. */
+function addBuildInfo(registry: Registry): void {
+  const { version, layout, messageFormat } = VERSION_INFO;
+  const labels = { version, layout, message_format: messageFormat };
+  const help = "Version, store layout and message format of the server";
+  new Gauge({ name: "plasmid_build_info", help, labelNames: Object.keys(labels), registers: [registry] }).set(
+    labels,
+    1,
+  );
 }
 
 function addCluster(registry: Registry, node: NodeService): void {
@@ -80,6 +92,7 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   if (node !== undefined) addCluster(registry, node);
   if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
+  addBuildInfo(registry);
   const add = (name: string, help: string, value: number) => register(registry, `process_${name}`, help, value);
   const { user, system } = process.cpuUsage();
   add("start_time_seconds", "Start time of the server, in seconds since the Unix epoch", startedMs / 1000);
