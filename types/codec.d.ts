@@ -173,8 +173,8 @@ export interface EncodeOptions {
    */
   shared?: SharedArrayBuffer[];
   /**
-   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
-   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
+   * that gains nothing from format 2 has format 1 anyway. Default: 2.
    */
   format?: MessageFormat;
   /**
@@ -264,8 +264,8 @@ export interface EncoderOptions {
   /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
   /**
-   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
-   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
+   * that gains nothing from format 2 has format 1 anyway. Default: 2.
    */
   format?: MessageFormat;
   /**

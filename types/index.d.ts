@@ -776,7 +776,7 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Use 1 while a Python package of an earlier release reads the
+   * The newest message format that this Store writes. Use 1 while a Python package older than 0.3 reads the
    * store. Default: `PLASMID_MESSAGE_FORMAT`, or 2.
    */
   format?: MessageFormat;

@@ -49,7 +49,7 @@ export const KEY_SPARE_MS = 30_000;
 /** How often the TTLs of all keys are extended. Well below KEY_SPARE_MS. */
 export const KEY_UPKEEP_MS = 20_000;
 
-/** The TTL that nodes of release c123aaf0 give to their keys, and impose on those of other nodes. */
+/** The TTL that nodes of release 0.2 give to their keys, and impose on those of other nodes. */
 export const LEGACY_NODE_LIFE_MS = 3000;
 
 /** After this long without a reply from the directory, other nodes may have lost their connections to it. */

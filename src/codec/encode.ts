@@ -61,8 +61,8 @@ export interface EncodeOptions {
    */
   shared?: SharedArrayBuffer[];
   /**
-   * The newest message format to write. Format 1 is larger and slower, but earlier releases can read it. A message that
-   * gains nothing from format 2 has format 1 anyway. Default: 2.
+   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
+   * that gains nothing from format 2 has format 1 anyway. Default: 2.
    */
   format?: MessageFormat;
   /**

@@ -83,7 +83,7 @@ export function readWord(bytes: Uint8Array): number {
 /** `format` is that of an object's message. */
 export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader, format = 1): Uint8Array {
   if (format === 1) return encode(header, { standard: true });
-  // With another key, c123aaf0 refuses the record. Otherwise it would load an object that it cannot decode.
+  // With another key, release 0.2 refuses the record. Otherwise it would load an object that it cannot decode.
   const { inband, ...others } = header as ObjectHeader;
   return encode({ ...others, inband2: inband }, { standard: true });
 }

@@ -18,7 +18,7 @@
  *   {N, page | MOVING}       The new tables are complete. The file's last 64 KiB are copied over its first (idempotent).
  *   {N, page}                The new store.
  *
- * Release c123aaf0 converts layout 5 in the same steps, but marks them with a page size of 0. So it never takes up a
+ * Release 0.2 converts layout 5 in the same steps, but marks them with a page size of 0. So it never takes up a
  * conversion by this version, while this version completes one that it began.
  *
  * All writes use system calls rather than a mapping, so a crash can only fall between two of them. */

@@ -9,7 +9,7 @@ const MAX_CHANGES = 1024;
  * Members, names and copies share the hash `cluster`, so Redis can evict them only together, which every node notices
  * and handles as data loss. A missing key never means that a node has died.
  *
- * Legacy nodes (release c123aaf0) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those
+ * Legacy nodes (release 0.2) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those
  * are maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
  *
  * Every script takes the prefix, the node's id, its fence, and how many milliseconds it has been in contact with the

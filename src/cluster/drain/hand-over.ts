@@ -82,7 +82,7 @@ export class HandOver implements Disposable {
     const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => node.nameOf(peer));
     if (stuck.length > 0)
       throw new DrainFailure(
-        `${stuck.join(", ")} must be upgraded first: an older release cannot follow the objects that it needs`,
+        `${stuck.join(", ")} must be upgraded first: release 0.2 cannot follow the objects that it needs`,
       );
     const targets = [...this.#surveys].flatMap(([node, { isDraining, epoch, spills, room }]) =>
       isDraining ? [] : [{ node, epoch, spills, room }],

@@ -13,7 +13,7 @@ import { type Download, streamedDownload } from "./streamed-download.ts";
 const MAX_UNKNOWN_NODES = 1000;
 
 /**
- * The path of an object's payload. The format is in the path, because a node of c123aaf0 would ignore a parameter, and
+ * The path of an object's payload. The format is in the path, because a 0.2 node would ignore a parameter, and
  * send its copy in format 1.
  */
 function pathOf({ id, format, slot, from }: Download): string {
