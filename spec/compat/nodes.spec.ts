@@ -154,7 +154,8 @@ for (const release of LATER_RELEASES) {
           const [app, stores] = [stack.use(createApp(checkout, PROGRAMS)), stack.use(new TestFolder())];
           const flags = [...clusterFlags(redis, app.path), "--capacity", "16MiB", "--workers", "1", "--allow-code"];
           flags.push("--modules", app.path, "--resources", `${resource}=1`);
-          const server = stack.use(await serve(checkout, stores.path, flags, timeouts));
+          // A killed server leaves the bundles of other nodes in its temporary directory.
+          const server = stack.use(await serve(checkout, stores.path, flags, { ...timeouts, TMPDIR: app.path }));
           return { resource, checkout, directory: stores.path, app, server };
         };
         const [old, current] = [await start(installed.path, "old"), await start(root, "new")];
