@@ -22,12 +22,14 @@ function eagerImports(entry: string): string[] {
 // Most of Node's modules take 3 to 12 ms to load, so measure with `bun perf start-up` before you add one.
 const CODEC = ["bun:ffi", "bun:jsc", "node:path", "node:util/types"];
 const STORE = [...CODEC, "node:buffer", "node:fs"];
-const TASKS = [...STORE, "node:async_hooks", "node:os"];
+const WORKER = [...STORE, "node:async_hooks"];
+const TASKS = [...WORKER, "node:os"];
 
 test.each([
   ["src/codec/index.ts", CODEC],
   ["src/index.ts", STORE],
   ["src/tasks/index.ts", TASKS],
+  ["src/tasks/worker/run-worker.ts", WORKER],
 ])("%s imports only the modules that all its users need", (entry, allowed) => {
   expect(eagerImports(entry)).toEqual(allowed.toSorted());
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Child, type WorkerSettings } from "../../src/tasks/process/child.ts";
+import { Child } from "../../src/tasks/process/child.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 test("a message to a process that has closed its channel is dropped", async () => {
@@ -11,12 +11,7 @@ test("a message to a process that has closed its channel is dropped", async () =
     file,
     'console.error("open"); process.disconnect(); console.error("closed"); setInterval(() => {}, 1000);',
   );
-  const settings = { open: {}, program: { file, environment: {} } } as unknown as WorkerSettings;
-  const child = new Child(
-    settings,
-    () => undefined,
-    () => undefined,
-  );
+  const child = new Child({ file, environment: {} });
   try {
     for (const end = performance.now() + 10_000; !child.exitSummary.includes("closed"); await Bun.sleep(1)) {
       expect(performance.now()).toBeLessThan(end);

@@ -16,9 +16,10 @@ import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
 import { checkResources } from "./client/submit-options.ts";
 import { type WorkerRange, workerRangeOf } from "./client/worker-range.ts";
 import { registerPool } from "./host/reloads.ts";
-import { TaskHost } from "./host/task-host.ts";
+import type { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import { POOL_CLIENTS } from "./process/child.ts";
+import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
 import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
@@ -90,8 +91,16 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly #unregister: () => void;
   #isClosed = false;
 
-  private constructor(store: Store, range: ReturnType<typeof workerRangeOf>, directory: string, options: PoolOptions) {
+  private constructor(
+    store: Store,
+    range: ReturnType<typeof workerRangeOf>,
+    directory: string,
+    options: PoolOptions,
+    spawned: SpawnedWorker[],
+  ) {
     super();
+    // Loaded late, so that the workers load meanwhile. They import this file too, and never need a host.
+    const { TaskHost } = require("./host/task-host.ts") as typeof import("./host/task-host.ts");
     const { min: minWorkers, max: workers, ...idle } = range;
     const { queue = 100_000, resources = {}, maxTasksPerWorker, code = false } = options;
     const maxMemory = maxMemoryOf(options);
@@ -105,6 +114,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       directory,
       resources,
       code,
+      spawned,
       ...(maxTasksPerWorker !== undefined && { maxTasksPerWorker }),
       ...(maxMemory !== undefined && { maxMemory }),
     });
@@ -151,12 +161,15 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
         throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
     // If other processes cannot open the store, fall back to running tasks in this process, one at a time.
     const range = isInProcess() ? { min: 0, max: 0 } : requested;
-    return new Pool(
-      Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions }),
-      range,
-      directoryOf(storeOptions),
-      options,
-    );
+    const directory = directoryOf(storeOptions);
+    const spawned = spawnAhead(range.min, directory);
+    try {
+      const store = Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions });
+      return new Pool(store, range, directory, options, spawned);
+    } finally {
+      // The host has taken them all, unless it failed to start.
+      for (const { child } of spawned.splice(0)) child.kill();
+    }
   }
 
   /**

@@ -179,9 +179,10 @@ export class ActorHost {
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
     const onExit = () => this.#store.internals.lock.run(() => this.#onExit(child));
+    const { program, open } = this.#workers;
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
-      : new Child(this.#workers, onMessage, onExit);
+      : new Child(program, open.forwardsLines).open(open, onMessage, onExit);
     const { args, restarts: _, detached, ...settings } = this.#settings;
     // A restart loads the current files. A bundle from another node has no files here to compare it with.
     if (detached && settings.file === undefined) this.#version = sourceVersionOf(settings.module);

@@ -5,7 +5,13 @@ import type { Subprocess } from "bun";
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
-import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
+import {
+  type FromWorker,
+  type Inherited,
+  type OpenMessage,
+  TASK_PROTOCOL,
+  type ToWorker,
+} from "../protocol/messages.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
 import { launchOf } from "./launch.ts";
@@ -143,25 +149,24 @@ function isAlive(pid: number): boolean {
 /** Index of the thread count among the fields after the state in `/proc/PID/stat`. */
 const THREAD_COUNT_FIELD = 16;
 
-/** A worker or actor process, and the IPC channel to it. */
+/** A worker or actor process, and the IPC channel to it. It loads its code at once, and then waits for `open`. */
 export class Child {
   readonly #child: Subprocess<"ignore", "inherit", number>;
   readonly #stderr: StderrRelay;
   /** Resolves once the process has exited and its output is copied. */
   readonly #outputEnded: Promise<void>;
+  readonly #inherited: Inherited;
+  #onMessage: ((message: FromWorker) => void) | undefined;
+  #onExit: (() => void) | undefined;
   #startTimer: Timeout | undefined;
   #isOverdue = false;
   #isEnding = false;
 
   /** `file` is a descriptor that the process inherits as fd 3. */
-  constructor(
-    { open, program = ownProgram() }: WorkerSettings,
-    onMessage: (message: FromWorker) => void,
-    onExit: () => void,
-    file?: number,
-  ) {
+  constructor(program: WorkerProgram = ownProgram(), forwardsLines = false, file?: number) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
-    this.#stderr = new StderrRelay(open.forwardsLines === true);
+    this.#inherited = inherited;
+    this.#stderr = new StderrRelay(forwardsLines);
     using _sink = { [Symbol.dispose]: () => closeSync(this.#stderr.sink) };
     this.#child = Bun.spawn(command, {
       ...(cwd !== undefined && { cwd }),
@@ -176,7 +181,7 @@ export class Child {
           this.#startTimer.cancel();
           this.#startTimer = undefined;
         }
-        onMessage(message as FromWorker);
+        this.#onMessage?.(message as FromWorker);
       },
       onExit: child => {
         running.delete(this);
@@ -185,7 +190,7 @@ export class Child {
         this.#startTimer?.cancel();
         // The error that reports this exit quotes the last lines.
         this.#stderr.flush();
-        onExit();
+        this.#onExit?.();
       },
     });
     this.#outputEnded = this.#child.exited.then(() => this.#stderr.finish());
@@ -193,7 +198,14 @@ export class Child {
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
-    this.send({ open, inherited });
+  }
+
+  /** Tells the process which store to open. Call it in the turn that created the process, or events may be missed. */
+  open(open: OpenMessage, onMessage: (message: FromWorker) => void, onExit: () => void): this {
+    this.#onMessage = onMessage;
+    this.#onExit = onExit;
+    this.send({ open, inherited: this.#inherited });
+    return this;
   }
 
   get pid(): number {

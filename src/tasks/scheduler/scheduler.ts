@@ -10,6 +10,7 @@ import { handle } from "../core/machine.ts";
 import { State } from "../core/state.ts";
 import type { Worker } from "../core/worker.ts";
 import type { WorkerSettings } from "../process/child.ts";
+import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isSpent, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
@@ -45,6 +46,8 @@ export interface SchedulerOptions {
   readonly maxTasksPerWorker?: number;
   /** Limit on a worker's private memory, in bytes. */
   readonly maxMemory?: number;
+  /** Processes to use for the first workers. The scheduler removes those that it takes from the array. */
+  readonly spawned?: SpawnedWorker[];
 }
 
 export interface SchedulerEvents extends Pick<ProcessHost, "onRequest">, Pick<InputsHost, "onFetchError"> {
@@ -72,6 +75,7 @@ export class Scheduler {
   readonly #state: State;
   readonly #backlog: Backlog;
   readonly #inputs: Inputs;
+  readonly #spawned: SpawnedWorker[];
   readonly #executors = new WeakMap<Worker, Executor>();
   /** Why a worker has no executor. */
   readonly #spawnErrors = new WeakMap<Worker, Involved>();
@@ -93,6 +97,7 @@ export class Scheduler {
     this.#store = store;
     this.#settings = settings;
     this.#events = events;
+    this.#spawned = options.spawned ?? [];
     const isInline = settings.open.workers === 0;
     const slots = isInline ? 1 : settings.open.workers;
     const limits = isInline ? {} : options;
@@ -432,7 +437,8 @@ export class Scheduler {
       return;
     }
     try {
-      this.#executors.set(worker, new WorkerProcess(this.#store, this.#settings, worker, host));
+      const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, open.forwardsLines);
+      this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
     } catch (error) {
       this.#spawnErrors.set(worker, { pid: 0, exitSummary: String(error) });
       this.emit({ type: "exited", worker, running: [], finished: [], importing: undefined, spent: [] });

@@ -4,13 +4,14 @@ import { isCancelled } from "../core/cancel.ts";
 import type { Inspection } from "../core/events.ts";
 import type { Job } from "../core/job.ts";
 import type { Worker } from "../core/worker.ts";
-import { Child, type WorkerSettings } from "../process/child.ts";
+import type { Child } from "../process/child.ts";
+import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
-import type { FromClient, NamedTask, RefWords, ToWorker, WorkerReports } from "../protocol/messages.ts";
+import type { FromClient, NamedTask, OpenMessage, RefWords, ToWorker, WorkerReports } from "../protocol/messages.ts";
 import { REPORT_WORDS, RunFlag } from "../protocol/messages.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import { WorkerState } from "../protocol/worker-state.ts";
+import type { WorkerState } from "../protocol/worker-state.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
 export interface ProcessHost extends ExecutorHost {
@@ -33,16 +34,12 @@ export class WorkerProcess implements Executor {
   readonly #tasks: NamedTask[] = [];
   #lastTask = 0;
 
-  constructor(store: Store, settings: WorkerSettings, worker: Worker, host: ProcessHost) {
+  constructor(store: Store, { child, state }: SpawnedWorker, open: OpenMessage, worker: Worker, host: ProcessHost) {
     this.#store = store;
     this.#worker = worker;
     this.#host = host;
-    this.#state = new WorkerState(settings.open.directory);
-    try {
-      this.#child = new Child(settings, this.#receive, () => this.#onExit(), this.#state.file);
-    } finally {
-      this.#state.close();
-    }
+    this.#state = state;
+    this.#child = child.open(open, this.#receive, () => this.#onExit());
   }
 
   get pid(): number {

@@ -1,7 +1,7 @@
-import { Console } from "node:console";
-import { Writable } from "node:stream";
+import { fstatSync } from "node:fs";
+import type { Writable, WritableOptions } from "node:stream";
 import { now } from "../../base/clock.ts";
-import { isTerminal, STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
+import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
@@ -14,24 +14,33 @@ function print(fd: number, output: string | Buffer): boolean {
   return true;
 }
 
+/** `node:stream` takes longer to load than the rest of a worker, so all streams are created on first use. */
+function createStream(options: WritableOptions): Writable {
+  return new (process.getBuiltinModule("node:stream").Writable)(options);
+}
+
+/** Replaces a property with one whose value is created when it is first read. */
+function defineLazily(object: object, name: string, create: () => unknown): void {
+  const set = (value: unknown) => Object.defineProperty(object, name, { value, writable: true });
+  const get = () => Reflect.get(set(create()), name);
+  // Assign it first, because `defineProperty` would create Bun's own value.
+  Reflect.set(object, name, undefined);
+  Object.defineProperty(object, name, { get, set, configurable: true, enumerable: true });
+}
+
+/** The device number of /dev/null. */
+const NULL_DEVICE = 0x103;
+
 /**
  * Replaces Bun's buffered writers of standard output and error. They would lose output when the worker is stopped, and
  * make the pipe that it shares with the application non-blocking.
  */
 export function writeSynchronously(): void {
   for (const [name, fd] of Object.entries({ stdout: STDOUT, stderr: STDERR })) {
-    // Writes to a terminal are synchronous already.
-    if (isTerminal(fd)) continue;
-    const stream = new Writable({
-      write(bytes: Buffer, _encoding, done) {
-        print(fd, bytes);
-        done();
-      },
-    });
-    // All tasks share the stream, so none may close it.
-    Object.assign(stream, { fd, destroy: () => stream });
-    // Assign it, because `defineProperty` would create Bun's own stream first.
-    Object.assign(process, { [name]: stream });
+    // Writes to a terminal are synchronous already. `isTerminal` is not used, because it creates Bun's stream.
+    const file = fstatSync(fd);
+    if (!file.isCharacterDevice() || file.rdev === NULL_DEVICE)
+      defineLazily(process, name, () => synchronousStream(fd));
   }
   console.write = (...parts) => {
     const bytes = Buffer.concat(parts.map(part => Buffer.from(part as string)));
@@ -40,21 +49,43 @@ export function writeSynchronously(): void {
   };
 }
 
+function synchronousStream(fd: number): Writable {
+  const stream = createStream({
+    write(bytes: Buffer, _encoding, done) {
+      print(fd, bytes);
+      done();
+    },
+  });
+  // All tasks share the stream, so none may close it.
+  return Object.assign(stream, { fd, destroy: () => stream });
+}
+
+/** The methods of a `Console` that print, or whose state affects what is printed. */
+const CONSOLE_METHODS =
+  `assert clear count countReset debug dir dirxml error group groupCollapsed groupEnd info log table
+  time timeEnd timeLog trace warn`.split(/\s+/);
+
+type ConsoleMethods = Record<string, (...args: unknown[]) => void>;
+
 /** Patches `console` to prefix each line with the task and PID, because all workers share the same output. */
 export function prefixConsole(onLines: LineListener): void {
-  const prefixed = new Console(prefixingStream(STDOUT, onLines), prefixingStream(STDERR, onLines)) as unknown as Record<
-    string,
-    unknown
-  >;
-  for (const [name, method] of Object.entries(console)) {
-    const own = prefixed[name];
-    if (typeof method === "function" && typeof own === "function")
-      Object.assign(console, { [name]: own.bind(prefixed) });
+  let prefixed: ConsoleMethods | undefined;
+  const create = (): object => {
+    const { Console } = process.getBuiltinModule("node:console");
+    return new Console(prefixingStream(STDOUT, onLines), prefixingStream(STDERR, onLines));
+  };
+  for (const name of CONSOLE_METHODS) {
+    const method = (...args: unknown[]) => {
+      prefixed ??= create() as ConsoleMethods;
+      // A tail call, so that `console.trace` shows no frame of this function.
+      return prefixed[name]!(...args);
+    };
+    Object.assign(console, { [name]: method });
   }
 }
 
 function prefixingStream(fd: number, onLines: LineListener): Writable {
-  return new Writable({
+  return createStream({
     decodeStrings: false,
     write(text: string, _encoding, done) {
       const context = taskContext();

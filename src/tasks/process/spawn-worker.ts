@@ -1,0 +1,36 @@
+import { availableParallelism } from "node:os";
+import { WorkerState } from "../protocol/worker-state.ts";
+import { Child, type WorkerProgram } from "./child.ts";
+import { workerVersionError } from "./worker-version.ts";
+
+/** A worker process that has not opened its store yet, and the memory that it shares with its host. */
+export interface SpawnedWorker {
+  readonly child: Child;
+  readonly state: WorkerState;
+}
+
+/** `directory` is that of the store. */
+export function spawnWorker(directory: string, program?: WorkerProgram, forwardsLines?: boolean): SpawnedWorker {
+  const state = new WorkerState(directory);
+  try {
+    return { child: new Child(program, forwardsLines, state.file), state };
+  } finally {
+    state.close();
+  }
+}
+
+/**
+ * Spawns up to `count` workers for a host that does not exist yet, so that they load while it does. Never throws: the
+ * host spawns the missing workers itself, and reports why that fails.
+ */
+export function spawnAhead(count: number, directory: string): SpawnedWorker[] {
+  const spawned: SpawnedWorker[] = [];
+  if (count === 0 || workerVersionError(undefined) !== undefined) return spawned;
+  try {
+    // Further workers would only wait for a core, and might use up the descriptors that the host needs.
+    while (spawned.length < Math.min(count, availableParallelism())) spawned.push(spawnWorker(directory));
+  } catch {
+    // Usually the directory is missing, because it has never had a store.
+  }
+  return spawned;
+}
