@@ -9,18 +9,20 @@ export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 let clock = realClock;
 
-/** Returns monotonic time in milliseconds. `useClock` reassigns it, which spares hot paths a wrapper call. */
-export let now: () => number = clock.now;
+/** Returns monotonic time in milliseconds. */
+export function now(): number {
+  return clock.now();
+}
 
 /** Replaces this thread's clock until the result is disposed. Running timers stay on the clock that started them. */
 export function useClock(replacement: Clock): Disposable {
   const previous = clock;
-  const install = (next: Clock) => {
-    clock = next;
-    now = next.now;
+  clock = replacement;
+  return {
+    [Symbol.dispose]() {
+      clock = previous;
+    },
   };
-  install(replacement);
-  return { [Symbol.dispose]: () => install(previous) };
 }
 
 /** Calls `work` once after `ms`. For internal timers, which must not fire when a test advances fake timers. */

@@ -20,7 +20,7 @@ export interface Timeout {
 
 /** A source of time and timers. */
 export interface Clock {
-  /** Monotonic time in milliseconds. Called without `this`. */
+  /** Monotonic time in milliseconds. */
   readonly now: () => number;
   /** Calls `work` once after `ms`. */
   startTimeout(work: () => void, ms: number): Timeout;

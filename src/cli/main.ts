@@ -11,7 +11,10 @@ import { isClosedPipe, report, sanitized } from "./shared/output.ts";
 process.prependListener("warning", warning => {
   warning.message = sanitized(warning.message);
 });
-process.exitCode = await run(process.argv.slice(2));
+// The pre-bundled code is CommonJS, which has no top-level await.
+void run(process.argv.slice(2)).then(code => {
+  process.exitCode = code;
+});
 
 /** Runs a command line. Returns the exit code. */
 async function run(line: string[]): Promise<number> {

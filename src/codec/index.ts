@@ -1,6 +1,7 @@
 /** The codec: MessagePack, with extensions for values that are not plain data. */
 import "./classes/builtin-errors.ts";
 import { Encoder } from "./encoder.ts";
+import { enableDebugLog } from "./inspect/debug-log.ts";
 
 export type { Callable, Name } from "./classes/callable.ts";
 export { register, registerModule, unregister, unregisterModule } from "./classes/names.ts";
@@ -20,8 +21,4 @@ export { DecodeError, EncodeError } from "./wire/errors.ts";
 export type { MessageFormat } from "./wire/header.ts";
 
 const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
-if (debug > 0)
-  (require("./inspect/debug-log.ts") as typeof import("./inspect/debug-log.ts")).enableDebugLog(
-    Encoder.prototype,
-    debug,
-  );
+if (debug > 0) enableDebugLog(Encoder.prototype, debug);

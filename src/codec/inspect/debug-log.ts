@@ -1,7 +1,6 @@
 import type { Encoder } from "../encoder.ts";
 import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
-import { readTree } from "./tree.ts";
 
 type LoggedEncoder = Pick<Encoder, "encode" | "encodeInto" | "encodeIntoOwn" | "buffers">;
 
@@ -59,6 +58,8 @@ function logMessage(message: Uint8Array, buffers: readonly Uint8Array[], level: 
   const outOfBand = buffers.length === 0 ? "" : ` and ${buffers.length} out of band`;
   log(`encoded: ${grouped(message.length)} bytes${outOfBand}`);
   if (level < 2) return;
+  // Loaded on first use, because every program imports this file.
+  const { readTree } = require("./tree.ts") as typeof import("./tree.ts");
   for (const line of treeLines(readTree(message, { depth: 6, items: 20, buffers }))) log(`  ${line}`);
 }
 
