@@ -3,8 +3,7 @@ import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
 import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
-import { prebundle } from "../scripts/release/prebundle.ts";
-import { copyPackage } from "./support/package.ts";
+import { installPackage } from "./support/package.ts";
 import { runProgram, temporaryFolder } from "./support/program.ts";
 
 const program = (name: string) => `import { Store } from "plasmid-store";
@@ -18,8 +17,7 @@ async function build(folder: string, args: string[], entries: string[]): Promise
   const project = join(folder, "project");
   for (const entry of entries) await Bun.write(join(project, entry), program(entry.replace(/\W/g, "-")));
   const copy = join(project, "node_modules", "plasmid-store");
-  copyPackage(copy);
-  await prebundle(copy);
+  await installPackage(copy);
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   const { exitCode, stderr } = Bun.spawnSync([process.execPath, "build", ...args, ...entries], { cwd: project });
   expect({ exitCode, stderr: exitCode === 0 ? "" : stderr.toString() }).toEqual({ exitCode: 0, stderr: "" });
@@ -44,8 +42,7 @@ test("bundles with several entries, shared chunks and short names run without th
 test("an error from the installed package shows the application's source code", async () => {
   using folder = temporaryFolder("installed");
   const copy = join(folder.path, "node_modules", "plasmid-store");
-  copyPackage(copy);
-  await prebundle(copy);
+  await installPackage(copy);
   const main = join(folder.path, "main.ts");
   await Bun.write(
     main,
@@ -109,8 +106,7 @@ test("a program compiled to bytecode runs without the package", async () => {
 test("bun compile has no warning for a program that uses every subpath, and the program runs", async () => {
   using folder = temporaryFolder("aot");
   const copy = join(folder.path, "node_modules", "plasmid-store");
-  copyPackage(copy);
-  await prebundle(copy);
+  await installPackage(copy);
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
   const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const entries = Object.keys(exports).filter(path => path !== "./package.json");

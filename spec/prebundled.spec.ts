@@ -1,32 +1,55 @@
-import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { version } from "../package.json" with { type: "json" };
 import { run } from "../scripts/command.ts";
 import { root } from "../scripts/paths.ts";
-import { prebundle } from "../scripts/release/prebundle.ts";
-import { copyPackage } from "./support/package.ts";
+import { installPackage } from "./support/package.ts";
+import { until } from "./support/until.ts";
 
 const base = mkdtempSync(join(tmpdir(), "plasmid-spec-prebundled-"));
 const application = join(base, "application");
+const installed = join(application, "node_modules", "plasmid-store");
+const caches = join(base, "caches");
+const cacheOf = (caches: string) => join(caches, "node_modules", readdirSync(join(caches, "node_modules"))[0]!);
+const untilCompiled = (caches: string) => until(() => !existsSync(join(cacheOf(caches), "compiling")));
+
+/** The variables of the programs that the tests run. */
+let env: Record<string, string> = { PLASMID_CODE_CACHE: caches };
 
 beforeAll(async () => {
-  const installed = join(application, "node_modules", "plasmid-store");
-  copyPackage(installed);
-  await prebundle(installed);
+  await installPackage(installed);
   symlinkSync(join(root, "node_modules"), join(base, "node_modules"));
   await Bun.write(
     join(application, "tasks.ts"),
     `import { task } from "plasmid-store/tasks";
      export const call = task(import.meta, "call", map => map.get("a"));
-     export const loaded = task(import.meta, "loaded", () => Object.keys(require.cache).join("\\n"));`,
+     export const loaded = task(import.meta, "loaded", () => Object.keys(require.cache).join("\\n"));
+     export const cacheDirectory = task(import.meta, "cacheDirectory", () =>
+       [require("node:module").getCompileCacheDir(), process.env.NODE_COMPILE_CACHE]);`,
   );
-}, 60_000);
+  await outputOf('import "plasmid-store";');
+  await untilCompiled(caches);
+}, 120_000);
 
 afterAll(() => rmSync(base, { recursive: true, force: true }));
 
 async function bun(...args: string[]): Promise<string> {
-  const { code, output } = await run([process.execPath, ...args], { cwd: application });
+  const { code, output } = await run([process.execPath, ...args], { cwd: application, env });
   expect(code, output).toBe(0);
   return output.trim();
 }
@@ -62,15 +85,52 @@ test("a put and a peek load neither sources nor the parts that few programs need
   const output = await outputOf(program);
   expect(output).toContain("src/store/store.ts");
   expect(output).not.toMatch(/^\/[^/].*\.ts$/m);
+  expect(output.match(/^\/[^/]/gm)!.length).toBeLessThanOrEqual(8);
   for (const part of ["acorn", "functions/source", "inspect/examine", "inspect/tree", "store/node/", "native/compile"])
     expect(output).not.toContain(part);
 });
 
-test("a stack trace shows the sources", async () => {
+function withEnv(variables: Record<string, string>): Disposable {
+  const before = env;
+  env = { ...env, ...variables };
+  return {
+    [Symbol.dispose]() {
+      env = before;
+    },
+  };
+}
+
+test.each([
+  ["from the cache", caches],
+  ["without a cache", ""],
+])("a stack trace shows the lines of the sources, %s", async (_, directory) => {
+  using _env = withEnv({ PLASMID_CODE_CACHE: directory });
   const program = `
     import { encode } from "plasmid-store/codec";
     encode({ get trace() { console.log(new Error().stack); } });`;
-  expect(await outputOf(program)).toMatch(/src\/codec\/encoder\.ts:\d+/);
+  const [, file, line] = /\((\S*src\/codec\/encoder\.ts):(\d+)/.exec(await outputOf(program))!;
+  expect(file).toBe(join(installed, "src", "codec", "encoder.ts"));
+  expect(readFileSync(file!, "utf8").split("\n")[Number(line) - 1]).toMatch(/this\.#?\w+\(/);
+});
+
+test("the code runs in strict mode, also through require and with the codec's debug log", async () => {
+  using _env = withEnv({ PLASMID_CODEC_DEBUG: "2" });
+  const output = await bun(
+    "-e",
+    `const { encode, decode } = require("plasmid-store/codec");
+     console.log(Object.hasOwn(decode, "caller"), decode(encode([7]))[0]);`,
+  );
+  expect(output).toMatch(/^false 7\n.*plasmid codec: encoded/s);
+});
+
+test("the package is evaluated after the modules that the application imports before it", async () => {
+  await Bun.write(join(application, "first.ts"), 'process.env.PLASMID_CODEC_DEBUG = "1";');
+  const program = 'import "./first.ts"; import { encode } from "plasmid-store/codec"; encode(1);';
+  expect(await outputOf(program)).toContain("plasmid codec: encoded");
+});
+
+test("the command loads its dependencies and its commands", async () => {
+  expect(await bun(join(installed, "src", "cli", "plasmid.js"), "--help")).toContain("plasmid serve");
 });
 
 test("the preload and the codec share the captured variables", async () => {
@@ -90,6 +150,118 @@ test("workers load the same pre-bundled code as their tasks", async () => {
   expect(await outputOf(program)).toBe("node_modules/plasmid-store/src/tasks/worker/main.ts");
 });
 
+describe("the code cache", () => {
+  /** Prints how many of the files that it has loaded come from the cache. */
+  const PROGRAM = `
+    import { Store } from "plasmid-store";
+    using store = Store.open${OPEN.replace(", workers: 1", "")};
+    store.peek(store.put({ get trace() { return new Error().stack; } }));
+    console.log(Object.keys(require.cache).filter(path => /\\/node_modules\\/\\d/.test(path)).length);`;
+
+  let copies = 0;
+  /** Uses a copy of the filled cache until the end of the block. */
+  function ownCache(): Disposable & { caches: string; path: string } {
+    const own = join(base, `caches-${copies++}`);
+    mkdirSync(own, { mode: 0o700 });
+    cpSync(caches, own, { recursive: true });
+    return { ...withEnv({ PLASMID_CODE_CACHE: own }), caches: own, path: cacheOf(own) };
+  }
+
+  const codecChunk = () =>
+    readdirSync(cacheOf(caches)).find(
+      name => name.endsWith(".cjs") && readFileSync(join(cacheOf(caches), name), "utf8").includes("class Decoder "),
+    )!;
+
+  test("is private, and keyed by the versions of the package and of Bun", () => {
+    expect(statSync(caches).mode & 0o777).toBe(0o700);
+    expect(cacheOf(caches)).toContain(`/${version}-${Bun.revision.slice(0, 12)}-`);
+  });
+
+  test("has bytecode that Bun accepts", async () => {
+    using _env = withEnv({ BUN_JSC_verboseDiskCache: "1" });
+    const output = await outputOf(PROGRAM);
+    expect(output).toMatch(/^2$/m);
+    expect(output.match(/Cache hit/g)).toHaveLength(2);
+  });
+
+  const flipBit = (file: string) => {
+    const bytes = readFileSync(file);
+    bytes[bytes.length >> 1]! ^= 1;
+    writeFileSync(file, bytes);
+  };
+
+  test.each([
+    ["code has a flipped bit", "", flipBit],
+    ["bytecode has a flipped bit", ".jsc", flipBit],
+    ["source map is empty", ".map", (file: string) => writeFileSync(file, "")],
+    ["checksums are missing", ".sum", rmSync],
+  ])("is not used for a chunk whose %s, and is repaired", async (_, extension, damage) => {
+    using cache = ownCache();
+    damage(join(cache.path, codecChunk() + extension));
+    expect(await outputOf(PROGRAM)).toBe("1");
+    await untilCompiled(cache.caches);
+    expect(await outputOf(PROGRAM)).toBe("2");
+  });
+
+  test("does not hide a patch to the installed package", async () => {
+    using cache = ownCache();
+    const file = join(installed, "src", "prebundled", codecChunk());
+    const original = readFileSync(file, "utf8");
+    using _restore = { [Symbol.dispose]: () => writeFileSync(file, original) };
+    writeFileSync(file, original.replace('"use strict";', '"use strict"; console.log("patched");'));
+    expect(await outputOf(PROGRAM)).toBe("patched\n1");
+    await untilCompiled(cache.caches);
+    expect(await outputOf(PROGRAM)).toBe("patched\n2");
+  });
+
+  test("is filled by one process at a time, and by another if that one has died", async () => {
+    using cache = ownCache();
+    const [sum, marker] = [join(cache.path, `${codecChunk()}.sum`), join(cache.path, "compiling")];
+    rmSync(sum);
+    writeFileSync(marker, "running");
+    expect(await outputOf(PROGRAM)).toBe("1");
+    expect(readFileSync(marker, "utf8")).toBe("running");
+    utimesSync(marker, 0, 0);
+    await outputOf(PROGRAM);
+    await until(() => existsSync(sum));
+    await untilCompiled(cache.caches);
+  });
+
+  test("is ignored if others can write to it, if it cannot be created, or if it is disabled", async () => {
+    using cache = ownCache();
+    chmodSync(cache.caches, 0o777);
+    expect(await outputOf(PROGRAM)).toBe("0");
+    using _missing = withEnv({ PLASMID_CODE_CACHE: "/proc/nowhere" });
+    expect(await outputOf(PROGRAM)).toBe("0");
+    using _disabled = withEnv({ PLASMID_CODE_CACHE: caches, NODE_DISABLE_COMPILE_CACHE: "1" });
+    expect(await outputOf(PROGRAM)).toBe("0");
+  });
+
+  test("can be deleted while a program runs", async () => {
+    using cache = ownCache();
+    const program = `
+      import "plasmid-store";
+      require("node:fs").rmSync(${JSON.stringify(cache.caches)}, { recursive: true });
+      const { SharedMap } = await import("plasmid-store/collections");
+      const { decode, encode } = await import("plasmid-store/codec");
+      console.log(decode(encode(SharedMap.from([["a", 7]]))).get("a"));`;
+    expect(await outputOf(program)).toBe("7");
+  });
+
+  test("enables Bun's compile cache in workers only, unless the user has chosen one", async () => {
+    const program = `
+      import { Pool } from "plasmid-store/tasks";
+      import { cacheDirectory } from "./tasks.ts";
+      await using pool = await Pool.open${OPEN};
+      console.log(JSON.stringify([require("node:module").getCompileCacheDir(), ...(await pool.run(cacheDirectory))]));`;
+    const within = (directory: string) => expect.stringContaining(`${directory}/`);
+    expect(JSON.parse(await outputOf(program))).toEqual([null, within(cacheOf(caches)), null]);
+    const chosen = join(base, "chosen");
+    using _env = withEnv({ NODE_COMPILE_CACHE: chosen });
+    expect(JSON.parse(await outputOf(program))).toEqual([within(chosen), within(chosen), chosen]);
+  });
+});
+
 test("an application's bundler includes the core and the lazy parts", async () => {
   await Bun.write(
     join(application, "bundled.ts"),
@@ -104,6 +276,8 @@ test("an application's bundler includes the core and the lazy parts", async () =
   try {
     await bun("build", "bundled.ts", "--target=bun", "--outdir", outside);
     expect(await bun(join(outside, "bundled.js"))).toBe("7 1");
+    // It has imported the ES modules directly, so it can split them and drop unused parts.
+    expect(readFileSync(join(outside, "bundled.js"), "utf8")).not.toContain("load.cjs");
   } finally {
     rmSync(outside, { recursive: true });
   }

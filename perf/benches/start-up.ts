@@ -49,18 +49,25 @@ symlinkSync(join(root, "node_modules"), join(diskDirectory, "node_modules"));
 for (const [name, text] of Object.entries({ ...PROGRAMS, ...MODULES }))
   await Bun.write(join(application, `${name}.ts`), text);
 
+const codeCache = join(diskDirectory, "code-cache");
+
 /** Returns the milliseconds that the program prints, or else those until it has exited. */
-function run(program: Program): number {
-  const env = { ...process.env, PLASMID_DIRECTORY: directory, PLASMID_LIBRARY: builtLibrary("release") };
+function run(program: Program, cache = codeCache): number {
+  const env = {
+    ...process.env,
+    PLASMID_DIRECTORY: directory,
+    PLASMID_LIBRARY: builtLibrary("release"),
+    PLASMID_CODE_CACHE: cache,
+  };
   const start = performance.now();
   const { success, stdout, stderr } = Bun.spawnSync([process.execPath, `${program}.ts`], { cwd: application, env });
   if (!success) throw new Error(String(stderr));
   return Number(stdout) || performance.now() - start;
 }
 
-function compare(what: string, program: Program, peer: Program, goal?: number): void {
+function compare(what: string, program: Program, peer: Program, goal?: number, cache?: string): void {
   // The first round fills the system's caches.
-  const [, ...rounds] = Array.from({ length: 1 + times(21) }, () => ({ own: run(program), peer: run(peer) }));
+  const [, ...rounds] = Array.from({ length: 1 + times(21) }, () => ({ own: run(program, cache), peer: run(peer) }));
   const own = rounds.map(round => round.own);
   const peers = rounds.map(round => round.peer);
   const ratio = sampleOf(quotients(peers, own));
@@ -74,6 +81,13 @@ function compare(what: string, program: Program, peer: Program, goal?: number): 
   });
 }
 
-compare("a process that opens a store, puts and peeks", "store", "lmdb", 2);
+// The first start fills the code cache in the background.
+run("store");
+const markers = new Bun.Glob("**/compiling");
+for (const end = Date.now() + 60_000; [...markers.scanSync(codeCache)].length > 0; await Bun.sleep(50))
+  if (Date.now() > end) throw new Error("the code cache is not filled after a minute");
+
+compare("a process that opens a store, puts and peeks", "store", "lmdb", 1.25);
+compare("the same without the code cache", "store", "lmdb", undefined, "");
 compare("a process that encodes and decodes", "codec", "msgpackr", 1.43);
-compare("from a process's start to its pool's first result", "pool", "piscina");
+compare("from a process's start to its pool's first result", "pool", "piscina", 0.67);

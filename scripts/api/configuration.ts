@@ -15,6 +15,8 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_MESSAGE_FORMAT: "The default of the store option `format`.",
   PLASMID_COPY_THREADS: "The default of the store option `copyThreads`.",
   PLASMID_LIBRARY: "The path of the native library, `libplasmid.so`. Default: the package's own.",
+  PLASMID_CODE_CACHE:
+    "The directory for [compiled code](../operate/deployment.md#start-up); empty disables that cache. Default: in `XDG_CACHE_HOME` or `~/.cache`.",
   PLASMID_CAPTURE_CACHE:
     "The cache directory of the `plasmid-store/capture` preload; empty disables the cache. Default: in `XDG_CACHE_HOME` or `~/.cache`.",
   PLASMID_CODEC_DEBUG: "`1` or `2`: every encoder reports its messages on stderr, with `2` in detail.",

@@ -14,8 +14,8 @@ test("the core uses the cache or temporary directory for a user without a home d
     process.env.TMPDIR = "${folder.path}";
     const homedir = () => { throw new Error("ENOENT: no such file or directory, uv_os_homedir"); };
     mock.module("node:os", () => ({ ...os, homedir }));
-    const { coreCacheDirectories } = await import("${join(root, "src/native/private-directory.ts")}");
-    console.log([...coreCacheDirectories({ XDG_CACHE_HOME: "${caches}" })].join());`;
+    const { cacheDirectories } = await import("${join(root, "src/native/private-directory.ts")}");
+    console.log([...cacheDirectories("core", { XDG_CACHE_HOME: "${caches}" })].join());`;
   const [kept, last] = [join(caches, "plasmid", "core"), join(folder.path, `plasmid-core-${process.getuid!()}`)];
   expect(await runText(program)).toEqual({ ...well, stdout: `${kept},${last}\n` });
 });

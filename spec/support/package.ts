@@ -2,7 +2,7 @@ import { copyFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
-import { prebundle } from "../../scripts/release/prebundle.ts";
+import { prebundle, prebundledFiles } from "../../scripts/release/prebundle.ts";
 import { hostTarget, packagedName } from "../../src/native/platform.ts";
 
 const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { files: string[] };
@@ -18,12 +18,20 @@ export function copyPackage(folder: string): void {
   copyFileSync(builtLibrary("release"), library);
 }
 
+let prebundled: Promise<Map<string, string>> | undefined;
+
+/** Like `copyPackage`, with the tarball's pre-bundled code. That is built once per process. */
+export async function installPackage(folder: string): Promise<void> {
+  copyPackage(folder);
+  prebundled ??= prebundledFiles(root);
+  await prebundle(folder, await prebundled);
+}
+
 /** Packs this checkout with the core for this host. Returns the path of the tarball. */
 export async function pack(folder: string): Promise<string> {
   const tarball = join(folder, "plasmid-store.tgz");
   const copy = join(folder, "package");
-  copyPackage(copy);
-  await prebundle(copy);
+  await installPackage(copy);
   const command = [process.execPath, "pm", "pack", "--ignore-scripts", "--filename", tarball];
   const { code, output } = await run(command, { cwd: copy });
   if (code !== 0) throw new Error(output);

@@ -11,5 +11,6 @@ if (typeof Bun === "undefined") {
   }
   process.exit(1);
 }
-// biome-ignore lint/correctness/useImportExtensions: in the tarball, this is the pre-bundled code.
+// In the tarball, these are the pre-bundled code.
+(await import("../code-cache/compile-cache.js")).enableCompileCache();
 await import("./main.js");

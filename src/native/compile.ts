@@ -13,7 +13,7 @@ import { dirname, join, relative, sep } from "node:path";
 import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
 import { coreInMemory } from "./memory-file.ts";
-import { coreCacheDirectories, openTemporaryCache } from "./private-directory.ts";
+import { cacheDirectories, openTemporaryCache } from "./private-directory.ts";
 
 /**
  * Flags for every compiler. _FORTIFY_SOURCE is omitted because it needs glibc functions, and the same library must run
@@ -78,7 +78,7 @@ export function compiledCore(sources: string, target: string, environment = proc
     const library = join(directory, name);
     return existsSync(library) ? library : compile(sources, target, library, environment);
   };
-  const [directory] = coreCacheDirectories(environment);
+  const [directory] = cacheDirectories("core", environment);
   if (directory !== undefined) return libraryIn(directory);
   using opened = openTemporaryCache();
   const inMemory = opened && coreInMemory(readFileSync(libraryIn(opened.path)));

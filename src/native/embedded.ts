@@ -60,9 +60,9 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
   if (!path.startsWith("/$bunfs/")) return yield path;
   const bytes = readFileSync(path);
   const hash = new Bun.CryptoHasher("sha256").update(bytes).digest("hex").slice(0, 32);
-  const { coreCacheDirectories } = require("./private-directory.ts") as typeof import("./private-directory.ts");
+  const { cacheDirectories } = require("./private-directory.ts") as typeof import("./private-directory.ts");
   let isExtracted = false;
-  for (const directory of coreCacheDirectories()) {
+  for (const directory of cacheDirectories("core")) {
     const library = join(directory, `${target}-${hash}.so`);
     if (!extract(library, bytes)) continue;
     isExtracted = true;

@@ -39,31 +39,35 @@ function home(): string | undefined {
   }
 }
 
-/** Yields private directories for caching compiled cores, best first. Each is created lazily. */
-export function* coreCacheDirectories(
+/** What a cache holds: compiled native libraries, or compiled JavaScript. */
+type CacheKind = "core" | "code";
+
+/** Yields private directories for a cache, best first. Each is created lazily. */
+export function* cacheDirectories(
+  kind: CacheKind,
   environment: Record<string, string | undefined> = process.env,
 ): Generator<string, void> {
   const { XDG_CACHE_HOME: caches, XDG_RUNTIME_DIR: runtime } = environment;
   const own = home();
   for (const path of [caches, own && join(own, ".cache"), runtime]) {
-    const directory = path !== undefined && isAbsolute(path) ? join(path, "plasmid", "core") : undefined;
+    const directory = path !== undefined && isAbsolute(path) ? join(path, "plasmid", kind) : undefined;
     if (directory !== undefined && isPrivate(directory)) yield directory;
   }
-  if (isPrivate(temporaryCache())) yield temporaryCache();
+  if (isPrivate(temporaryCache(kind))) yield temporaryCache(kind);
 }
 
-function temporaryCache(): string {
-  return join(tmpdir(), `plasmid-core-${process.getuid!()}`);
+function temporaryCache(kind: CacheKind): string {
+  return join(tmpdir(), `plasmid-${kind}-${process.getuid?.()}`);
 }
 
 /**
- * Opens the last candidate of `coreCacheDirectories` even if other users can rename it, as in a Kubernetes emptyDir
+ * Opens the last of the core's `cacheDirectories` even if other users can rename it, as in a Kubernetes emptyDir
  * (mode 0777, not sticky). The returned path leads through the descriptor, so replacing the directory has no effect.
  */
 export function openTemporaryCache(): (Disposable & { path: string }) | undefined {
   try {
     const self = realpathSync("/proc/self"); // child processes use the path too
-    const file = openSync(temporaryCache(), constants.O_DIRECTORY | constants.O_NOFOLLOW);
+    const file = openSync(temporaryCache("core"), constants.O_DIRECTORY | constants.O_NOFOLLOW);
     if (isOwnerOnly(fstatSync(file))) return { path: `${self}/fd/${file}`, [Symbol.dispose]: () => closeSync(file) };
     closeSync(file);
   } catch {

@@ -1,5 +1,6 @@
 /** The entry point of worker and actor processes. */
-// biome-ignore lint/correctness/useImportExtensions: in the tarball, this is the pre-bundled code that task modules use.
-import { runWorker } from "./run-worker.js";
+// biome-ignore-all lint/correctness/useImportExtensions: in the tarball, these are the pre-bundled code.
+import { enableCompileCache } from "../../code-cache/compile-cache.js";
 
-runWorker();
+enableCompileCache();
+(require("./run-worker.js") as typeof import("./run-worker.ts")).runWorker();

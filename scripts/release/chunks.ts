@@ -1,0 +1,95 @@
+/** Bundles entry points of the package into chunks that they share, so that each class exists once. */
+import { basename, join, relative, resolve } from "node:path";
+import type { BuildConfig } from "bun";
+import { toCommonJs } from "./commonjs.ts";
+import { withMergedChunks } from "./merge-chunks.ts";
+
+/** Where the chunks belong. At the same depth as `src/native`, so that relative paths to the cores stay valid. */
+export const HOME = "src/prebundled";
+
+/** The names that each entry point exports, by the path of its source file in the package. */
+export type Entries = ReadonlyMap<string, readonly string[]>;
+
+export interface Chunks {
+  /** The contents of the files for `HOME`, by name. */
+  readonly files: ReadonlyMap<string, string>;
+  /** The chunk of each entry point, like `./index-1a2b.js`. It exports each name with the prefix `$`. */
+  readonly chunkOf: ReadonlyMap<string, string>;
+}
+
+/** Bundles files, given by absolute path. `built` has the output file and the exported names of each. */
+async function build(entrypoints: string[], extension: string, config: Partial<BuildConfig> = {}) {
+  const { outputs, metafile } = await Bun.build({
+    entrypoints,
+    naming: { entry: `[name]-[hash].${extension}`, chunk: `chunk-[hash].${extension}` },
+    target: "bun",
+    splitting: true,
+    packages: "external",
+    external: ["../../prebuilds/*"],
+    metafile: true,
+    ...config,
+  });
+  const files = Object.entries(metafile!.outputs).map(([file, output]) => ({ file, ...output }));
+  const byEntry = new Map(files.map(file => [resolve(file.entryPoint ?? ""), file]));
+  return { outputs, built: entrypoints.map(entry => byEntry.get(entry)!) };
+}
+
+/** Finds the exported names of these source files. */
+export async function entriesOf(directory: string, sources: readonly string[]): Promise<Entries> {
+  const paths = sources.map(source => join(directory, source));
+  const { built } = await build(paths, "js");
+  return new Map(sources.map((source, i) => [source, built[i]!.exports]));
+}
+
+/**
+ * The bundler would rename a class that an entry point exports under its own name: `Store` would become `Store2`. So the
+ * bundled entry points are virtual modules that export aliases.
+ */
+function aliasesOf(directory: string, entries: Entries): Record<string, string> {
+  return Object.fromEntries(
+    entries.entries().map(([source, names]) => {
+      const aliases = names.map(name => `${name} as $${name}`).join(", ");
+      return [
+        join(directory, source.replace(/\.ts$/, ".entry.js")),
+        `export { ${aliases} } from "./${basename(source)}";`,
+      ];
+    }),
+  );
+}
+
+async function chunksOf(
+  entries: Entries,
+  { outputs, built }: Awaited<ReturnType<typeof build>>,
+  rewrite: (text: string, isMap: boolean) => string,
+): Promise<Chunks> {
+  const files = new Map<string, string>();
+  for (const output of outputs)
+    files.set(basename(output.path), rewrite(await output.text(), output.kind === "sourcemap"));
+  return { files, chunkOf: new Map(entries.keys().map((source, i) => [source, `./${basename(built[i]!.file)}`])) };
+}
+
+/** Builds ES modules for an application's bundler, which follows `require` but not `import.meta.require`. */
+export async function bundlerChunks(directory: string, entries: Entries): Promise<Chunks> {
+  const files = aliasesOf(directory, entries);
+  return await chunksOf(entries, await build(Object.keys(files), "js", { files }), code =>
+    code.replace(/^\/\/ @bun\n/, "").replace(/\b__require(?=\(")|import\.meta\.require/g, "require"),
+  );
+}
+
+/** Builds the chunks that Bun runs, with source maps for their place `home`. */
+export async function runtimeChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
+  const aliases = aliasesOf(directory, entries);
+  const config = { files: withMergedChunks(directory, aliases), sourcemap: "linked", minChunkSize: 16_384 } as const;
+  return await chunksOf(entries, await build(Object.keys(aliases), "cjs", config), (text, isMap) =>
+    isMap
+      ? referringToSources(text, join(directory, home))
+      : toCommonJs(text.replaceAll(`\n// ${directory}/`, "\n// ")),
+  );
+}
+
+/** Makes a source map refer to the package's sources instead of containing them. Bun needs the field anyway. */
+function referringToSources(text: string, home: string): string {
+  const map = JSON.parse(text) as { sources: string[] };
+  const sources = map.sources.map(path => relative(home, resolve(path)));
+  return JSON.stringify({ ...map, sources, sourcesContent: sources.map(() => null) });
+}

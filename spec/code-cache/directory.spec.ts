@@ -1,0 +1,30 @@
+import { expect, test } from "bun:test";
+import { existsSync, mkdirSync, readdirSync, utimesSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { codeCacheDirectory, MAX_CACHES } from "../../src/code-cache/directory.ts";
+import { temporaryFolder } from "../support/program.ts";
+
+test("a new installation removes the oldest caches beyond the limit, and nothing else", () => {
+  using folder = temporaryFolder("code-cache");
+  process.env.PLASMID_CODE_CACHE = folder.path;
+  const other = join(folder.path, "node_modules", "left-pad");
+  mkdirSync(other, { recursive: true });
+  utimesSync(other, 0, 0);
+  const caches = Array.from({ length: MAX_CACHES + 2 }, (_, i) => {
+    const cache = codeCacheDirectory(`/releases/${i}`)!;
+    utimesSync(cache, i + 1, i + 1);
+    return cache;
+  });
+  expect(caches.filter(existsSync)).toEqual(caches.slice(2));
+  expect(readdirSync(dirname(other))).toHaveLength(MAX_CACHES + 1);
+  expect(codeCacheDirectory("/releases/5")).toBe(caches[5]!);
+});
+
+test("the cache is in the user's cache directory by default, and a relative path disables it", () => {
+  using folder = temporaryFolder("code-cache");
+  process.env.XDG_CACHE_HOME = folder.path;
+  delete process.env.PLASMID_CODE_CACHE;
+  expect(codeCacheDirectory("/app")).toStartWith(join(folder.path, "plasmid", "code"));
+  process.env.PLASMID_CODE_CACHE = "relative";
+  expect(codeCacheDirectory("/app")).toBeUndefined();
+});

@@ -1,0 +1,53 @@
+/**
+ * Bun loads the bytecode of a CommonJS file from a `.jsc` file beside it, and its source map from a `.map` file. The
+ * package's directory may be read-only or shared by several versions of Bun, so the cache has a copy of each chunk, with
+ * those two files and a `.sum` file.
+ */
+import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, resolve } from "node:path";
+
+/** A smaller chunk is parsed in less time than it takes to check a copy. */
+const MIN_COMPILED_BYTES = 8192;
+
+export function isWorthCompiling(chunk: string): boolean {
+  return statSync(chunk).size >= MIN_COMPILED_BYTES;
+}
+
+/** Whether `copy` is complete, undamaged, and was compiled from the current contents of `chunk`. */
+export function isCompiled(chunk: string, copy: string): boolean {
+  try {
+    return readFileSync(`${copy}.sum`, "latin1") === checksumsOf(chunk, copy);
+  } catch {
+    return false;
+  }
+}
+
+function checksumsOf(chunk: string, copy: string): string {
+  // Mapping saves a copy of each file. It is safe, because the cache's files are replaced rather than truncated.
+  return [chunk, copy, `${copy}.jsc`, `${copy}.map`].map(file => Bun.hash(Bun.mmap(file, { shared: false }))).join();
+}
+
+/** Writes a copy of a chunk, with its bytecode. */
+export async function compileChunk(chunk: string, copy: string): Promise<void> {
+  const text = readFileSync(chunk, "latin1");
+  const entry = `/${basename(chunk)}`;
+  const { outputs } = await Bun.build({
+    entrypoints: [entry],
+    files: { [entry]: "module.exports = {}; wrapper(module.exports);" },
+    // A banner is copied unchanged, and starts on line 2. So the chunk's source map stays valid.
+    banner: `const wrapper = ${text.slice(text.indexOf("\n") + 1)}\n;`,
+    target: "bun",
+    bytecode: true,
+  });
+  for (const output of outputs)
+    replace(output.kind === "bytecode" ? `${copy}.jsc` : copy, Buffer.from(await output.arrayBuffer()));
+  const map = JSON.parse(readFileSync(`${chunk}.map`, "utf8")) as { sources: string[] };
+  replace(`${copy}.map`, JSON.stringify({ ...map, sources: map.sources.map(path => resolve(dirname(chunk), path)) }));
+  replace(`${copy}.sum`, checksumsOf(chunk, copy));
+}
+
+function replace(file: string, contents: string | Uint8Array): void {
+  const temporary = `${file}.${crypto.randomUUID()}`;
+  writeFileSync(temporary, contents, { mode: 0o600 });
+  renameSync(temporary, file);
+}

@@ -1,0 +1,42 @@
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
+import { version } from "../../package.json" with { type: "json" };
+import { cacheDirectories, isPrivate } from "../native/private-directory.ts";
+
+/** The number of caches that are retained. Every installation, upgrade and deployment to a new path adds one. */
+export const MAX_CACHES = 16;
+
+/**
+ * Returns the private directory for the compiled code of the package in `root`, and creates it if needed. Returns
+ * undefined if caching is disabled or impossible.
+ */
+export function codeCacheDirectory(root: string): string | undefined {
+  const base = baseDirectory();
+  if (base === undefined) return undefined;
+  // Coverage reports, watchers and plugins skip files below this name, as they skip the package's own.
+  const caches = join(base, "node_modules");
+  // The path is part of the key, because the source maps contain it.
+  const directory = join(caches, `${version}-${Bun.revision.slice(0, 12)}-${Bun.hash(root).toString(36)}`);
+  if (existsSync(directory)) return directory;
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    removeOldest(caches);
+  } catch {
+    // The disk is full or read-only, or another process is removing the same caches.
+  }
+  return existsSync(directory) ? directory : undefined;
+}
+
+function baseDirectory(): string | undefined {
+  const { PLASMID_CODE_CACHE: configured, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;
+  if (disabled !== undefined) return undefined;
+  if (configured === undefined) return cacheDirectories("code").next().value ?? undefined;
+  return isAbsolute(configured) && isPrivate(configured) ? configured : undefined;
+}
+
+function removeOldest(caches: string): void {
+  // PLASMID_CODE_CACHE may be a directory with other contents.
+  const paths = readdirSync(caches).flatMap(name => (/-[\da-f]{12}-[\da-z]+$/.test(name) ? join(caches, name) : []));
+  const newestFirst = paths.map(path => ({ path, at: statSync(path).mtimeMs })).sort((a, b) => b.at - a.at);
+  for (const { path } of newestFirst.slice(MAX_CACHES)) rmSync(path, { recursive: true, force: true });
+}

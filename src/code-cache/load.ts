@@ -1,0 +1,52 @@
+/** The tarball's entry points load their code through this file: from the cache if possible, or else from the package. */
+import { rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type ChunkLoader, chunkLoader } from "./chunk-loader.ts";
+import { isCompiled, isWorthCompiling } from "./compiled-chunk.ts";
+import { codeCacheDirectory } from "./directory.ts";
+
+/** How long the marker of an unfinished compilation prevents another attempt. */
+const RETRY_MS = 60_000;
+
+/** The compiler needs about 100 MiB, which must not cost the application its life in a small container. */
+const MIN_MEMORY_BYTES = 2 ** 29;
+
+let loader: ChunkLoader | undefined;
+
+/** Returns the exports of a chunk. `caller` is an entry point's directory, which is beside the chunks. */
+export function load(caller: string, name: string): object {
+  const home = dirname(caller);
+  loader ??= chunkLoader(home, locator(home));
+  return loader(name);
+}
+
+function locator(home: string): (name: string) => string {
+  const cache = codeCacheDirectory(dirname(dirname(home)));
+  return name => {
+    const chunk = join(home, name);
+    if (cache === undefined || !isWorthCompiling(chunk)) return chunk;
+    if (isCompiled(chunk, join(cache, name))) return join(cache, name);
+    startCompiler(home, cache);
+    return chunk;
+  };
+}
+
+/** Fills the cache for later processes. This one neither waits for that nor pays for the compiler's memory. */
+function startCompiler(home: string, cache: string): void {
+  const marker = join(cache, "compiling");
+  try {
+    if ((process.constrainedMemory() || Number.POSITIVE_INFINITY) < MIN_MEMORY_BYTES) return;
+    const startedAt = statSync(marker, { throwIfNoEntry: false })?.mtimeMs;
+    if (startedAt !== undefined && Math.abs(Date.now() - startedAt) > RETRY_MS) rmSync(marker);
+    writeFileSync(marker, "", { flag: "wx" });
+    Bun.spawn([process.execPath, join(home, "compile.cjs"), home, marker], {
+      // Without the application's directory and variables, it runs none of its preloads.
+      cwd: cache,
+      env: { BUN_BE_BUN: "1" },
+      stdio: ["ignore", "ignore", "ignore"],
+      detached: true,
+    }).unref();
+  } catch {
+    // Another process is compiling, the cache is not writable, or this process may not start others.
+  }
+}
