@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync } from "node:fs";
 import type { ObjectRef } from "../../src/index.ts";
-import { actor, Pool, task } from "../../src/tasks/index.ts";
+import { actor, Pool, task } from "../tasks/package.ts";
 
 /** Results of this size stay on their node, and their copies are not listed in the directory. */
 const BYTES = 100_000;

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { task } from "../../src/tasks/index.ts";
 import { gated, mark } from "../tasks/defined.ts";
+import { task } from "../tasks/package.ts";
 
 /** Appends to `log`, and returns `gate` once that file exists. */
 function run(log: string, gate: string) {

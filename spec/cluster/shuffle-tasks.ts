@@ -1,5 +1,5 @@
 import type { ObjectRef } from "../../src/index.ts";
-import { Pool, task } from "../../src/tasks/index.ts";
+import { Pool, task } from "../tasks/package.ts";
 
 const firstBytes = (parts: Uint8Array[]) => parts.reduce((sum, part) => sum + part[0]!, 0);
 

@@ -178,7 +178,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const versionIn = async (name: string, version: number) => {
       const path = join(own.path, name);
       await Bun.write(join(own.path, "part.ts"), `export const version = ${version};`);
-      const imports = `import { task } from "${join(root, "src/tasks/index.ts")}"; import { version } from "./part.ts";`;
+      const imports = `import { task } from "${join(root, "spec/tasks/package.ts")}"; import { version } from "./part.ts";`;
       await Bun.write(path, `${imports} task(import.meta, "version", () => version);`);
       return await pool.get(
         task({ path } as ImportMeta, "version", () => 0)

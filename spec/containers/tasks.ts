@@ -1,3 +1,3 @@
-import { task } from "../../src/tasks/index.ts";
+import { task } from "../tasks/package.ts";
 
 export const double = task(import.meta, "double", (x: number) => 2 * x);

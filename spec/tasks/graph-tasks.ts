@@ -1,8 +1,9 @@
 /** The tasks of random graphs: see `graph.ts`. Each one notes its runs in a file, by the number of its step. */
 import { appendFileSync, readFileSync } from "node:fs";
 import type { ObjectRef } from "../../src/index.ts";
-import { Pool, type RefStream, task } from "../../src/tasks/index.ts";
+import type { RefStream } from "../../src/tasks/index.ts";
 import { mix } from "./graph.ts";
+import { Pool, task } from "./package.ts";
 
 /** The file of runs, and the number of the step. Each task gets them. */
 export interface Place {

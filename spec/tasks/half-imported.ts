@@ -1,5 +1,5 @@
 /** A module that cannot be imported by workers, after it has defined its tasks. */
-import { task } from "../../src/tasks/index.ts";
+import { task } from "./package.ts";
 
 export const settingOf = task(import.meta, "settingOf", () => settings.name);
 export const one = task(import.meta, "one", () => 1);

@@ -1,8 +1,8 @@
 /** Tasks that share a worker with others, or try to. */
 import { appendFileSync, existsSync } from "node:fs";
 import type { ObjectRef } from "../../src/index.ts";
-import { Pool, task } from "../../src/tasks/index.ts";
 import { add, spin, stubborn } from "./defined.ts";
+import { Pool, task } from "./package.ts";
 
 async function untilExists(file: string): Promise<void> {
   while (!existsSync(file)) await Bun.sleep(5);

@@ -1,7 +1,8 @@
 /** Tasks and actors that pass refs on. */
 import { appendFileSync } from "node:fs";
 import type { ObjectRef } from "../../src/index.ts";
-import { type Actor, type ActorProxy, actor, Pool, type Task, task } from "../../src/tasks/index.ts";
+import type { Actor, ActorProxy, Task } from "../../src/tasks/index.ts";
+import { actor, Pool, task } from "./package.ts";
 
 export const isRef = task(import.meta, "isRef", (list: unknown[]) => list.map(one => typeof one === "object"));
 export const readAll = task(import.meta, "readAll", (refs: { deep: ObjectRef<number>[] }) =>

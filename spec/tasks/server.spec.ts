@@ -261,7 +261,7 @@ test("an edited module runs in new workers", async () => {
   using own = temporaryFolder("edited");
   using stores = new TestFolder();
   const module = join(own.path, "module.ts");
-  const text = (value: number) => `import { task } from ${JSON.stringify(join(root, "src/tasks/index.ts"))};
+  const text = (value: number) => `import { task } from ${JSON.stringify(join(root, "spec/tasks/package.ts"))};
 export const version = task(import.meta, "version", () => ${value});`;
   writeFileSync(module, text(1));
   const moduleVersionMs = 100;
