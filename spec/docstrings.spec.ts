@@ -9,7 +9,7 @@ import { root } from "../scripts/paths.ts";
 import { withoutDirectory } from "./support/directory.ts";
 import { exampleProgram } from "./support/doc-examples.ts";
 import { NodeServer } from "./support/node.ts";
-import { type Companion, runProgram, temporaryFolder, well } from "./support/program.ts";
+import { type Companion, preloadIn, runProgram, temporaryFolder, well } from "./support/program.ts";
 
 describe("docstrings of the public API", () => {
   const entries = packageEntries().map(({ specifier, name }) => {
@@ -75,6 +75,7 @@ describe("docstrings of the public API", () => {
     compilerOutput ??= compile();
     expect(await compilerOutput).toBe("");
     using folder = temporaryFolder("examples");
+    preloadIn(folder.path);
     const { stdout: _, ...ended } = await runProgram(scriptOf(group), folder.path, process.env, companion);
     expect(ended).toEqual(well);
   }

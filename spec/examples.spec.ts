@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { updateMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
 import { isLong } from "./support/long.ts";
+import { longOnly } from "./support/long-only.ts";
 import { runProgram, well } from "./support/program.ts";
 import { runExample } from "./support/sandbox.ts";
 import { tourInOneProcess } from "./support/snippets.ts";
@@ -40,7 +41,7 @@ describe("with stores in shared memory", () => {
 });
 
 // Stores work this way on macOS and Windows. An example leaves out parts that cannot run there, and says so.
-describe.if(isLong)("with stores within one process", () => {
+longOnly(describe)("with stores within one process", () => {
   for (const example of examples) {
     const promised = outputIn(example, "Output within one process") ?? outputIn(example, "Output");
     test(`${example} runs`, () => check(example, inProcess, promised), 90_000);
@@ -53,7 +54,7 @@ describe("the demo", () => {
   const demo = join(root, "examples", "demo", "main.ts");
 
   // The demo has a fixed size of more than a gigabyte.
-  test.if(isLong)(
+  longOnly(test)(
     "runs with several processes",
     async () => {
       const { stdout, code } = await runProgram(demo, root, shared);
@@ -63,7 +64,7 @@ describe("the demo", () => {
     90_000,
   );
 
-  test.if(isLong)(
+  longOnly(test)(
     "runs within one process",
     async () => {
       const { stdout, code } = await runProgram(demo, root, inProcess);

@@ -21,7 +21,7 @@ export async function runPlatformCoreTests(
   const directory = join(platform.directory, "tests");
   const build = (): Promise<void> => buildCoreTests(platform, directory, ["plasmid", ...chosen.map(coreTestTarget)]);
   const outcome = await runCTest(build, ["--test-dir", directory], selecting(chosen), { ...platform.env, ...quick });
-  return { ...outcome, skipped: files.length - chosen.length };
+  return { ...outcome, excluded: files.length - chosen.length };
 }
 
 /** Runs specs on a platform, without the tests that cannot run there. */
@@ -34,6 +34,7 @@ export function runPlatformSpecs(platform: Platform, files: readonly string[] = 
     {
       env: { ...platform.env, ...platform.bunEnv, ...quick },
       bun: platform.bun,
+      isUnbundled: true,
       slowness: platform.isEmulated ? EMULATION_SLOWDOWN : 1,
       only(spec) {
         const names = rows.flatMap(row =>

@@ -7,7 +7,7 @@ import { lintSteps, runCommand } from "./steps.ts";
 import { tierOf } from "./tiers.ts";
 import { choose } from "./times.ts";
 
-/** How many CPU seconds of C tests and of specs to select, based on the times in spec/times.json. */
+/** How many CPU seconds of C tests and of specs to select, based on the times of earlier runs. */
 const CORE_LIMIT_S = 15;
 const SPEC_LIMIT_S = 15;
 
@@ -22,7 +22,7 @@ await runCommand("check", [], async report => {
     specs.chosen.length > 0 &&
       report.step("specs near the change", async () => {
         if (specs.chosen.some(spec => spec.startsWith("spec/perf/"))) await buildTargets("release", ["perf_tools"]);
-        return runSpecs(specs.chosen);
+        return runSpecs(specs.chosen, { isUnbundled: true });
       }),
   ]);
   const stages = new Set(specs.left.map(tierOf).filter(tier => tier !== "verify"));

@@ -3,10 +3,11 @@ import { basename } from "node:path";
 import { buildCore } from "../build/setup.ts";
 import { excerpt, run } from "../command.ts";
 import { type Preset, root } from "../paths.ts";
-import { type Environment, shellLine } from "./environment.ts";
+import { type Environment, quick, shellLine } from "./environment.ts";
 import { countOf, withJUnitReport } from "./junit.ts";
 import type { Failure, Outcome } from "./report.ts";
 import { ALL_CORES, machine } from "./slots.ts";
+import { recordTimes } from "./times.ts";
 
 /** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
 export type Group = "core_tests" | "stepper_tests" | "soak_tests";
@@ -65,6 +66,11 @@ export async function runCTest(
       run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
     );
   });
+  // Record only the variant that `check` runs.
+  if (env === quick) {
+    const passed = cases.filter(({ status }) => status === "passed");
+    recordTimes(Object.fromEntries(passed.map(({ name, seconds }) => [`spec/csrc/${name}.c`, [seconds, seconds]])));
+  }
   const failures: Failure[] = cases
     .filter(test => test.status === "failed")
     .map(test => ({

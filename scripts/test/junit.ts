@@ -10,6 +10,7 @@ export interface TestCase {
   status: "passed" | "failed" | "skipped";
   /** The test's output. Only ctest records it. */
   output: string;
+  seconds: number;
 }
 
 export interface JUnitResult extends CommandResult {
@@ -43,7 +44,8 @@ function parseJUnit(xml: string): TestCase[] {
       // ctest reports a missing executable as skipped; count that as a failure.
       const hasFailed = /<(failure|error)\b/.test(body) || attributes.includes('status="notrun"');
       const status = hasFailed ? "failed" : body.includes("<skipped") ? "skipped" : "passed";
-      cases.push({ name, status, output: unescaped(/<system-out>(.*)<\/system-out>/s.exec(body)?.[1] ?? "") });
+      const output = unescaped(/<system-out>(.*)<\/system-out>/s.exec(body)?.[1] ?? "");
+      cases.push({ name, status, output, seconds: Number(/\btime="([^"]*)"/.exec(attributes)?.[1] ?? 0) });
     }
   }
   return cases;

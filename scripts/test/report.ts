@@ -9,7 +9,12 @@ export interface Failure {
 /** The result of one step. A step without tests counts as one test. */
 export interface Outcome {
   passed: number;
+  /** Tests that did not run because this machine lacks a program, a permission or memory. */
   skipped?: number;
+  /** Tests that only the stage `long` runs. */
+  deferred?: number;
+  /** Tests that do not apply to the step's platform. */
+  excluded?: number;
   failures: Failure[];
   /** A note that is printed even on success, such as which tests did not run and why. */
   note?: string;
@@ -21,10 +26,15 @@ export const done: Outcome = { passed: 1, failures: [] };
 export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
 
 export function sumOf(outcomes: readonly Outcome[]): Outcome {
+  const sum = (count: "passed" | "skipped" | "deferred" | "excluded"): number =>
+    outcomes.reduce((total, outcome) => total + (outcome[count] ?? 0), 0);
   return {
-    passed: outcomes.reduce((sum, { passed }) => sum + passed, 0),
-    skipped: outcomes.reduce((sum, { skipped = 0 }) => sum + skipped, 0),
+    passed: sum("passed"),
+    skipped: sum("skipped"),
+    deferred: sum("deferred"),
+    excluded: sum("excluded"),
     failures: outcomes.flatMap(({ failures }) => failures),
+    note: outcomes.flatMap(({ note }) => note || []).join("\n"),
   };
 }
 
@@ -80,9 +90,11 @@ export class Report {
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
 /** Formats an outcome's counts, such as `3 passed, 1 FAILED`. */
-export function tally({ passed, failures, skipped = 0 }: Outcome): string {
+export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0 }: Outcome): string {
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
-  if (skipped > 0) parts.push(`${skipped} not run`);
+  if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
+  if (skipped > 0) parts.push(`${skipped} lacking a program or other prerequisite`);
+  if (excluded > 0) parts.push(`${excluded} not for this platform`);
   return parts.join(", ");
 }

@@ -1,13 +1,23 @@
-import { availableParallelism } from "node:os";
+import { availableParallelism, cpus } from "node:os";
+
+/** How often a full `Slots` checks for an idle core. */
+const IDLE_CHECK_MS = 100;
+
+/** While cores are idle, the load may grow to this multiple of the capacity. */
+const MAX_OVERLOAD = 2;
 
 /** Admits jobs in FIFO order while their total load fits the capacity. A job's load is the number of cores it uses. */
 export class Slots {
   readonly #capacity: number;
+  readonly #wasIdle: () => boolean;
   readonly #waiting: { load: number; start: () => void }[] = [];
   readonly #running = new Set<{ load: number }>();
+  #timer: Timer | undefined;
 
-  constructor(capacity: number) {
+  /** `wasIdle` returns whether the running jobs have left CPU time unused since its last call. */
+  constructor(capacity: number, wasIdle: () => boolean = () => false) {
     this.#capacity = capacity;
+    this.#wasIdle = wasIdle;
   }
 
   /** Runs `work` when there is room for it. A job with more load than the capacity runs alone. */
@@ -26,21 +36,40 @@ export class Slots {
   }
 
   #admit(): void {
-    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const load = [...this.#running].reduce((sum, job) => sum + job.load, next.load);
-      if (this.#running.size > 0 && load > this.#capacity) return;
-      this.#waiting.shift();
-      this.#running.add(next);
-      next.start();
-    }
+    while (this.#admitNext(this.#capacity));
+    if (this.#waiting.length === 0 || this.#timer !== undefined) return;
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (this.#wasIdle()) this.#admitNext(this.#capacity * MAX_OVERLOAD);
+      this.#admit();
+    }, IDLE_CHECK_MS).unref();
+  }
+
+  #admitNext(capacity: number): boolean {
+    const next = this.#waiting[0];
+    if (next === undefined) return false;
+    const load = [...this.#running].reduce((sum, job) => sum + job.load, next.load);
+    if (this.#running.size > 0 && load > capacity) return false;
+    this.#waiting.shift();
+    this.#running.add(next);
+    next.start();
+    return true;
   }
 }
 
 /** The load of a job that uses every core. */
 export const ALL_CORES = availableParallelism();
 
+let idleMs = Number.POSITIVE_INFINITY;
+
+function wasCoreIdle(): boolean {
+  const before = idleMs;
+  idleMs = cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  return idleMs - before >= IDLE_CHECK_MS / 3;
+}
+
 /**
  * The CPU slots that all steps of a command share. There are more slots than cores, because most tests also wait for
  * processes, timers and disks.
  */
-export const machine = new Slots(ALL_CORES * 1.5);
+export const machine = new Slots(ALL_CORES * 1.5, wasCoreIdle);

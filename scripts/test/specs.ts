@@ -1,12 +1,14 @@
 /** Runs each spec file in its own process, so that a crash or leftover native state cannot affect other files. */
+import { join } from "node:path";
 import { excerpt, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
-import { type Environment, seeded, shellLine } from "./environment.ts";
+import { childCode } from "./child-code.ts";
+import { type Environment, LONG_GROUP, seeded, shellLine } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
 import { machine } from "./slots.ts";
-import { readTimes, type Time } from "./times.ts";
+import { readTimes, recordTimes, type Time } from "./times.ts";
 
 /** The spec files below a directory. */
 export function specsBelow(directory: string): string[] {
@@ -19,6 +21,8 @@ export interface SpecOptions {
   bun?: readonly string[];
   /** Multiplies the timeouts. */
   slowness?: number;
+  /** Whether child processes run the sources instead of a bundle, which takes seconds to build. Default: false. */
+  isUnbundled?: boolean;
   /** Returns a name pattern that selects a file's tests, or undefined to run all of them. */
   only?: (spec: string) => string | undefined;
 }
@@ -41,38 +45,50 @@ export function specCommand(
 /** Runs spec files concurrently, longest first, so that the run does not end with one long file on one core. */
 export async function runSpecs(specs: readonly string[], options: SpecOptions = {}): Promise<Outcome> {
   if (specs.length === 0) throw new Error("there are no specs to run");
-  const times = readTimes();
-  const wallS = (spec: string): number => times[spec]?.[0] ?? Number.MAX_VALUE;
+  const recorded = readTimes();
+  // A file that has never run here goes first. Its size is a rough guess of its cost.
+  const cost = (spec: string): number => recorded[spec]?.[0] ?? SPEC_TIMEOUT_MS + Bun.file(join(root, spec)).size;
+  const ordered = specs.toSorted((a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || cost(b) - cost(a));
+  let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
-    const start = performance.now();
     const outcome = await runSpec(spec, options);
-    console.log(`  ${spec}: ${tally(outcome)}, ${((performance.now() - start) / 1000).toFixed(1)} s`);
+    console.log(`  ${progress(++doneCount, specs.length)} ${spec}: ${tally(outcome)}, ${outcome.time[0].toFixed(1)} s`);
     // Print failures immediately too, because an interrupted run has no summary.
     for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
+    // Record only the variant that `check` runs.
+    if (outcome.failures.length === 0 && options.env === undefined) recordTimes({ [spec]: outcome.time });
     return outcome;
   };
-  const ordered = specs.toSorted((a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || wallS(b) - wallS(a));
-  return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec, times[spec]), () => runOne(spec)))));
+  const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
+  return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec), () => runOne(spec)))));
+}
+
+/** Formats the number of finished files and the time since the command started, like `[ 12/340 1:05]`. */
+export function progress(doneCount: number, total: number, seconds = process.uptime()): string {
+  const clock = `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
+  return `[${String(doneCount).padStart(String(total).length)}/${total} ${clock}]`;
 }
 
 /** Most benchmark specs measure time, so they need an idle machine. */
 const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
 
-/** Every spec counts as using at least this many cores. With 1.5 slots per core, at most three specs share a core. */
-const MIN_LOAD = 0.5;
-
-function loadOf(spec: string, [wallS, cpuS]: Time = [1, 1]): number {
-  return runsAlone(spec) ? Number.POSITIVE_INFINITY : Math.max(MIN_LOAD, cpuS / wallS);
-}
+/** The children of these specs are the project's own tools, which import any part of the sources. */
+const runsTools = (spec: string): boolean => /^spec\/(perf|scripts)\//.test(spec);
 
 /** Runs one spec file without waiting for a slot. Each failure includes its output and a command that reproduces it. */
-export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome> {
+export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome & { time: Time }> {
   const env = { ...seeded, ...options.env };
-  const { code, output, cases } = await bunTest(
-    specCommand(spec, options),
-    env,
-    SPEC_TIMEOUT_MS * (options.slowness ?? 1),
-  );
+  const bundled =
+    options.isUnbundled || runsTools(spec) ? { PLASMID_TEST_CODE: "" } : await childCode(options.bun?.[0]);
+  const start = performance.now();
+  const timeoutMs = SPEC_TIMEOUT_MS * (options.slowness ?? 1);
+  const {
+    code,
+    output,
+    cases,
+    cpuS = 0,
+  } = await bunTest(specCommand(spec, options), { ...env, ...bundled }, timeoutMs);
+  const time: Time = [(performance.now() - start) / 1000, cpuS];
   const { results, otherOutput } = splitByTest(output);
   const failed = results.filter(({ status }) => status === "fail");
   // A missing report counts as a crash even with exit code 0, since a test may have called process.exit.
@@ -82,9 +98,16 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     failed.push({ status: "fail", name: unfinished ?? "(outside of its tests)", output: otherOutput });
   }
   const rerun = shellLine(env, specCommand(spec, options));
+  const notRun = results.filter(({ status }) => status === "skip");
+  const skipped = notRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
   return {
     passed: results.filter(({ status }) => status === "pass").length,
-    skipped: countOf(cases ?? [], "skipped"),
+    skipped: skipped.length,
+    deferred: notRun.length - skipped.length,
+    // Only the report lists the tests that a name pattern has filtered out.
+    excluded: Math.max(0, countOf(cases ?? [], "skipped") - notRun.length),
+    note: skipped.length === 0 ? "" : `${spec}: skipped ${skipped.length}, starting with "${skipped[0]!.name}"`,
+    time,
     failures: failed.map(({ name, output }) => ({ name: `${spec}: ${name}`, output: excerpt(output), rerun })),
   };
 }

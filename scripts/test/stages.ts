@@ -65,7 +65,7 @@ function soaks(report: Report): Promise<unknown> {
   ]);
 }
 
-const isScaled = (spec: string): boolean => readFileSync(join(root, spec), "utf8").includes('/support/long.ts"');
+const isScaled = (spec: string): boolean => /\/support\/long(-only)?\.ts"/.test(readFileSync(join(root, spec), "utf8"));
 
 export const STAGES: readonly Stage[] = [
   {

@@ -1,5 +1,8 @@
 /** The steps that the test commands share. */
 
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setUp } from "../build/setup.ts";
 import { linters } from "../lint/main.ts";
 import { SharedDirectory } from "../support/leftovers.ts";
@@ -23,11 +26,16 @@ export async function runCommand(
   ]);
   if (!report.hasFailed) {
     const shared = new SharedDirectory(`plasmid-${command}-${process.pid}`);
+    // The packages that tests install must not push the user's own out of the cache.
+    const codeCache = mkdtempSync(join(tmpdir(), "plasmid-code-"));
     // Clean up in an exit handler, so that it also happens after Ctrl-C.
-    process.once("exit", () => shared[Symbol.dispose]());
+    process.once("exit", () => {
+      shared[Symbol.dispose]();
+      rmSync(codeCache, { recursive: true, force: true });
+    });
     // Lift the listener limit, because each running child process adds signal and exit listeners.
     process.setMaxListeners(0);
-    Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path });
+    Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path, PLASMID_CODE_CACHE: codeCache });
     await steps(report);
     await report.step("no file is left in shared memory", async () => {
       const left = await shared.left();

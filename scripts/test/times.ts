@@ -1,20 +1,30 @@
-/** The recorded cost of each test, which the runner uses to order specs and `check` uses to select them. */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+/** The cost of each test in its last run in this checkout. It decides the order of specs, and what `check` selects. */
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { root } from "../paths.ts";
 
-const FILE = join(root, "spec", "times.json");
+const FILE = join(root, "build", "times.json");
 
 export type Time = readonly [wallS: number, cpuS: number];
 export type Times = Record<string, Time>;
 
-export function readTimes(): Times {
-  return JSON.parse(readFileSync(FILE, "utf8")) as Times;
+/** Assumed for a test that has never run here. It is about the average. */
+const TYPICAL: Time = [3, 2];
+
+export function readTimes(file = FILE): Times {
+  try {
+    return JSON.parse(readFileSync(file, "utf8")) as Times;
+  } catch {
+    return {};
+  }
 }
 
-export function writeTimes(times: Times): void {
-  const lines = Object.entries(times).map(([path, time]) => `  ${JSON.stringify(path)}: [${time.join(", ")}]`);
-  writeFileSync(FILE, `{\n${lines.join(",\n")}\n}\n`);
+/** Records the times of tests that passed. A failed test may have stopped early. */
+export function recordTimes(times: Times, file = FILE): void {
+  mkdirSync(dirname(file), { recursive: true });
+  // Renamed into place, because another command in this checkout may be reading it.
+  writeFileSync(`${file}.${process.pid}`, JSON.stringify({ ...readTimes(file), ...times }));
+  renameSync(`${file}.${process.pid}`, file);
 }
 
 /** The tests that fit into a time limit, and the others. */
@@ -25,11 +35,11 @@ export interface Choice {
 
 /**
  * Selects tests until their total CPU time reaches `limitS`, skipping any whose wall time exceeds that limit. Goes
- * through the groups in order, and through each group from the cheapest test up. A test without a recorded time counts
- * as free, so new tests always run.
+ * through the groups in order, and through each group from the cheapest test up. In the first group, a test without a
+ * recorded time counts as free, so new tests always run.
  */
 export function choose(groups: readonly (readonly string[])[], limitS: number, times = readTimes()): Choice {
-  const timeOf = (path: string): Time => times[path] ?? [0, 0];
+  const timeOf = (path: string): Time => times[path] ?? (groups[0]!.includes(path) ? [0, 0] : TYPICAL);
   const choice: Choice = { chosen: [], left: [] };
   let sumS = 0;
   for (const path of new Set(groups.flatMap(group => group.toSorted((a, b) => timeOf(a)[1] - timeOf(b)[1])))) {

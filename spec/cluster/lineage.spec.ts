@@ -9,7 +9,7 @@ import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
 import { FreedError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { until } from "../support/until.ts";
 import { evictUnreferenced, metricOf, type TestNode } from "./cluster.ts";
 import { type Block, Scene, WORKER } from "./lineage-scene.ts";
@@ -174,7 +174,7 @@ describe.skipIf(withoutDirectory)("after a node has died", () => {
   });
 });
 
-test.skipIf(withoutDirectory || !isLong)(
+longOnly(test.skipIf(withoutDirectory))(
   "a recomputation survives its owner's restart, and is limited by retries",
   async () => {
     await using scene = new Scene();
@@ -208,7 +208,7 @@ test.skipIf(withoutDirectory || !isLong)(
   },
 );
 
-test.skipIf(withoutDirectory || !isLong)(
+longOnly(test.skipIf(withoutDirectory))(
   "a reader learns that the owner has died during the recomputation",
   async () => {
     await using scene = new Scene();

@@ -7,7 +7,8 @@ import { SharedList, SharedMap } from "../../src/collections/index.ts";
 import { run } from "../cli/plasmid.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
-import { isLong, scaled } from "../support/long.ts";
+import { scaled } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { runProgram, runText, temporaryFolder, well } from "../support/program.ts";
 import { layoutOf, product, products } from "./support.ts";
 
@@ -73,10 +74,12 @@ test("building from a stream and reading need little private memory", async () =
 }, 120_000);
 
 // Members are so small that it takes millions for the compiler's memory to be negligible.
-test.if(isLong).each([
-  ["a sorted set", "i", true],
-  ["a set with a repeated member", "i || 1", false],
-])(
+longOnly(
+  test.each([
+    ["a sorted set", "i", true],
+    ["a set with a repeated member", "i || 1", false],
+  ]),
+)(
   "building %s needs little more memory than the result",
   async (_, member, sorted) => {
     const { stdout, ...ended } = await runText(`
@@ -108,7 +111,7 @@ test("entries and buffers continue in further chunks", () => {
   expect(Bun.deepEquals(map.get(38), rows[38])).toBe(true);
 });
 
-test.if(isLong && freemem() > 12 * 2 ** 30)(
+longOnly(test.if(freemem() > 12 * 2 ** 30))(
   "a collection can exceed 4 GiB",
   async () => {
     const textOf = (i: number) => String(i).padEnd(2 ** 20, ".");

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const model = join(import.meta.dir, "store.pml");
@@ -55,7 +56,7 @@ async function check(mutant: string, optimise: string, variant = "", path = mode
 
 describe.skipIf(spin === null)("two processes, one of which may be killed at any step", () => {
   // It takes a minute. Run it after each change of the model: PLASMID_TEST_LONG=1.
-  test.if(isLong)(
+  longOnly(test)(
     "never drop a retained object, read the wrong object or wait forever",
     async () => {
       const { errors, states, said } = await check("0", "-O2");
@@ -73,7 +74,7 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
     expect(states).toBeGreaterThan(1e5);
   }, 300_000);
 
-  test.if(isLong)(
+  longOnly(test)(
     "keep no replaced object and write to no missing page",
     async () => {
       const { errors, states } = await check("0", "-O2", "-DRELEASES");

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { nearestCoreTests, nearestSpecs } from "../../scripts/test/changed.ts";
-import { choose } from "../../scripts/test/times.ts";
+import { choose, readTimes, recordTimes } from "../../scripts/test/times.ts";
 import { temporaryTree } from "./tree.ts";
 
 const TREE = {
@@ -71,4 +72,16 @@ test("a check runs changed and unknown tests first, and then the quickest, withi
     chosen: ["slow", "quick"],
     left: ["sleepy", "other"],
   });
+});
+
+test("a check in a checkout without recorded times stays within its time limit", () => {
+  expect(choose([["changed"], ["a", "b", "c"]], 4, {})).toEqual({ chosen: ["changed", "a", "b"], left: ["c"] });
+});
+
+test("recorded times add up over runs, and a damaged record is replaced", () => {
+  using tree = temporaryTree({ "times.json": "{" });
+  const file = join(tree.path, "times.json");
+  recordTimes({ a: [1, 1], b: [2, 2] }, file);
+  recordTimes({ b: [3, 3] }, file);
+  expect(readTimes(file)).toEqual({ a: [1, 1], b: [3, 3] });
 });

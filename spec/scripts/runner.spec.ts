@@ -2,16 +2,21 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { join, relative } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { runCTest } from "../../scripts/test/core.ts";
-import { done, type Outcome, Report } from "../../scripts/test/report.ts";
+import { done, type Outcome, Report, tally } from "../../scripts/test/report.ts";
 import { Slots } from "../../scripts/test/slots.ts";
-import { runSpec } from "../../scripts/test/specs.ts";
+import { progress, runSpec } from "../../scripts/test/specs.ts";
 import { STAGES } from "../../scripts/test/stages.ts";
 import { specsOf, tierOf } from "../../scripts/test/tiers.ts";
+import { until } from "../support/until.ts";
 import { temporaryTree } from "./tree.ts";
 
 async function outcomeOf(body: string, slowness = 1): Promise<Outcome> {
   using tree = temporaryTree({ "a.spec.ts": `import { describe, expect, test } from "bun:test";\n${body}` });
-  return await runSpec(relative(root, join(tree.path, "a.spec.ts")), { env: { PLASMID_TEST_SEED: "4711" }, slowness });
+  return await runSpec(relative(root, join(tree.path, "a.spec.ts")), {
+    env: { PLASMID_TEST_SEED: "4711" },
+    slowness,
+    isUnbundled: true,
+  });
 }
 
 const namesOf = ({ failures }: Outcome) => failures.map(({ name }) => name.split("a.spec.ts: ").at(-1));
@@ -85,6 +90,37 @@ describe("a failing test is reported with its name, seed and output", () => {
     expect(report.summary()).toStartWith("✗ specs: a test\n  why\n\n✗ build\n  no compiler\n");
     expect(report.summary()).toEndWith("✗ specs: a test\n  SEED=1 again\n✗ build\n3 passed, 2 failed");
   });
+});
+
+test("the summary tells tests that are left to verify:full from those that lack a program", async () => {
+  const outcome = await outcomeOf(`
+    import { longOnly } from ${JSON.stringify(join(root, "spec/support/long-only.ts"))};
+    test("passes", () => {});
+    test.skipIf(true)("needs a program", () => {});
+    longOnly(test.each([1, 2]))("is slow", () => {});
+    describe("group", () => longOnly(describe)("slow", () => test("is slow", () => {})));`);
+  expect(tally(outcome)).toBe("1 passed, 3 left to verify:full long, 1 lacking a program or other prerequisite");
+  expect(outcome.note).toEndWith('a.spec.ts: skipped 1, starting with "needs a program"');
+});
+
+test("the progress shows the files that are done, their total, and the time so far", () => {
+  expect(progress(7, 340, 65.9)).toBe("[  7/340 1:05]");
+});
+
+test("more jobs start while cores are idle, up to twice the capacity", async () => {
+  let isIdle = false;
+  let checks = 0;
+  const slots = new Slots(1, () => ++checks > 0 && isIdle);
+  const release = Promise.withResolvers<void>();
+  let started = 0;
+  const jobs = [1, 2, 3].map(() => slots.run(1, async () => void (++started && (await release.promise))));
+  await until(() => checks >= 1);
+  expect(started).toBe(1);
+  [isIdle, checks] = [true, 0];
+  await until(() => checks >= 3);
+  expect(started).toBe(2);
+  release.resolve();
+  await Promise.all(jobs);
 });
 
 test("jobs start in order while there are enough free cores, and an oversized one runs alone", async () => {

@@ -8,6 +8,7 @@ import { isMemoryFile } from "../../src/native/memory-file.ts";
 import { finishInTurns } from "../../src/server/turns.ts";
 import { publishSite, siteSteps } from "../../src/store/admin/site-file.ts";
 import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { TestServer } from "./client.ts";
 
@@ -68,7 +69,7 @@ test("a program has no call-site file without the option", async () => {
   expect(await siteOf(server, "one")).toBeUndefined();
 });
 
-test.if(isLong)("a program with in-process stores has no call-site file", async () => {
+longOnly(test)("a program with in-process stores has no call-site file", async () => {
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);
 });

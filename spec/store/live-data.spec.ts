@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { now, useClock } from "../../src/base/clock.ts";
 import { realClock } from "../../src/base/real-clock.ts";
 import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
-import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, freshStore } from "./fresh.ts";
 
@@ -129,7 +129,7 @@ test("trim returns the pages in front of an object, and they can be used again",
 });
 
 // It takes two sweeps, 10 seconds.
-test.if(isLong)(
+longOnly(test)(
   "an idle store returns its free pages by itself",
   async () => {
     const store = freshStore();

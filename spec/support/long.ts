@@ -1,6 +1,6 @@
 /**
  * `verify` runs the expensive tests with few repetitions. `verify:full long` sets this variable, and repeats every spec
- * that imports this module directly.
+ * that imports this module or long-only.ts directly.
  */
 export const isLong = process.env.PLASMID_TEST_LONG !== undefined;
 

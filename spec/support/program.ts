@@ -54,6 +54,11 @@ export function temporaryFolder(name: string): { path: string } & Disposable {
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
 }
 
+/** Lets the processes that start in a directory use the test runner's bundle, unless they get another bunfig.toml. */
+export function preloadIn(directory: string): void {
+  writeFileSync(join(directory, "bunfig.toml"), `preload = [${JSON.stringify(join(import.meta.dir, "preload.ts"))}]\n`);
+}
+
 /** The packages that a program given as text may import, beside this one. */
 const peers = ["@opentelemetry", "apache-arrow", "keyv", "unstorage"];
 
@@ -68,6 +73,7 @@ export async function runText(text: string, companion?: Companion, env = process
   mkdirSync(join(folder.path, "node_modules"));
   symlinkSync(root, join(folder.path, "node_modules", "plasmid-store"));
   for (const peer of peers) symlinkSync(join(root, "node_modules", peer), join(folder.path, "node_modules", peer));
+  preloadIn(folder.path);
   const script = join(folder.path, isSuite(text) ? "snippet.test.ts" : "snippet.ts");
   writeFileSync(script, text);
   return await runProgram(script, folder.path, env, companion);

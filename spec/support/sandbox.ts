@@ -6,7 +6,7 @@ import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
 import { freePort, startDirectory, withoutDirectory } from "./directory.ts";
 import { NodeServer } from "./node.ts";
-import { isSuite, temporaryFolder } from "./program.ts";
+import { isSuite, preloadIn, temporaryFolder } from "./program.ts";
 import { commandsOf, type Example, outputOf, type Snippet } from "./snippets.ts";
 
 /** Much more than any command needs, so that only a hang fails. */
@@ -90,6 +90,7 @@ class Sandbox implements AsyncDisposable {
     if (project === undefined) {
       mkdirSync(this.#project);
       linkPackages(this.#project);
+      preloadIn(this.#project);
     }
     this.#env = {
       // A checkout has no prebuilt core for an executable to embed.

@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { TestFolder } from "../server/serve.ts";
-import { temporaryFolder } from "../support/program.ts";
+import { preloadIn, temporaryFolder } from "../support/program.ts";
 
 const MARK = "result: ";
 
@@ -18,6 +18,7 @@ export class AppFolder implements Disposable {
   constructor(files: Readonly<Record<string, string>>) {
     mkdirSync(join(this.path, "node_modules"));
     symlinkSync(root, join(this.path, "node_modules", "plasmid-store"));
+    preloadIn(this.path);
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(this.path, name)), { recursive: true });
       writeFileSync(join(this.path, name), text);

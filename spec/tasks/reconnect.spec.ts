@@ -9,7 +9,7 @@ import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } f
 import { reportOf, TestCluster } from "../cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
@@ -170,7 +170,7 @@ test.each([
   expect(warning.mock.calls.join()).toMatch(/has recreated the store "main"/);
 });
 
-test.skipIf(withoutDirectory || !isLong)(
+longOnly(test.skipIf(withoutDirectory))(
   "a restart of its own node leaves a client its tasks and actors on other nodes",
   async () => {
     using files = temporaryFolder("reconnect");

@@ -54,10 +54,11 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   // In a worker, the import of the module would count.
-  test.if(workers === 0)("does not count the wait for an argument toward a task's run time", async () => {
-    const late = tasks.sleep.with({ cpus: 0 }).submit(100);
-    expect(await pool.get(tasks.add.with({ timeoutMs: 50 }).submit(late, 1))).toBe(101);
-  });
+  if (workers === 0)
+    test("does not count the wait for an argument toward a task's run time", async () => {
+      const late = tasks.sleep.with({ cpus: 0 }).submit(100);
+      expect(await pool.get(tasks.add.with({ timeoutMs: 50 }).submit(late, 1))).toBe(101);
+    });
 
   test("delivers more values of a generator than the store can hold", async () => {
     const frames = scaled(11, 30);

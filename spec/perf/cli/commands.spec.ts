@@ -8,7 +8,7 @@ import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
 import { testRoot } from "../../../scripts/support/leftovers.ts";
-import { isLong } from "../../support/long.ts";
+import { longOnly } from "../../support/long-only.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 const saved = temporaryFolder("perf");
@@ -340,7 +340,7 @@ describe("bun perf bisect and gate", () => {
 });
 
 // It builds the core again.
-describe.if(isLong)("bun perf self-test", () => {
+longOnly(describe)("bun perf self-test", () => {
   test("injects two regressions, fails if it does not find them, and continues where it stopped", async () => {
     const partsOf = async (...more: string[]) => {
       const { out, code } = await perf("self-test", "--runs", "1", "--json", ...more, ...TINY);

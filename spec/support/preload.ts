@@ -1,0 +1,32 @@
+/**
+ * The preload of every Bun process that starts in the checkout, or in a directory prepared by `preloadIn`. Under the test
+ * runner, it replaces the package's sources with the bundle from scripts/test/child-code.ts.
+ */
+import { chunkLoader } from "../../src/code-cache/chunk-loader.ts";
+
+const directory = process.env.PLASMID_TEST_CODE;
+if (directory) {
+  const root = import.meta.dir.slice(0, -"spec/support".length);
+  const stubs = require(`${directory}/stubs.json`) as Record<string, string>;
+  const load = chunkLoader(`${root}src/prebundled`, name => `${directory}/${name}`);
+  Object.defineProperty(globalThis, Symbol.for("plasmid.spec.load"), { value: load });
+  // The tarball runs these from their sources too.
+  const filter = new RegExp(`^${RegExp.escape(root)}src/(?!capture/|engine/module-loader|tasks/worker/main).*\\.ts$`);
+  Bun.plugin({
+    name: "child-code",
+    setup: ({ onLoad }) =>
+      void onLoad({ filter }, ({ path }) => {
+        const source = path.slice(root.length);
+        const contents = stubs[source];
+        // Loading it from its source would silently create a second copy of its state and of all that it imports.
+        if (contents === undefined) throw new Error(`add ${source} to INTERNAL_MODULES in scripts/test/child-code.ts`);
+        return { contents, loader: "js" };
+      }),
+  });
+  // Threads do not inherit preloads, and every server has one.
+  globalThis.Worker = class extends Worker {
+    constructor(url: string | URL, options: Bun.WorkerOptions = {}) {
+      super(url, { ...options, preload: [import.meta.path, options.preload ?? []].flat() });
+    }
+  };
+}
