@@ -8,7 +8,7 @@ import { GUEST, LinkNode, SECRET } from "../cluster/link/link-node.ts";
 import { type ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { isLong } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import { installForTests } from "./installed.ts";
@@ -193,7 +193,7 @@ for (const release of LATER_RELEASES) {
           }
         }, 60_000);
 
-        test.skipIf(!isLong)(
+        longOnly(test)(
           "hand their objects over to each other when they are drained",
           async () => {
             for (const [own, other] of pairs) {
@@ -224,7 +224,7 @@ for (const release of LATER_RELEASES) {
           60_000,
         );
       } else {
-        test.skipIf(!isLong)(
+        longOnly(test)(
           "run their own tasks with each other's objects, and call each other's actors",
           async () => {
             for (const [own, other] of pairs) {
@@ -244,7 +244,7 @@ for (const release of LATER_RELEASES) {
     });
 
     if (!release.isAtLeast("0.3")) {
-      test.skipIf(!isLong || withoutDirectory)(
+      longOnly(test.skipIf(withoutDirectory))(
         "a drain does not hand objects over to the old node, and fails if that needs one",
         async () => {
           await using redis = await startDirectory();
