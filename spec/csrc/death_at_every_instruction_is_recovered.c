@@ -1479,23 +1479,33 @@ static void wait_for_death(plasmid_store *of) {
 	} while (stats.clients > 1);
 }
 
-/* Kills the process with SIGKILL at that change, and examines the store itself. The kernel drops the locks of the process. */
-static void kill_really(uint32_t change) {
+/* For each change of the last operation that was stepped through, the instruction that made it. */
+static uintptr_t changed_by[MAX_POINTS];
+
+/* Runs the process until it has made that many changes, or has paused. Returns whether it has made them. With `skips`, it runs at full
+ * speed to each instruction that made a change before, which fails if this run takes another path. */
+static bool make_changes(pid_t pid, const segment_view *view, uint32_t count, bool skips) {
+	shadow last = {0};
+	uint32_t made = 0;
+	changed(view, &last);
+	while (made < count && (!skips || run_to(pid, changed_by[made])) && step(pid))
+		made += changed(view, &last);
+	free(last.bytes);
+	return made == count;
+}
+
+/* Kills the process with SIGKILL at that change, and examines the store itself. The kernel drops the locks of the process. Returns whether
+ * the process reached the change. */
+static bool kill_really(uint32_t change, bool skips) {
 	segment_view view;
 	picture before;
-	shadow last = {0};
 	int status;
 	name = fresh_name();
 	pid_t survivor = start_child(survive, false);
 	pid_t pid = start_child(stepped, true);
 	CHECK(view_segment(name, &view));
 	take_picture(&view, &before);
-	changed(&view, &last);
-	for (uint32_t left = change; left > 0;) {
-		if (!step(pid))
-			break;
-		left -= changed(&view, &last);
-	}
+	bool is_reached = make_changes(pid, &view, change, skips);
 	end_child(pid);
 	pid = fork();
 	CHECK(pid >= 0);
@@ -1516,8 +1526,8 @@ static void kill_really(uint32_t change) {
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
 	end_child(survivor);
 	leave_segment(&view);
-	free(last.bytes);
 	CHECK(plasmid_destroy(DIRECTORY, name) == 0);
+	return is_reached;
 }
 
 /* Checks that the state after each death is between the states before and after the operation. */
@@ -1578,11 +1588,12 @@ static uint32_t step_through(const operation *what) {
 	CHECK(view_segment(name, &view));
 	take_picture(&view, &before);
 	changed(&view, &last);
-	while (step(pid)) {
+	for (uintptr_t at = next_instruction(pid); step(pid); at = next_instruction(pid)) {
 		instructions++;
 		if (!changed(&view, &last))
 			continue;
 		CHECK(points < MAX_POINTS);
+		changed_by[points] = at;
 		all[points] = is_examined(points) ? look_at_death(&view, &before, points, instructions) : (findings){0};
 		points++;
 	}
@@ -1630,11 +1641,12 @@ static uint32_t step_through_making(void) {
 	return points;
 }
 
-/* Examines every point by its image, and some of them by SIGKILL. Each kill steps through the operation once more, so a quick run has few. */
+/* Examines every point by its image, and some of them by SIGKILL. A quick run has few kills. */
 static uint32_t step_and_kill(const operation *what, uint32_t *kills) {
 	uint32_t points = step_through(what), most = getenv("PLASMID_TEST_QUICK") == NULL ? 8 : 2;
 	for (uint32_t at = 1; what->dead == NULL && at <= points; at += 1 + points / (most - 1), ++*kills)
-		kill_really(at);
+		if (!kill_really(at, true))
+			kill_really(at, false);
 	return points;
 }
 

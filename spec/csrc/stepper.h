@@ -10,10 +10,12 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/ptrace.h>
 #include <sys/stat.h>
+#include <sys/user.h>
 
 #include "segment/layout.h"
 #include "no_housekeeping.h"
@@ -204,6 +206,39 @@ static inline bool step(pid_t pid) {
 		return false;
 	CHECK(WSTOPSIG(status) == SIGTRAP);
 	return true;
+}
+
+/* The address of the instruction that the process executes next. 0 on processors for which `run_to` does not work. */
+static inline uintptr_t next_instruction(pid_t pid) {
+#ifdef __x86_64__
+	return (uintptr_t)ptrace(PTRACE_PEEKUSER, pid, offsetof(struct user, regs.rip), NULL);
+#else
+	(void)pid;
+	return 0;
+#endif
+}
+
+/* Runs the process at full speed until it is about to execute the instruction at `address`. Returns false if it paused or
+ * exited first. */
+static inline bool run_to(pid_t pid, uintptr_t address) {
+#ifdef __x86_64__
+	const long int3 = 0xcc;
+	int status;
+	long word = ptrace(PTRACE_PEEKTEXT, pid, address, NULL);
+	CHECK(ptrace(PTRACE_POKETEXT, pid, address, (word & ~0xffL) | int3) == 0);
+	CHECK(ptrace(PTRACE_CONT, pid, NULL, NULL) == 0 && waitpid(pid, &status, 0) == pid);
+	if (WIFEXITED(status))
+		return false;
+	CHECK(WIFSTOPPED(status) && ptrace(PTRACE_POKETEXT, pid, address, word) == 0);
+	if (WSTOPSIG(status) == SIGSTOP)
+		return false;
+	CHECK(WSTOPSIG(status) == SIGTRAP && next_instruction(pid) == address + 1);
+	CHECK(ptrace(PTRACE_POKEUSER, pid, offsetof(struct user, regs.rip), address) == 0);
+	return true;
+#else
+	(void)pid, (void)address;
+	return false;
+#endif
 }
 
 /* Whether to test a death at this point. A quick run skips most later points, which only operations with repeated steps
