@@ -1,4 +1,4 @@
-import { Counter, Gauge, Registry } from "prom-client";
+import type { Registry } from "prom-client";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
@@ -29,8 +29,12 @@ const STORE_METRICS: readonly Metric[] = [
   ["quarantinedTotal", "quarantined_objects_total", "Objects that failed checksum verification"],
 ];
 
+/** Loaded at the first request, because it would take a seventh of the server's start. */
+const promClient = () => require("prom-client") as typeof import("prom-client");
+
 /** Registers a metric with one value, or one per store. By Prometheus convention, a counter's name ends in `_total`. */
 function register(registry: Registry, name: string, help: string, value: number | Map<string, number>): void {
+  const { Counter, Gauge } = promClient();
   const isSingle = typeof value === "number";
   const options = { name, help, labelNames: isSingle ? [] : ["store"], registers: [registry] };
   const metric = name.endsWith("_total") ? new Counter(options) : new Gauge(options);
@@ -43,10 +47,8 @@ function addBuildInfo(registry: Registry): void {
   const { version, layout, messageFormat } = VERSION_INFO;
   const labels = { version, layout, message_format: messageFormat };
   const help = "Version, store layout and message format of the server";
-  new Gauge({ name: "plasmid_build_info", help, labelNames: Object.keys(labels), registers: [registry] }).set(
-    labels,
-    1,
-  );
+  const options = { name: "plasmid_build_info", help, labelNames: Object.keys(labels), registers: [registry] };
+  new (promClient().Gauge)(options).set(labels, 1);
 }
 
 function addCluster(registry: Registry, node: NodeService): void {
@@ -85,7 +87,7 @@ function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): voi
 
 /** Renders all metrics in the Prometheus text format. They are read on demand, so puts and gets pay nothing. */
 export function metricsText({ stores, startedMs, node, tasks }: ServerContext): Promise<string> {
-  const registry = new Registry();
+  const registry = new (promClient().Registry)();
   const all = [...stores.stats()];
   for (const [stat, name, help] of STORE_METRICS)
     register(registry, `plasmid_${name}`, help, new Map(all.map(([store, stats]) => [store, stats[stat]])));
