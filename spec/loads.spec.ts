@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { copyPackage } from "./support/package.ts";
-import { runText, temporaryFolder, well } from "./support/program.ts";
+import { runText, temporaryFolder, unbundled, well } from "./support/program.ts";
 
 /** The start of a program that can load the package twice: `first` has the store's classes, and `second` the caller's. */
 const LOADS = `
@@ -11,7 +11,8 @@ const LOADS = `
   const ref = store.put({ id: 7 });`;
 
 test("a store, its refs and its errors still work after the package is loaded again", async () => {
-  const { stdout, ...ended } = await runText(`${LOADS}
+  const { stdout, ...ended } = await runText(
+    `${LOADS}
     for (const path of Object.keys(require.cache)) if (path.includes("/src/")) delete require.cache[path];
     const { Channel, Counter, Lock, PlasmidError, StoreError, ObjectNotFoundError, NameTakenError, Store } = await load();
     if (Store === first.Store) throw new Error("nothing was loaded again");
@@ -24,7 +25,10 @@ test("a store, its refs and its errors still work after the package is loaded ag
     for await (const job of jobs) { console.log(job); break; }
     try { store.lease("nobody"); } catch (error) {
       console.log([PlasmidError, StoreError, ObjectNotFoundError, NameTakenError, TypeError].map(type => error instanceof type).join());
-    }`);
+    }`,
+    undefined,
+    unbundled,
+  );
   expect(ended).toEqual(well);
   expect(stdout.split("\n")).toEqual([
     "7 true true",

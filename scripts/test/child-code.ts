@@ -1,6 +1,6 @@
 /**
  * Specs start thousands of Bun processes, each of which would transpile hundreds of source files. The runner instead
- * bundles the sources as for the tarball, and spec/support/preload.ts makes those processes load the bundle's bytecode.
+ * bundles the sources as for the tarball, and preload.ts makes those processes load the bundle's bytecode.
  * Every command builds its own bundle and deletes it, so it cannot be stale.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -19,10 +19,10 @@ const INTERNAL_MODULES = [
   "src/base/timeouts.ts",
   "src/cluster/directory/directory.ts",
   "src/cluster/link/link-client.ts",
+  "src/cluster/tasks/module-texts.ts",
   "src/engine/call-site.ts",
   "src/engine/gc-pacing.ts",
   "src/engine/hot-reload.ts",
-  "src/native/private-directory.ts",
   "src/native/segment.ts",
   "src/store/admin/directory.ts",
 ];

@@ -1,12 +1,13 @@
 /**
  * The preload of every Bun process that starts in the checkout, or in a directory prepared by `preloadIn`. Under the test
- * runner, it replaces the package's sources with the bundle from scripts/test/child-code.ts.
+ * runner, it replaces the package's sources with the bundle from child-code.ts.
  */
-import { chunkLoader } from "../../src/code-cache/chunk-loader.ts";
-
 const directory = process.env.PLASMID_TEST_CODE;
-if (directory) {
-  const root = import.meta.dir.slice(0, -"spec/support".length);
+// `--hot` must evaluate the package again, but does not repeat a preload.
+if (directory && !process.execArgv.includes("--hot")) {
+  const root = import.meta.dir.slice(0, -"scripts/test".length);
+  const { chunkLoader } =
+    require("../../src/code-cache/chunk-loader.ts") as typeof import("../../src/code-cache/chunk-loader.ts");
   const stubs = require(`${directory}/stubs.json`) as Record<string, string>;
   const load = chunkLoader(`${root}src/prebundled`, name => `${directory}/${name}`);
   Object.defineProperty(globalThis, Symbol.for("plasmid.spec.load"), { value: load });

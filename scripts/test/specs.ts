@@ -1,4 +1,5 @@
 /** Runs each spec file in its own process, so that a crash or leftover native state cannot affect other files. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { excerpt, run } from "../command.ts";
 import { root } from "../paths.ts";
@@ -46,9 +47,10 @@ export function specCommand(
 export async function runSpecs(specs: readonly string[], options: SpecOptions = {}): Promise<Outcome> {
   if (specs.length === 0) throw new Error("there are no specs to run");
   const recorded = readTimes();
-  // A file that has never run here goes first. Its size is a rough guess of its cost.
-  const cost = (spec: string): number => recorded[spec]?.[0] ?? SPEC_TIMEOUT_MS + Bun.file(join(root, spec)).size;
-  const ordered = specs.toSorted((a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || cost(b) - cost(a));
+  const wallS = new Map(specs.map(spec => [spec, recorded[spec]?.[0] ?? guessWallS(spec)]));
+  const ordered = specs.toSorted(
+    (a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || wallS.get(b)! - wallS.get(a)!,
+  );
   let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
     const outcome = await runSpec(spec, options);
@@ -63,6 +65,12 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec), () => runOne(spec)))));
 }
 
+/** For a file that has never run here. The slow ones start servers, workers or other programs. */
+function guessWallS(spec: string): number {
+  const text = readFileSync(join(root, spec), "utf8");
+  return text.length / 4000 + (/Cluster|Scene|Serve|Pool|Python|Bun\.spawn|run(Example|Program)/.test(text) ? 10 : 0);
+}
+
 /** Formats the number of finished files and the time since the command started, like `[ 12/340 1:05]`. */
 export function progress(doneCount: number, total: number, seconds = process.uptime()): string {
   const clock = `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
@@ -73,7 +81,7 @@ export function progress(doneCount: number, total: number, seconds = process.upt
 const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
 
 /** The children of these specs are the project's own tools, which import any part of the sources. */
-const runsTools = (spec: string): boolean => /^spec\/(perf|scripts)\//.test(spec);
+const runsTools = (spec: string): boolean => /^spec\/(perf\/|scripts\/|prebuild\.)/.test(spec);
 
 /** Runs one spec file without waiting for a slot. Each failure includes its output and a command that reproduces it. */
 export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome & { time: Time }> {

@@ -17,14 +17,16 @@ const ARROW_PREFIX = join(root, "build", "python");
 const ARROW_STAMP = join(ARROW_PREFIX, "packages.txt");
 
 /**
- * Returns the path of a Python interpreter that can import `module`, if any. It does not just return the `python3` on
+ * Returns the path of a Python interpreter that has `module`, if any. It does not just return the `python3` on
  * the PATH, which may lack the module or be a version manager's slow-starting shim.
  */
 export function findPython(module = "sys"): string | undefined {
   for (const command of ["python3", "/usr/bin/python3"]) {
     const path = Bun.which(command);
     if (path === null) continue;
-    const { success, stdout } = Bun.spawnSync([path, "-c", `import sys, ${module}; print(sys.executable)`]);
+    // Importing numpy would take ten times as long.
+    const program = `import sys, importlib.util; assert importlib.util.find_spec("${module}"); print(sys.executable)`;
+    const { success, stdout } = Bun.spawnSync([path, "-c", program]);
     if (success) return stdout.toString().trim();
   }
   return undefined;

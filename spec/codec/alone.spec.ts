@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { runText } from "../support/program.ts";
+import { runText, unbundled } from "../support/program.ts";
 
 test("plasmid-store/codec works without loading the native library or the store's modules", async () => {
   const text = `
@@ -15,6 +15,6 @@ test("plasmid-store/codec works without loading the native library or the store'
     const strangers = loaded.filter(path => !/src\\/(codec\\/|base\\/(advice|arguments|duration|error-names|errors|is-native|option-names|own-frames|package-root|process-id|size|size-text)\\.ts|engine\\/)/.test(path));
     if (strangers.length > 0) throw new Error(strangers.join(", "));
   `;
-  const { code, stderr } = await runText(text);
+  const { code, stderr } = await runText(text, undefined, unbundled);
   expect([code, stderr]).toEqual([0, ""]);
 }, 60_000);

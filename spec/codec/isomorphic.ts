@@ -118,6 +118,14 @@ class Comparison {
       for (const flag of this.ignoring.flags === true ? KEPT_FLAGS : ALL_FLAGS) {
         if (here[flag] !== there[flag]) return `${label(name)} differs in being ${flag}`;
       }
+      // Most properties are equal primitives, which need no place in the queue.
+      if (
+        !isObject(here.value) &&
+        Object.is(here.value, there.value) &&
+        here.get === there.get &&
+        here.set === there.set
+      )
+        continue;
       const step = typeof name === "string" ? `.${name}` : `[${String(name)}]`;
       this.also(here.value, there.value, place, step);
       if (here.get !== there.get) this.also(here.get, there.get, place, `${step} (get)`);

@@ -140,8 +140,10 @@ function varint(n: number): number[] {
 }
 
 function sized(...parts: ArrayLike<number>[]): Uint8Array {
-  const bytes = Buffer.concat(parts.map(part => new Uint8Array(part)));
-  return Buffer.concat([new Uint8Array(varint(bytes.length)), bytes]);
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  return Buffer.concat(
+    [varint(length), ...parts].map(part => (part instanceof Uint8Array ? part : new Uint8Array(part))),
+  );
 }
 
 function areaOf(item: Uint8Array): Layout["entries"] {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { runText, temporaryFolder, well } from "../support/program.ts";
+import { runText, temporaryFolder, unbundled, well } from "../support/program.ts";
 
 test("the core uses the cache or temporary directory for a user without a home directory", async () => {
   using folder = temporaryFolder("homeless");
@@ -17,5 +17,5 @@ test("the core uses the cache or temporary directory for a user without a home d
     const { cacheDirectories } = await import("${join(root, "src/native/private-directory.ts")}");
     console.log([...cacheDirectories("core", { XDG_CACHE_HOME: "${caches}" })].join());`;
   const [kept, last] = [join(caches, "plasmid", "core"), join(folder.path, `plasmid-core-${process.getuid!()}`)];
-  expect(await runText(program)).toEqual({ ...well, stdout: `${kept},${last}\n` });
+  expect(await runText(program, undefined, unbundled)).toEqual({ ...well, stdout: `${kept},${last}\n` });
 });

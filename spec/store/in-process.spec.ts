@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { linuxOnlyLines } from "../../scripts/lint/linux-only.ts";
 import { decide } from "../../src/native/backend.ts";
-import { runText, well } from "../support/program.ts";
+import { runText, unbundled, well } from "../support/program.ts";
 
 await updateMemoryCore();
 
@@ -206,6 +206,6 @@ describe("an in-process store", () => {
       const pending = after.get("b");
       before.put(1, { name: "b" });
       console.log(again.Store === Store, after.peek("a"), await pending);`;
-    expect(await runText(program)).toEqual({ ...well, stdout: "false value 1\n" });
+    expect(await runText(program, undefined, unbundled)).toEqual({ ...well, stdout: "false value 1\n" });
   });
 });

@@ -54,9 +54,15 @@ export function temporaryFolder(name: string): { path: string } & Disposable {
   return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
 }
 
+/** The environment of a program that inspects or reloads the package's modules, and so cannot use the runner's bundle. */
+export const unbundled = { ...process.env, PLASMID_TEST_CODE: "" };
+
 /** Lets the processes that start in a directory use the test runner's bundle, unless they get another bunfig.toml. */
 export function preloadIn(directory: string): void {
-  writeFileSync(join(directory, "bunfig.toml"), `preload = [${JSON.stringify(join(import.meta.dir, "preload.ts"))}]\n`);
+  writeFileSync(
+    join(directory, "bunfig.toml"),
+    `preload = [${JSON.stringify(join(root, "scripts/test/preload.ts"))}]\n`,
+  );
 }
 
 /** The packages that a program given as text may import, beside this one. */
