@@ -40,7 +40,9 @@ export class Slots {
     if (this.#waiting.length === 0 || this.#timer !== undefined) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
-      if (this.#wasIdle()) this.#admitNext(this.#capacity * MAX_OVERLOAD);
+      // A job for several cores, such as the C tests, is one process group. Many others would starve it.
+      const areSmall = [...this.#running, ...this.#waiting.slice(0, 1)].every(({ load }) => load <= 1);
+      if (this.#wasIdle() && areSmall) this.#admitNext(this.#capacity * MAX_OVERLOAD);
       this.#admit();
     }, IDLE_CHECK_MS).unref();
   }
