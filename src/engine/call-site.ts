@@ -17,16 +17,22 @@ const IMPORTED = /^\s*at (\/[^()]*?):(\d+:\d+)$/;
 const REQUIRED = /^\s*at <anonymous> \((\/[^()]*?):(\d+:\d+)\)$/;
 const WRAPPER = /^\s*at anonymous \(unknown\)$/;
 
-// An alias, because Bun's transpiler turns `new Error` into `Error()`, which throws if a class replaced the global.
-const GlobalError = Error;
+// Read once, because an application may replace the global.
+const { captureStackTrace } = Error;
 const { then } = Promise.prototype;
 const settled = Promise.resolve();
 let turn = 0;
 let isTurnScheduled = false;
 
-/** Returns the top-level statement that led to this call, directly or not; null if no module is being evaluated. */
-export function callSite(): CallSite | null {
-  const lines = (new GlobalError().stack ?? "").split("\n");
+/**
+ * Returns the top-level statement that led to this call, directly or not; null if no module is being evaluated. The
+ * search starts below the running function `caller`, because the first frame from each of the package's chunks takes
+ * milliseconds to load a source map.
+ */
+export function callSite(caller: (...args: never[]) => unknown = callSite): CallSite | null {
+  const trace: { stack?: string } = {};
+  captureStackTrace(trace, caller);
+  const lines = (trace.stack ?? "").split("\n");
   const at = lines.findIndex(
     (line, i) => IMPORTED.test(line) || (REQUIRED.test(line) && WRAPPER.test(lines[i + 1] ?? "")),
   );

@@ -35,7 +35,7 @@ let unregistered = new WeakSet<object>();
  * ```
  */
 export function register<T extends Callable>(name: string, value: T): T {
-  return registerAt(name, value, callSite);
+  return registerAt(name, value, () => callSite(registerAt));
 }
 
 /** Like `register`, with a custom call site. `siteOf` is not called if the value already has this name. */

@@ -71,7 +71,7 @@ export class Definitions<T> {
       return same.value;
     }
 
-    const site = callSite();
+    const site = callSite(this.add);
     const place = `${text} ${site === null ? THIS_THREAD : `${site.module}:${site.position}`}`;
     const count = countsBySite.get(place) ?? 0;
     countsBySite.set(place, count + 1);
