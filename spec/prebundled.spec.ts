@@ -158,6 +158,8 @@ describe("the code cache", () => {
     store.peek(store.put({ get trace() { return new Error().stack; } }));
     console.log(Object.keys(require.cache).filter(path => /\\/node_modules\\/\\d/.test(path)).length);`;
 
+  const canMountReadOnly = Bun.spawnSync(["sh", "-c", "unshare --mount true"]).success;
+
   let copies = 0;
   /** Uses a copy of the filled cache until the end of the block. */
   function ownCache(): Disposable & { caches: string; path: string } {
@@ -235,6 +237,13 @@ describe("the code cache", () => {
     expect(await outputOf(PROGRAM)).toBe("0");
     using _disabled = withEnv({ PLASMID_CODE_CACHE: caches, NODE_DISABLE_COMPILE_CACHE: "1" });
     expect(await outputOf(PROGRAM)).toBe("0");
+  });
+
+  test.skipIf(!canMountReadOnly)("is used if it and the package are read-only", async () => {
+    await Bun.write(join(application, "main.ts"), PROGRAM);
+    const script = 'mount --bind -o ro "$1" "$1" && cd "$PWD" && exec "$0" ./main.ts';
+    const command = ["unshare", "--mount", "sh", "-c", script, process.execPath, base];
+    expect(await run(command, { cwd: application, env })).toMatchObject({ code: 0, output: "2\n" });
   });
 
   test("can be deleted while a program runs", async () => {

@@ -3,7 +3,7 @@
  * package's directory may be read-only or shared by several versions of Bun, so the cache has a copy of each chunk, with
  * those two files and a `.sum` file.
  */
-import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, readSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 
 /** A smaller chunk is parsed in less time than it takes to check a copy. */
@@ -23,8 +23,22 @@ export function isCompiled(chunk: string, copy: string): boolean {
 }
 
 function checksumsOf(chunk: string, copy: string): string {
-  // Mapping saves a copy of each file. It is safe, because the cache's files are replaced rather than truncated.
-  return [chunk, copy, `${copy}.jsc`, `${copy}.map`].map(file => Bun.hash(Bun.mmap(file, { shared: false }))).join();
+  return [chunk, copy, `${copy}.jsc`, `${copy}.map`].map(checksumOf).join();
+}
+
+/** Reused, because fresh memory for each file costs more than reading it. `Bun.mmap` would need write permission. */
+const piece = new Uint8Array(65_536);
+
+function checksumOf(path: string): bigint {
+  const file = openSync(path, "r");
+  try {
+    let sum = 0n;
+    for (let length = readSync(file, piece); length > 0; length = readSync(file, piece))
+      sum = Bun.hash.wyhash(piece.subarray(0, length), sum);
+    return sum;
+  } finally {
+    closeSync(file);
+  }
 }
 
 /** Writes a copy of a chunk, with its bytecode. */

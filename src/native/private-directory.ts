@@ -8,10 +8,11 @@ import { isAbsolute, join } from "node:path";
  */
 export function isPrivate(directory: string): boolean {
   try {
+    // This throws on Windows, where modes don't tell who has access.
+    const own = process.getuid!();
     if (lstatSync(directory, { throwIfNoEntry: false }) === undefined) {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
     }
-    const own = process.getuid!();
     const real = realpathSync(directory);
     if (!isOwnerOnly(lstatSync(real))) return false;
     for (let ancestor = real; ancestor !== "/"; ) {
