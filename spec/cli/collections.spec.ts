@@ -9,9 +9,10 @@ import { fromNpy } from "../../src/tensor/index.ts";
 import { damaged, MARK } from "../forms/damaged-collection.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run } from "./plasmid.ts";
+import { output, precompileProgram, run } from "./plasmid.ts";
 
 cleanUpAfterEach();
+precompileProgram();
 
 describe("put --key", () => {
   test("builds a SharedMap from JSON Lines or a JSON array, in a file or a pipe", async () => {

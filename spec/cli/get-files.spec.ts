@@ -6,9 +6,10 @@ import { fromArrow, loadArrow } from "../../src/forms/arrow.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run } from "./plasmid.ts";
+import { output, precompileProgram, run } from "./plasmid.ts";
 
 cleanUpAfterEach();
+precompileProgram();
 
 await loadArrow();
 const table = fromArrow(readFileSync(join(import.meta.dir, "../forms/output/join.arrows")));

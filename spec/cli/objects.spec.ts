@@ -10,53 +10,54 @@ import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run, start } from "./plasmid.ts";
+import { output, precompileProgram, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
-if (!isLong)
-  test("put accepts each file format, and get returns the same content", async () => {
-    const store = freshStore();
-    const at = ["--store", store.name];
-    const tensor = new Tensor(Float32Array.of(1, 2, 3, 4), [2, 2]);
-    const table = tableToIPC(tableFromArrays({ id: Int32Array.of(1, 2), name: ["é", null] }), { format: "stream" })!;
-    const cases: [form: string[], file: string | Uint8Array, json: unknown, back: string[]][] = [
-      [[], Uint8Array.of(0, 255), [0, 255], []],
-      [["--text"], "é\nb", "é\nb", []],
-      [["--json"], '{"a":[1,null]}\n', { a: [1, null] }, []],
-      [["--json-lines"], '{"a":1}\n\n{"a":2}\n', [{ a: 1 }, { a: 2 }], ["skip"]],
+if (!isLong) precompileProgram();
+
+test("put accepts each file format, and get returns the same content", async () => {
+  const store = freshStore();
+  const at = ["--store", store.name];
+  const tensor = new Tensor(Float32Array.of(1, 2, 3, 4), [2, 2]);
+  const table = tableToIPC(tableFromArrays({ id: Int32Array.of(1, 2), name: ["é", null] }), { format: "stream" })!;
+  const cases: [form: string[], file: string | Uint8Array, json: unknown, back: string[]][] = [
+    [[], Uint8Array.of(0, 255), [0, 255], []],
+    [["--text"], "é\nb", "é\nb", []],
+    [["--json"], '{"a":[1,null]}\n', { a: [1, null] }, []],
+    [["--json-lines"], '{"a":1}\n\n{"a":2}\n', [{ a: 1 }, { a: 2 }], ["skip"]],
+    [
+      ["--npy"],
+      toNpy(tensor),
       [
-        ["--npy"],
-        toNpy(tensor),
-        [
-          [1, 2],
-          [3, 4],
-        ],
-        [],
+        [1, 2],
+        [3, 4],
       ],
+      [],
+    ],
+    [
+      ["--arrow"],
+      table,
       [
-        ["--arrow"],
-        table,
-        [
-          { id: 1, name: "é" },
-          { id: 2, name: null },
-        ],
-        ["--arrow"],
+        { id: 1, name: "é" },
+        { id: 2, name: null },
       ],
-      [["--encoded"], encode(new Map([["a", new Set([2n])]])), { a: [2] }, ["--encoded"]],
-    ];
-    for (const [form, file, json, back] of cases) {
-      const name = `form${form[0] ?? ""}`;
-      expect(await output(["put", name, ...form, ...at], file)).toBe("");
-      expect(JSON.parse(await output(["get", name, "--json", ...at]))).toEqual(json);
-      if (back[0] === "skip") continue;
-      using folder = temporaryFolder("get");
-      const path = join(folder.path, "back");
-      await output(["get", name, ...back, "-o", path, ...at]);
-      const read = form[0] === "--arrow" ? (bytes: Uint8Array) => tableFromIPC(bytes).toArray() : Buffer.from;
-      expect(read(readFileSync(path))).toEqual(read(file as Uint8Array));
-    }
-    expect(store.peek("form--npy")).toEqual(tensor);
-  }, 30_000);
+      ["--arrow"],
+    ],
+    [["--encoded"], encode(new Map([["a", new Set([2n])]])), { a: [2] }, ["--encoded"]],
+  ];
+  for (const [form, file, json, back] of cases) {
+    const name = `form${form[0] ?? ""}`;
+    expect(await output(["put", name, ...form, ...at], file)).toBe("");
+    expect(JSON.parse(await output(["get", name, "--json", ...at]))).toEqual(json);
+    if (back[0] === "skip") continue;
+    using folder = temporaryFolder("get");
+    const path = join(folder.path, "back");
+    await output(["get", name, ...back, "-o", path, ...at]);
+    const read = form[0] === "--arrow" ? (bytes: Uint8Array) => tableFromIPC(bytes).toArray() : Buffer.from;
+    expect(read(readFileSync(path))).toEqual(read(file as Uint8Array));
+  }
+  expect(store.peek("form--npy")).toEqual(tensor);
+}, 30_000);
 
 test("commands that change objects print a line of JSON for each object", async () => {
   const [from, to] = [freshStore(), freshStore()];

@@ -1,8 +1,11 @@
+import { afterAll, beforeAll } from "bun:test";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { root } from "../../scripts/paths.ts";
 import { writeTo } from "../../scripts/support/child-input.ts";
+import { libraryPaths } from "../../src/native/library.ts";
 import { directory } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
 
 export interface Ran {
   code: number;
@@ -14,13 +17,36 @@ const main = join(root, "src/cli/main.ts");
 /** The tests must not depend on these variables. */
 const env = { ...process.env, PLASMID_DIRECTORY: directory, PLASMID_STORE: undefined, NO_COLOR: undefined };
 
+const FROM_SOURCE = { command: [process.execPath, main], env };
+let program: { command: string[]; env: Record<string, string | undefined> } = FROM_SOURCE;
+
+/**
+ * Lets the tests of this file start the program compiled to bytecode. Compiling takes as long as ten starts from the source, and
+ * each start then takes a quarter of the time.
+ */
+export function precompileProgram(): void {
+  let folder: ReturnType<typeof temporaryFolder> | undefined;
+  beforeAll(async () => {
+    folder = temporaryFolder("cli");
+    const file = join(folder.path, "plasmid");
+    const options = ["--compile", "--bytecode", "--splitting", "--format=esm", `--outfile=${file}`];
+    await Bun.$`${process.execPath} build ${main} ${options}`.cwd(folder.path).quiet();
+    const [library] = libraryPaths();
+    program = { command: [file], env: { ...env, PLASMID_LIBRARY: library } };
+  }, 60_000);
+  afterAll(() => {
+    program = FROM_SOURCE;
+    folder?.[Symbol.dispose]();
+  });
+}
+
 /** Starts the program. Its stores are those of `freshStore`. */
 export function start(
   args: readonly string[],
   variables: Record<string, string> = {},
 ): Subprocess<"pipe", "pipe", "pipe"> {
-  return Bun.spawn([process.execPath, main, ...args], {
-    env: { ...env, ...variables },
+  return Bun.spawn([...program.command, ...args], {
+    env: { ...program.env, ...variables },
     stdin: "pipe",
     stdout: "pipe",
     stderr: "pipe",

@@ -8,31 +8,32 @@ import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run, start } from "./plasmid.ts";
+import { output, precompileProgram, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
-if (!isLong)
-  test("the help of every command has an example of it, and every example can be parsed", async () => {
-    const { commands } = await program();
-    expect(commands.length).toBeGreaterThan(20);
-    for (const command of commands) {
-      let help = "";
-      command.configureOutput({ writeOut: text => (help += text) });
-      command.outputHelp();
-      const [, examples = ""] = help.split("\nExamples:\n");
-      const parts = examples
-        .split(/\||&&|\n/)
-        .map(part => part.trim())
-        .filter(part => part.startsWith("plasmid "));
-      expect(parts.some(part => part.startsWith(`plasmid ${command.name()}`))).toBe(true);
-      for (const part of parts) {
-        const [name, ...words] = part.split(/ [<>]/)[0]!.split(" ").slice(1);
-        const used = commands.find(command => command.name() === name)!;
-        expect(used).toBeDefined();
-        expect(used.parseOptions(words).unknown).toEqual([]);
-      }
+if (!isLong) precompileProgram();
+
+test("the help of every command has an example of it, and every example can be parsed", async () => {
+  const { commands } = await program();
+  expect(commands.length).toBeGreaterThan(20);
+  for (const command of commands) {
+    let help = "";
+    command.configureOutput({ writeOut: text => (help += text) });
+    command.outputHelp();
+    const [, examples = ""] = help.split("\nExamples:\n");
+    const parts = examples
+      .split(/\||&&|\n/)
+      .map(part => part.trim())
+      .filter(part => part.startsWith("plasmid "));
+    expect(parts.some(part => part.startsWith(`plasmid ${command.name()}`))).toBe(true);
+    for (const part of parts) {
+      const [name, ...words] = part.split(/ [<>]/)[0]!.split(" ").slice(1);
+      const used = commands.find(command => command.name() === name)!;
+      expect(used).toBeDefined();
+      expect(used.parseOptions(words).unknown).toEqual([]);
     }
-  });
+  }
+});
 
 test("a closed output pipe causes no error", async () => {
   const store = freshStore();

@@ -6,17 +6,17 @@ import { VERSION_INFO } from "../../src/server/version.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { run, start } from "./plasmid.ts";
+import { precompileProgram, run, start } from "./plasmid.ts";
 
 const servers: Subprocess[] = [];
 cleanUpAfterEach();
-if (!isLong)
-  afterEach(async () => {
-    for (const server of servers.splice(0)) {
-      server.kill("SIGKILL");
-      await server.exited;
-    }
-  });
+if (!isLong) precompileProgram();
+afterEach(async () => {
+  for (const server of servers.splice(0)) {
+    server.kill("SIGKILL");
+    await server.exited;
+  }
+});
 
 /** Starts a server, and returns the line of its log that reports readiness, and what follows it. */
 async function serve(
