@@ -1,10 +1,13 @@
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { version } from "../../package.json" with { type: "json" };
-import { cacheDirectories, isPrivate } from "../native/private-directory.ts";
+import { cacheDirectories, privateDirectory } from "../native/private-directory.ts";
 
 /** The number of caches that are retained. Every installation, upgrade and deployment to a new path adds one. */
 export const MAX_CACHES = 16;
+
+/** How often a cache's modification time is updated, so that those in use are removed last. */
+const TOUCH_INTERVAL_MS = 3_600_000;
 
 /**
  * Returns the private directory for the compiled code of the package in `root`, and creates it if needed. Returns
@@ -17,10 +20,14 @@ export function codeCacheDirectory(root: string): string | undefined {
   const caches = join(base, "node_modules");
   // The path is part of the key, because the source maps contain it.
   const directory = join(caches, `${version}-${Bun.revision.slice(0, 12)}-${Bun.hash(root).toString(36)}`);
-  if (existsSync(directory)) return directory;
   try {
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
-    removeOldest(caches);
+    const usedAt = statSync(directory, { throwIfNoEntry: false })?.mtimeMs;
+    if (usedAt === undefined) {
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      removeOldest(caches);
+    } else if (Date.now() - usedAt > TOUCH_INTERVAL_MS) {
+      utimesSync(directory, new Date(), new Date());
+    }
   } catch {
     // The disk is full or read-only, or another process is removing the same caches.
   }
@@ -31,7 +38,7 @@ function baseDirectory(): string | undefined {
   const { PLASMID_CODE_CACHE: configured, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;
   if (disabled !== undefined) return undefined;
   if (configured === undefined) return cacheDirectories("code").next().value ?? undefined;
-  return isAbsolute(configured) && isPrivate(configured) ? configured : undefined;
+  return isAbsolute(configured) ? privateDirectory(configured) : undefined;
 }
 
 function removeOldest(caches: string): void {

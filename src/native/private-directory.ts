@@ -1,30 +1,42 @@
-import { closeSync, constants, fstatSync, lstatSync, mkdirSync, openSync, realpathSync, type Stats } from "node:fs";
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  realpathSync,
+  type Stats,
+} from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import { isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
+import { nearestExisting } from "../base/nearest-existing.ts";
 
 /**
- * Creates the directory if needed, and returns whether only this user and root can modify or replace it. The preload
- * script has a copy of this function, because it must be a single file.
+ * Creates the directory if needed. Returns its real path if only this user and root can modify or replace it. The
+ * preload script has a similar function, because it must be a single file.
  */
-export function isPrivate(directory: string): boolean {
+export function privateDirectory(directory: string): string | undefined {
   try {
-    // This throws on Windows, where modes don't tell who has access.
-    const own = process.getuid!();
-    if (lstatSync(directory, { throwIfNoEntry: false }) === undefined) {
+    if (!existsSync(directory)) {
+      // Checked first, or root would leave a directory of its own in the home of the user who ran sudo.
+      if (!isTrusted(realpathSync(nearestExisting(directory)))) return undefined;
       mkdirSync(directory, { recursive: true, mode: 0o700 });
     }
     const real = realpathSync(directory);
-    if (!isOwnerOnly(lstatSync(real))) return false;
-    for (let ancestor = real; ancestor !== "/"; ) {
-      ancestor = join(ancestor, "..");
-      const { uid, mode } = lstatSync(ancestor);
-      const isSticky = (mode & 0o1000) !== 0;
-      if ((uid !== own && uid !== 0) || ((mode & 0o022) !== 0 && !isSticky)) return false;
-    }
-    return true;
+    return isOwnerOnly(lstatSync(real)) && isTrusted(dirname(real)) ? real : undefined;
   } catch {
-    return false;
+    return undefined;
   }
+}
+
+/** Whether other users can replace neither this directory nor its contents. @throws on Windows, which has no user ids */
+function isTrusted(real: string): boolean {
+  const { uid, mode } = lstatSync(real);
+  const isSticky = (mode & 0o1000) !== 0;
+  if ((uid !== process.getuid!() && uid !== 0) || ((mode & 0o022) !== 0 && !isSticky)) return false;
+  return real === "/" || isTrusted(dirname(real));
 }
 
 function isOwnerOnly({ uid, mode }: Stats): boolean {
@@ -50,11 +62,11 @@ export function* cacheDirectories(
 ): Generator<string, void> {
   const { XDG_CACHE_HOME: caches, XDG_RUNTIME_DIR: runtime } = environment;
   const own = home();
-  for (const path of [caches, own && join(own, ".cache"), runtime]) {
-    const directory = path !== undefined && isAbsolute(path) ? join(path, "plasmid", kind) : undefined;
-    if (directory !== undefined && isPrivate(directory)) yield directory;
+  const bases = [caches, own && join(own, ".cache"), runtime].filter(path => path !== undefined && isAbsolute(path));
+  for (const path of [...bases.map(base => join(base!, "plasmid", kind)), temporaryCache(kind)]) {
+    const directory = privateDirectory(path);
+    if (directory !== undefined) yield directory;
   }
-  if (isPrivate(temporaryCache(kind))) yield temporaryCache(kind);
 }
 
 function temporaryCache(kind: CacheKind): string {
@@ -68,6 +80,7 @@ function temporaryCache(kind: CacheKind): string {
 export function openTemporaryCache(): (Disposable & { path: string }) | undefined {
   try {
     const self = realpathSync("/proc/self"); // child processes use the path too
+    if (!existsSync(temporaryCache("core"))) mkdirSync(temporaryCache("core"), { recursive: true, mode: 0o700 });
     const file = openSync(temporaryCache("core"), constants.O_DIRECTORY | constants.O_NOFOLLOW);
     if (isOwnerOnly(fstatSync(file))) return { path: `${self}/fd/${file}`, [Symbol.dispose]: () => closeSync(file) };
     closeSync(file);
