@@ -42,14 +42,17 @@ const app = new AppFolder({
   "streams.ts": `
     import { Pool } from "plasmid-store/tasks";
     import { streams } from "./tasks.ts";
-    await using pool = await Pool.open("start", { ...${OPTIONS}, directory: process.env.PLASMID_DIRECTORY + "/new" });
+    await using pool = await Pool.open("start", ${OPTIONS});
     ${report("await pool.run(streams)")}`,
 });
 afterAll(() => app[Symbol.dispose]());
 
 test("a pool spawns its worker before it opens its store and loads its host, which workers never load", async () => {
   // From the sources, whose file names show what is loaded.
-  const { result } = await app.run(["order.ts"], { PLASMID_TEST_CODE: "" });
+  const { result } = await app.run(["order.ts"], {
+    PLASMID_TEST_CODE: "",
+    PLASMID_DIRECTORY: `${app.stores.path}/new`,
+  });
   expect(result).toEqual([
     ["spawn", false, 0],
     ["open", true, 1],

@@ -163,9 +163,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     const range = isInProcess() ? { min: 0, max: 0 } : requested;
     const directory = directoryOf(storeOptions);
     const spawned = spawnAhead(range.min, directory);
+    let store: Store | undefined;
     try {
-      const store = Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions });
+      store = Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions });
       return new Pool(store, range, directory, options, spawned);
+    } catch (error) {
+      store?.close();
+      throw error;
     } finally {
       // The host has taken them all, unless it failed to start.
       for (const { child } of spawned.splice(0)) child.kill();

@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { nearestExisting } from "../../base/nearest-existing.ts";
 import { WorkerState } from "../protocol/worker-state.ts";
 import { Child, type WorkerProgram } from "./child.ts";
 import { workerVersionError } from "./worker-version.ts";
@@ -27,10 +28,12 @@ export function spawnAhead(count: number, directory: string): SpawnedWorker[] {
   const spawned: SpawnedWorker[] = [];
   if (count === 0 || workerVersionError(undefined) !== undefined) return spawned;
   try {
+    // The first store creates the directory. A worker's file has no name, so any place on that file system will do.
+    const existing = nearestExisting(directory);
     // Further workers would only wait for a core, and might use up the descriptors that the host needs.
-    while (spawned.length < Math.min(count, availableParallelism())) spawned.push(spawnWorker(directory));
+    while (spawned.length < Math.min(count, availableParallelism())) spawned.push(spawnWorker(existing));
   } catch {
-    // Usually the directory is missing, because it has never had a store.
+    // The directory is not writable, or a limit on processes or descriptors is reached.
   }
   return spawned;
 }

@@ -3,4 +3,4 @@
 import { enableCompileCache } from "../../code-cache/compile-cache.js";
 
 enableCompileCache();
-(require("./run-worker.js") as typeof import("./run-worker.ts")).runWorker();
+(await import("./run-worker.js")).runWorker();
