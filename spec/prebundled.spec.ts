@@ -216,6 +216,20 @@ describe("the code cache", () => {
     expect(await outputOf(PROGRAM)).toBe("patched\n2");
   });
 
+  test("is filled for a package without source maps, and loses the files of an attempt that was killed", async () => {
+    using cache = ownCache();
+    const map = join(installed, "src", "prebundled", `${codecChunk()}.map`);
+    const original = readFileSync(map);
+    using _restore = { [Symbol.dispose]: () => writeFileSync(map, original) };
+    rmSync(map);
+    rmSync(join(cache.path, codecChunk()));
+    writeFileSync(join(cache.path, "partial.tmp"), "");
+    await outputOf('import "plasmid-store";');
+    await untilCompiled(cache.caches);
+    expect(await outputOf(PROGRAM)).toBe("2");
+    expect(existsSync(join(cache.path, "partial.tmp"))).toBe(false);
+  });
+
   test("is filled by one process at a time, and by another if that one has died", async () => {
     using cache = ownCache();
     const [sum, marker] = [join(cache.path, `${codecChunk()}.sum`), join(cache.path, "compiling")];
@@ -250,10 +264,26 @@ describe("the code cache", () => {
     using cache = ownCache();
     const program = `
       import "plasmid-store";
-      require("node:fs").rmSync(${JSON.stringify(cache.caches)}, { recursive: true });
+      const { rmSync, writeFileSync } = require("node:fs");
+      rmSync(${JSON.stringify(cache.caches)}, { recursive: true });
+      writeFileSync(${JSON.stringify(cache.caches)}, "not a directory");
       const { SharedMap } = await import("plasmid-store/collections");
       const { decode, encode } = await import("plasmid-store/codec");
       console.log(decode(encode(SharedMap.from([["a", 7]]))).get("a"));`;
+    expect(await outputOf(program)).toBe("7");
+  });
+
+  test("lets workers run if Bun's compile cache is damaged", async () => {
+    using cache = ownCache();
+    const program = `
+      import { Pool } from "plasmid-store/tasks";
+      import { call } from "./tasks.ts";
+      await using pool = await Pool.open${OPEN};
+      console.log(await pool.run(call, new Map([["a", 7]])));`;
+    const cached = () => [...new Bun.Glob("modules/*/*").scanSync({ cwd: cache.path, absolute: true })];
+    // A worker writes the cache when it exits, unless it is too slow and gets killed.
+    await until(async () => (await outputOf(program)) === "7" && cached().length > 0);
+    for (const file of cached()) flipBit(file);
     expect(await outputOf(program)).toBe("7");
   });
 

@@ -10,6 +10,7 @@ const ALLOWED = [
   "src/native/{elf,library,memory-file,platform,private-directory,symbols}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
   "src/base/{errors,procfs}.ts", // error hints for Linux; reading other processes' command lines
+  "src/code-cache/compile.ts", // ignores the failure on other systems
   "src/capture/start.ts", // has a fallback for systems without user ids
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link,process}/**",

@@ -1,19 +1,37 @@
 /** The program that load.ts starts. It compiles the chunks in `home` into the directory of `marker`. */
-import { readdirSync, rmSync, statSync } from "node:fs";
-import { constants, setPriority } from "node:os";
+import { readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { constants, getPriority, setPriority } from "node:os";
 import { dirname, join } from "node:path";
-import { compileChunk, isCompiled, isWorthCompiling } from "./compiled-chunk.ts";
+import { compileChunk, isCompiled, isWorthCompiling, TEMPORARY_SUFFIX } from "./compiled-chunk.ts";
+
+/** At the lowest priority, it would take minutes on a busy machine. */
+const NICENESS = 5;
+
+/** Lets the application come first, for CPU time and for memory. */
+function yieldToOthers(): void {
+  try {
+    setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
+    writeFileSync("/proc/self/oom_score_adj", "1000");
+  } catch {
+    // This is not Linux, or a sandbox forbids it.
+  }
+}
 
 async function compileAll(home: string, marker: string): Promise<void> {
-  setPriority(constants.priority.PRIORITY_LOW);
-  const names = readdirSync(home).flatMap(name => /^(.*\.cjs)\.map$/.exec(name)?.[1] ?? []);
+  const cache = dirname(marker);
+  // An earlier attempt may have been killed, or have filled the disk.
+  for (const name of readdirSync(cache)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(cache, name));
+  const names = readdirSync(home).filter(name => /-\w{8}\.cjs$/.test(name));
   // The largest matter most, and a container may end before this process does.
   const sizeOf = (name: string) => statSync(join(home, name)).size;
   for (const name of names.sort((a, b) => sizeOf(b) - sizeOf(a))) {
-    const [chunk, copy] = [join(home, name), join(dirname(marker), name)];
-    if (isWorthCompiling(chunk) && !isCompiled(chunk, copy)) await compileChunk(chunk, copy);
+    const [chunk, copy] = [join(home, name), join(cache, name)];
+    if (!isWorthCompiling(chunk) || isCompiled(chunk, copy)) continue;
+    await compileChunk(chunk, copy);
+    utimesSync(marker, new Date(), new Date());
   }
   rmSync(marker);
 }
 
+yieldToOthers();
 void compileAll(process.argv[2]!, process.argv[3]!);

@@ -3,7 +3,7 @@
  * package's directory may be read-only or shared by several versions of Bun, so the cache has a copy of each chunk, with
  * those two files and a `.sum` file.
  */
-import { closeSync, openSync, readFileSync, readSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, readSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 
 /** A smaller chunk is parsed in less time than it takes to check a copy. */
@@ -41,6 +41,15 @@ function checksumOf(path: string): bigint {
   }
 }
 
+interface SourceMap {
+  readonly sources: string[];
+}
+
+const EMPTY_MAP = { version: 3, sources: [], sourcesContent: [], mappings: "", names: [] };
+
+/** Ends the name of a file that is still being written. */
+export const TEMPORARY_SUFFIX = ".tmp";
+
 /** Writes a copy of a chunk, with its bytecode. */
 export async function compileChunk(chunk: string, copy: string): Promise<void> {
   const text = readFileSync(chunk, "latin1");
@@ -55,13 +64,14 @@ export async function compileChunk(chunk: string, copy: string): Promise<void> {
   });
   for (const output of outputs)
     replace(output.kind === "bytecode" ? `${copy}.jsc` : copy, Buffer.from(await output.arrayBuffer()));
-  const map = JSON.parse(readFileSync(`${chunk}.map`, "utf8")) as { sources: string[] };
+  // Tools that shrink node_modules delete source maps.
+  const map = (existsSync(`${chunk}.map`) ? JSON.parse(readFileSync(`${chunk}.map`, "utf8")) : EMPTY_MAP) as SourceMap;
   replace(`${copy}.map`, JSON.stringify({ ...map, sources: map.sources.map(path => resolve(dirname(chunk), path)) }));
   replace(`${copy}.sum`, checksumsOf(chunk, copy));
 }
 
 function replace(file: string, contents: string | Uint8Array): void {
-  const temporary = `${file}.${crypto.randomUUID()}`;
+  const temporary = `${file}.${crypto.randomUUID()}${TEMPORARY_SUFFIX}`;
   writeFileSync(temporary, contents, { mode: 0o600 });
   renameSync(temporary, file);
 }

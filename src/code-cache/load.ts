@@ -5,7 +5,7 @@ import { type ChunkLoader, chunkLoader } from "./chunk-loader.ts";
 import { isCompiled, isWorthCompiling } from "./compiled-chunk.ts";
 import { codeCacheDirectory } from "./directory.ts";
 
-/** How long the marker of an unfinished compilation prevents another attempt. */
+/** How long after its last progress an unfinished compilation prevents another attempt. */
 const RETRY_MS = 60_000;
 
 /** The compiler needs about 100 MiB, which must not cost the application its life in a small container. */
@@ -16,19 +16,26 @@ let loader: ChunkLoader | undefined;
 /** Returns the exports of a chunk. `caller` is an entry point's directory, which is beside the chunks. */
 export function load(caller: string, name: string): object {
   const home = dirname(caller);
-  loader ??= chunkLoader(home, locator(home));
+  loader ??= chunkLoader(home, chunk => compiledCopy(home, chunk) ?? join(home, chunk));
   return loader(name);
 }
 
-function locator(home: string): (name: string) => string {
+/** Loads the cache's copy of a chunk and returns its path, if there is a valid one. */
+function compiledCopy(home: string, name: string): string | undefined {
+  if (!isWorthCompiling(join(home, name))) return undefined;
+  // Checked for each chunk: in a long life, the directory may be removed, and created again by another user.
   const cache = codeCacheDirectory(dirname(dirname(home)));
-  return name => {
-    const chunk = join(home, name);
-    if (cache === undefined || !isWorthCompiling(chunk)) return chunk;
-    if (isCompiled(chunk, join(cache, name))) return join(cache, name);
-    startCompiler(home, cache);
-    return chunk;
-  };
+  if (cache === undefined) return undefined;
+  const copy = join(cache, name);
+  if (!isCompiled(join(home, name), copy)) return void startCompiler(home, cache);
+  try {
+    // This only defines the chunk's function.
+    require(copy);
+    return copy;
+  } catch {
+    // It has been removed since the check.
+    return undefined;
+  }
 }
 
 /** Fills the cache for later processes. This one neither waits for that nor pays for the compiler's memory. */
