@@ -46,7 +46,7 @@ async function build(directory: string): Promise<void> {
 const built = new Map<string, Promise<Environment>>();
 
 /** Returns the variables with which child processes of this Bun executable use bundled code. Builds it once. */
-export function childCode(bun: string = process.execPath): Promise<Environment> {
+export function childCode(bun: string): Promise<Environment> {
   return built.getOrInsertComputed(bun, async () => {
     mkdirSync(join(root, "build"), { recursive: true });
     const directory = mkdtempSync(join(root, "build", "child-code-"));

@@ -65,8 +65,11 @@ export const ALL_CORES = availableParallelism();
 let idleMs = Number.POSITIVE_INFINITY;
 
 function wasCoreIdle(): boolean {
+  const all = cpus();
+  // In a container, the idle cores may be ones that this process cannot use.
+  if (all.length > ALL_CORES) return false;
   const before = idleMs;
-  idleMs = cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  idleMs = all.reduce((sum, { times }) => sum + times.idle, 0);
   return idleMs - before >= IDLE_CHECK_MS / 3;
 }
 

@@ -57,7 +57,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     console.log(`  ${progress(++doneCount, specs.length)} ${spec}: ${tally(outcome)}, ${outcome.time[0].toFixed(1)} s`);
     // Print failures immediately too, because an interrupted run has no summary.
     for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
-    // Record only the variant that `check` runs.
+    // Other variants, such as long ones, would mislead `check`.
     if (outcome.failures.length === 0 && options.env === undefined) recordTimes({ [spec]: outcome.time });
     return outcome;
   };
@@ -86,16 +86,12 @@ const runsTools = (spec: string): boolean => /^spec\/(perf\/|scripts\/|prebuild\
 /** Runs one spec file without waiting for a slot. Each failure includes its output and a command that reproduces it. */
 export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome & { time: Time }> {
   const env = { ...seeded, ...options.env };
-  const bundled =
-    options.isUnbundled || runsTools(spec) ? { PLASMID_TEST_CODE: "" } : await childCode(options.bun?.[0]);
+  const [bun = process.execPath] = options.bun ?? [];
+  const isBundled = !options.isUnbundled && !runsTools(spec);
+  const childEnv = { ...env, ...(isBundled ? await childCode(bun) : { PLASMID_TEST_CODE: "" }) };
   const start = performance.now();
   const timeoutMs = SPEC_TIMEOUT_MS * (options.slowness ?? 1);
-  const {
-    code,
-    output,
-    cases,
-    cpuS = 0,
-  } = await bunTest(specCommand(spec, options), { ...env, ...bundled }, timeoutMs);
+  const { code, output, cases, cpuS = 0 } = await bunTest(specCommand(spec, options), childEnv, timeoutMs);
   const time: Time = [(performance.now() - start) / 1000, cpuS];
   const { results, otherOutput } = splitByTest(output);
   const failed = results.filter(({ status }) => status === "fail");
@@ -105,7 +101,9 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     const unfinished = hasCrashed ? await firstUnfinished(spec, options, results) : undefined;
     failed.push({ status: "fail", name: unfinished ?? "(outside of its tests)", output: otherOutput });
   }
-  const rerun = shellLine(env, specCommand(spec, options));
+  // Only the runner builds the bundle, but it takes no name pattern.
+  const needsRunner = isBundled && options.only?.(spec) === undefined;
+  const rerun = shellLine(env, needsRunner ? [bun, "scripts/test/verify.ts", spec] : specCommand(spec, options));
   const notRun = results.filter(({ status }) => status === "skip");
   const skipped = notRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
   return {
