@@ -11,7 +11,7 @@ const app = new AppFolder({
       const isLazy = () => ["stdout", "stderr"].map(name => "get" in Object.getOwnPropertyDescriptor(process, name));
       const before = isLazy();
       const { log } = console;
-      console.log = (...parts) => log("patched", ...parts);
+      globalThis.console = { log: (...parts) => log("patched", ...parts) };
       console.log("once");
       console.log("twice");
       const { stdout } = process;
@@ -64,7 +64,7 @@ test("a pool whose store cannot be opened kills the workers that it has spawned"
   expect(await app.run(["fails.ts"])).toEqual({ result: ["CapacityError", ["SIGKILL"]], stderr: "" });
 });
 
-test("a worker creates its streams on first use, and tasks can replace them and patch the console", async () => {
+test("a worker creates its streams on first use, and tasks can replace them and the console", async () => {
   const lines = (await app.spawn([process.execPath, "streams.ts"]).stdout.text()).trimEnd().split("\n");
   expect(lines).toEqual([
     expect.stringMatching(/^\(streams, pid \d+\) patched once$/),

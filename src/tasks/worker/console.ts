@@ -70,10 +70,9 @@ type ConsoleMethods = Record<string, (...args: unknown[]) => void>;
 /** Patches `console` to prefix each line with the task and PID, because all workers share the same output. */
 export function prefixConsole(onLines: LineListener): void {
   let prefixed: ConsoleMethods | undefined;
-  const create = (): object => {
-    const { Console } = process.getBuiltinModule("node:console");
-    return new Console(prefixingStream(STDOUT, onLines), prefixingStream(STDERR, onLines));
-  };
+  // A task may replace the global, which `node:console` would then return.
+  const original = console;
+  const create = (): object => new original.Console(prefixingStream(STDOUT, onLines), prefixingStream(STDERR, onLines));
   for (const name of CONSOLE_METHODS) {
     const method = (...args: unknown[]) => {
       prefixed ??= create() as ConsoleMethods;
