@@ -23,6 +23,7 @@ const INTERNAL_MODULES = [
   "src/engine/call-site.ts",
   "src/engine/gc-pacing.ts",
   "src/engine/hot-reload.ts",
+  "src/native/backend.ts",
   "src/native/segment.ts",
   "src/store/admin/directory.ts",
 ];

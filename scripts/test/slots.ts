@@ -4,7 +4,7 @@ import { availableParallelism, cpus } from "node:os";
 const IDLE_CHECK_MS = 100;
 
 /** While cores are idle, the load may grow to this multiple of the capacity. */
-const MAX_OVERLOAD = 2;
+const MAX_OVERLOAD = 1.5;
 
 /** Admits jobs in FIFO order while their total load fits the capacity. A job's load is the number of cores it uses. */
 export class Slots {

@@ -7,6 +7,7 @@ import { Slots } from "../../scripts/test/slots.ts";
 import { progress, runSpec } from "../../scripts/test/specs.ts";
 import { STAGES } from "../../scripts/test/stages.ts";
 import { specsOf, tierOf } from "../../scripts/test/tiers.ts";
+import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
 import { temporaryTree } from "./tree.ts";
 
@@ -99,7 +100,8 @@ test("the summary tells tests that are left to verify:full from those that lack 
     test.skipIf(true)("needs a program", () => {});
     longOnly(test.each([1, 2]))("is slow", () => {});
     describe("group", () => longOnly(describe)("slow", () => test("is slow", () => {})));`);
-  expect(tally(outcome)).toBe("1 passed, 3 left to verify:full long, 1 lacking a program or other prerequisite");
+  const others = scaled("1 passed, 3 left to verify:full long", "4 passed");
+  expect(tally(outcome)).toBe(`${others}, 1 lacking a program or other prerequisite`);
   expect(outcome.note).toEndWith('a.spec.ts: skipped 1, starting with "needs a program"');
 });
 
@@ -107,18 +109,18 @@ test("the progress shows the files that are done, their total, and the time so f
   expect(progress(7, 340, 65.9)).toBe("[  7/340 1:05]");
 });
 
-test("more jobs start while cores are idle, up to twice the capacity", async () => {
+test("more jobs start while cores are idle, up to one and a half times the capacity", async () => {
   let isIdle = false;
   let checks = 0;
-  const slots = new Slots(1, () => ++checks > 0 && isIdle);
+  const slots = new Slots(2, () => ++checks > 0 && isIdle);
   const release = Promise.withResolvers<void>();
   let started = 0;
-  const jobs = [1, 2, 3].map(() => slots.run(1, async () => void (++started && (await release.promise))));
+  const jobs = [1, 2, 3, 4].map(() => slots.run(1, async () => void (++started && (await release.promise))));
   await until(() => checks >= 1);
-  expect(started).toBe(1);
+  expect(started).toBe(2);
   [isIdle, checks] = [true, 0];
   await until(() => checks >= 3);
-  expect(started).toBe(2);
+  expect(started).toBe(3);
   release.resolve();
   await Promise.all(jobs);
 });

@@ -26,12 +26,19 @@ export const STARTED_BUNDLE = "plasmidStartedBundle";
 /** Imports the bundle instead of running it, so that `import.meta.main` is false and no default export is served. */
 export const BUNDLE_LOADER = `import(globalThis.${STARTED_BUNDLE} = process.argv.splice(1, 1, Bun.main)[0])`;
 
+let workerFile = import.meta.path;
+
+/** Names the file of a split bundle whose code turns a process into a worker. This module may be in another one. */
+export function setWorkerFile(file: string): void {
+  workerFile = file;
+}
+
 /** The bundle that this module is part of, if any. */
 export function ownBundle(): Bundle | undefined {
   if (Bun.isStandaloneExecutable) return { file: ownExecutable(), kind: "executable" };
   if (!isBundled) return undefined;
   // In a CommonJS bundle, `import.meta.path` is still the path of the source file.
-  return { file: hasOwnMeta ? Bun.main : import.meta.path, kind: "bundle" };
+  return { file: hasOwnMeta ? Bun.main : workerFile, kind: "bundle" };
 }
 
 /** If a deployment has replaced the executable, its workers must still run the code of this process. */

@@ -1,10 +1,12 @@
 /** The counterpart of main.ts in a bundle or executable, where it runs before the application's code. */
 import { join } from "node:path";
 import { isBundled } from "../../native/embedded.ts";
-import { STARTED_BUNDLE } from "../process/bundle.ts";
+import { STARTED_BUNDLE, setWorkerFile } from "../process/bundle.ts";
 import { isWorker, WORKER_SUFFIX } from "../process/worker-mark.ts";
 import { reportForeignBundle } from "../protocol/definitions.ts";
 import { replayEntry } from "./replay.ts";
+
+setWorkerFile(import.meta.path);
 
 if (isWorker && Bun.isMainThread) {
   const file: string | undefined = Bun.isStandaloneExecutable ? Bun.main : Reflect.get(globalThis, STARTED_BUNDLE);
