@@ -1,5 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { FreedError, ObjectLostError } from "../../src/base/errors.ts";
+import { Code } from "../../src/native/code.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -64,3 +65,18 @@ test.each(["SIGKILL", "a clean exit"])(
     await child.exited;
   },
 );
+
+test("a promise can be fulfilled again after the lock got stuck between the creation and the seal", () => {
+  const store = freshStore();
+  const { refs, writer } = store.internals;
+  const promised = refs.promise();
+  const value = [store.put("inner")];
+  {
+    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockReturnValue(Code.LOCK_TIMEOUT);
+    using _abort = spyOn(writer.segment.core, "plasmid_abort").mockReturnValue(Code.LOCK_TIMEOUT);
+    expect(() => writer.fulfil(promised, value)).toThrow(expect.objectContaining({ name: "LockTimeoutError" }));
+  }
+  expect(writer.fulfil(promised, value)).toBe(true);
+  expect(store.peek(promised)).toHaveLength(1);
+  store.check();
+});

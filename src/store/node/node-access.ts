@@ -433,9 +433,8 @@ export class NodeAccess {
     item.set(words, Item.ref >> 2);
     const draft = core.plasmid_create(at, item);
     if (draft < 0) return draft;
-    const token = core.plasmid_seal(at, draft);
-    if (token < 0) core.plasmid_abort(at, draft);
-    else core.plasmid_forget(at, token);
+    const token = this.#segment.sealOrDiscard(draft);
+    if (token >= 0) core.plasmid_forget(at, token);
     return Math.min(token, 0);
   }
 

@@ -156,8 +156,7 @@ export class Writer {
   // Seals the draft for `ref`. `draft` is a token or an error code. Returns false if the object is no longer needed.
   #sealPromised(ref: ObjectRef, draft: number): boolean {
     if (!this.#isFulfilled(ref, draft)) return false;
-    const token = this.#core.plasmid_seal(this.#at, draft);
-    if (token < 0) this.#core.plasmid_abort(this.#at, draft);
+    const token = this.segment.sealOrDiscard(draft);
     if (!this.#isFulfilled(ref, token)) return false;
     this.#core.plasmid_forget(this.#at, token);
     return true;
