@@ -315,7 +315,7 @@ test("an application's bundler includes the core and the lazy parts", async () =
   try {
     await bun("build", "bundled.ts", "--target=bun", "--outdir", outside);
     expect(await bun(join(outside, "bundled.js"))).toBe("7 1");
-    // It has imported the ES modules directly, so it can split them and drop unused parts.
+    // It has imported the sources, so it can split them and drop unused parts.
     expect(readFileSync(join(outside, "bundled.js"), "utf8")).not.toContain("load.cjs");
   } finally {
     rmSync(outside, { recursive: true });

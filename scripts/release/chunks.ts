@@ -13,15 +13,15 @@ export type Entries = ReadonlyMap<string, readonly string[]>;
 export interface Chunks {
   /** The contents of the files for `HOME`, by name. */
   readonly files: ReadonlyMap<string, string>;
-  /** The chunk of each entry point, like `./index-1a2b.js`. It exports each name with the prefix `$`. */
+  /** The chunk of each entry point, like `./index-1a2b.cjs`. It exports each name with the prefix `$`. */
   readonly chunkOf: ReadonlyMap<string, string>;
 }
 
 /** Bundles files, given by absolute path. `built` has the output file and the exported names of each. */
-async function build(entrypoints: string[], extension: string, config: Partial<BuildConfig> = {}) {
+async function build(entrypoints: string[], config: Partial<BuildConfig> = {}) {
   const { outputs, metafile } = await Bun.build({
     entrypoints,
-    naming: { entry: `[name]-[hash].${extension}`, chunk: `chunk-[hash].${extension}` },
+    naming: { entry: "[name]-[hash].cjs", chunk: "chunk-[hash].cjs" },
     target: "bun",
     splitting: true,
     packages: "external",
@@ -37,54 +37,38 @@ async function build(entrypoints: string[], extension: string, config: Partial<B
 /** Finds the exported names of these source files. */
 export async function entriesOf(directory: string, sources: readonly string[]): Promise<Entries> {
   const paths = sources.map(source => join(directory, source));
-  const { built } = await build(paths, "js");
+  const { built } = await build(paths);
   return new Map(sources.map((source, i) => [source, built[i]!.exports]));
 }
 
 /**
- * The bundler would rename a class that an entry point exports under its own name: `Store` would become `Store2`. So the
- * bundled entry points are virtual modules that export aliases.
+ * Returns a module that exports each name with the prefix `$`. The bundler would rename a class that an entry point
+ * exports under its own name: `Store` would become `Store2`.
  */
-function aliasesOf(directory: string, entries: Entries): Record<string, string> {
-  return Object.fromEntries(
-    entries.entries().map(([source, names]) => {
-      const aliases = names.map(name => `${name} as $${name}`).join(", ");
-      return [
+export function aliasModule(names: readonly string[], from: string): string {
+  return `export { ${names.map(name => `${name} as $${name}`).join(", ")} } from "${from}";\n`;
+}
+
+/** Builds the chunks, with source maps for their place `home`. */
+export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
+  const aliases = Object.fromEntries(
+    entries
+      .entries()
+      .map(([source, names]) => [
         join(directory, source.replace(/\.ts$/, ".entry.js")),
-        `export { ${aliases} } from "./${basename(source)}";`,
-      ];
-    }),
+        aliasModule(names, `./${basename(source)}`),
+      ]),
   );
-}
-
-async function chunksOf(
-  entries: Entries,
-  { outputs, built }: Awaited<ReturnType<typeof build>>,
-  rewrite: (text: string, isMap: boolean) => string,
-): Promise<Chunks> {
-  const files = new Map<string, string>();
-  for (const output of outputs)
-    files.set(basename(output.path), rewrite(await output.text(), output.kind === "sourcemap"));
-  return { files, chunkOf: new Map(entries.keys().map((source, i) => [source, `./${basename(built[i]!.file)}`])) };
-}
-
-/** Builds ES modules for an application's bundler, which follows `require` but not `import.meta.require`. */
-export async function bundlerChunks(directory: string, entries: Entries): Promise<Chunks> {
-  const files = aliasesOf(directory, entries);
-  return await chunksOf(entries, await build(Object.keys(files), "js", { files }), code =>
-    code.replace(/^\/\/ @bun\n/, "").replace(/\b__require(?=\(")|import\.meta\.require/g, "require"),
-  );
-}
-
-/** Builds the chunks that Bun runs, with source maps for their place `home`. */
-export async function runtimeChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
-  const aliases = aliasesOf(directory, entries);
   const config = { files: withMergedChunks(directory, aliases), sourcemap: "linked", minChunkSize: 16_384 } as const;
-  return await chunksOf(entries, await build(Object.keys(aliases), "cjs", config), (text, isMap) =>
-    isMap
-      ? referringToSources(text, join(directory, home))
-      : toCommonJs(text.replaceAll(`\n// ${directory}/`, "\n// ")),
-  );
+  const { outputs, built } = await build(Object.keys(aliases), config);
+  const files = new Map<string, string>();
+  for (const output of outputs) {
+    // Comments name the modules by their absolute paths.
+    const text = (await output.text()).replaceAll(`\n// ${directory}/`, "\n// ");
+    const isMap = output.kind === "sourcemap";
+    files.set(basename(output.path), isMap ? referringToSources(text, join(directory, home)) : toCommonJs(text));
+  }
+  return { files, chunkOf: new Map(entries.keys().map((source, i) => [source, `./${basename(built[i]!.file)}`])) };
 }
 
 /** Makes a source map refer to the package's sources instead of containing them. Bun needs the field anyway. */

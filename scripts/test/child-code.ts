@@ -8,7 +8,7 @@ import { join, relative } from "node:path";
 import { compileChunk } from "../../src/code-cache/compiled-chunk.ts";
 import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
-import { entriesOf, runtimeChunks } from "../release/chunks.ts";
+import { buildChunks, entriesOf } from "../release/chunks.ts";
 import { entrySources } from "../release/prebundle.ts";
 import type { Environment } from "./environment.ts";
 
@@ -31,7 +31,7 @@ const INTERNAL_MODULES = [
 /** Builds the bundle in `directory`, for the Bun that runs this function. */
 async function build(directory: string): Promise<void> {
   const entries = await entriesOf(root, [...entrySources(root), ...INTERNAL_MODULES]);
-  const { files, chunkOf } = await runtimeChunks(root, entries, relative(root, directory));
+  const { files, chunkOf } = await buildChunks(root, entries, relative(root, directory));
   for (const [name, text] of files) await Bun.write(join(directory, name), text);
   const chunks = [...files.keys()].filter(name => name.endsWith(".cjs")).map(name => join(directory, name));
   await Promise.all(chunks.map(chunk => compileChunk(chunk, chunk)));

@@ -5,7 +5,6 @@ import {
   chownSync,
   cpSync,
   mkdirSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -161,7 +160,7 @@ describe.skipIf(withoutContainers)("in a container", () => {
     const filesAfterRun = async (mode: number) => {
       const source = runtime.volume(mode);
       await runtime.start([...ENTRYPOINT, ...CMD], { mounts: [{ source, target: "/tmp" }] }).printed(" ready ");
-      return readdirSync(join(source, "plasmid-core-1000")).length;
+      return [...new Bun.Glob("plasmid-core-1000/*").scanSync({ cwd: source, dot: true, onlyFiles: false })].length;
     };
     expect([await filesAfterRun(0o1777), await filesAfterRun(0o777)]).toEqual([1, 0]);
   });
