@@ -129,6 +129,11 @@ test("the package is evaluated after the modules that the application imports be
   expect(await outputOf(program)).toContain("plasmid codec: encoded");
 });
 
+test("no file contains the path in which it was built", () => {
+  const files = [...new Bun.Glob("src/prebundled/**").scanSync({ cwd: installed, absolute: true })];
+  expect(files.filter(file => readFileSync(file, "utf8").includes(`${root}/src/`))).toEqual([]);
+});
+
 test("the command loads its dependencies and its commands", async () => {
   expect(await bun(join(installed, "src", "cli", "plasmid.js"), "--help")).toContain("plasmid serve");
 });

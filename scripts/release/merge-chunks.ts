@@ -24,7 +24,9 @@ function staticImportsOf(file: string, text: string): string[] {
 
 /** Returns the `virtual` modules and the package's sources, by absolute path, with imports added at their ends. */
 export function withMergedChunks(directory: string, virtual: Record<string, string>): Record<string, string> {
-  const paths = [...new Bun.Glob("src/**/*.ts").scanSync({ cwd: directory, absolute: true })];
+  const sources = [...new Bun.Glob("src/**/*.ts").scanSync({ cwd: directory, absolute: true })];
+  // The server imports these as text, and sends them to browsers.
+  const paths = sources.filter(path => !path.startsWith(join(directory, "src/server/page/client")));
   const texts = new Map([
     ...paths.map(path => [path, readFileSync(path, "utf8")] as const),
     ...Object.entries(virtual),
