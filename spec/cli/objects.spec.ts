@@ -242,6 +242,8 @@ test("ls, pin, touch, holders, stat and rm show and change the objects of a stor
   // A freed object counts for as long as a ref to it exists.
   expect(stores).toContainEqual(expect.objectContaining({ name: store.name, objects: 3, clients: 1 }));
   expect(store.contains(big)).toBe(false);
+  // This use also keeps the ref, and so its handle, from being collected earlier.
+  expect(store.contains(held)).toBe(true);
 });
 
 test("watch prints new objects, and wait exits once all of its names exist", async () => {
