@@ -7,7 +7,7 @@ import { YAML } from "bun";
 import { DCLinter } from "dclint";
 import { validate } from "dockerfile-utils";
 import { program } from "../src/cli/program.ts";
-import { expand, type Manifest, manifestsOf, podsOf } from "./deploy/kubernetes.ts";
+import { expand, type Manifest, manifestsOf, podsOf, serviceVariables } from "./deploy/kubernetes.ts";
 
 const textOf = (file: string) => readFileSync(join(import.meta.dir, "..", "deploy", file), "utf8");
 
@@ -131,19 +131,22 @@ test("the schema check finds wrong types and misspelled fields", async () => {
   ]);
 });
 
-test("the server accepts the options of the Kubernetes manifests", () => {
-  const values = { "status.podIP": "10.244.1.7", "metadata.name": "plasmid-0", "directory-password": "secret" };
-  const containers = [podsOf("sidecar.yaml")[0]!.initContainers![0]!, podsOf("cluster.yaml")[0]!.containers[0]!];
-  const options = containers
-    .map(container => expand(container, values))
-    .map(({ args, env }) => clusterOptions(args, env));
-  expect(options).toEqual([
-    { stores: ["main"], listen: "0.0.0.0:7420" },
-    {
-      stores: ["features"],
-      listen: "0.0.0.0:7420",
-      cluster: "redis://default:***@plasmid-directory/0",
-      advertise: "10.244.1.7:7420",
-    },
-  ]);
-});
+test.each(["10.244.1.7", "fd00:10:244::7"])(
+  "the server accepts the options of the Kubernetes manifests at %s",
+  address => {
+    const values = { "status.podIP": address, "metadata.name": "plasmid-0", "directory-password": "secret" };
+    const containers = [podsOf("sidecar.yaml")[0]!.initContainers![0]!, podsOf("cluster.yaml")[0]!.containers[0]!];
+    const options = containers
+      .map(container => expand(container, values))
+      .map(({ args, env }) => clusterOptions(args, { ...env, ...serviceVariables("plasmid-cluster", address, 7420) }));
+    expect(options).toEqual([
+      { stores: ["main"], listen: "[::]:7420" },
+      {
+        stores: ["features"],
+        listen: "[::]:7420",
+        cluster: "redis://default:***@plasmid-directory/0",
+        advertise: `${address}:7420`,
+      },
+    ]);
+  },
+);

@@ -31,7 +31,7 @@ spec:
           args:
             - features
             - --capacity=1GiB
-            - --listen=0.0.0.0:7420
+            - --listen=[::]:7420 # IPv4 and IPv6
             # Unlike the pod's DNS name, its address is never stale. With TLS, advertise the name in the certificate.
             - --advertise=$(POD_IP):7420
             - --allow-host=$(POD_NAME).plasmid

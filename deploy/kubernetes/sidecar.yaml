@@ -30,7 +30,7 @@ spec:
           args:
             - main
             - --capacity=1GiB
-            - --listen=0.0.0.0:7420
+            - --listen=[::]:7420 # IPv4 and IPv6
             - --insecure # unencrypted within the cluster's network; or use --tls-cert and --tls-key
             - --token-file=/etc/plasmid/tokens
             - --log=json

@@ -57,7 +57,9 @@ export function configurationPage(entries: readonly DeclaredEntry[]): string {
     "## Environment variables",
     table(["variable", "meaning"], variables),
     wrap(`Every option of [\`plasmid serve\`](cli.md#plasmid-serve) is also a variable: \`--spill-from\` is
-      \`PLASMID_SPILL_FROM\`, and the store names are \`PLASMID_STORES\`. Separate the items of a list with commas.`),
+      \`PLASMID_SPILL_FROM\`, and the store names are \`PLASMID_STORES\`. Separate the items of a list with commas.
+      The server refuses a variable that looks like a misspelling of these. It ignores those that Kubernetes and Docker links
+      define for a service, such as \`PLASMID_CLUSTER_PORT=tcp://10.96.0.7:7420\`.`),
     "## Configuration file",
     wrap(`\`plasmid serve --config FILE\` reads TOML. The keys are [its options](cli.md#plasmid-serve) without the leading
       dashes, plus \`stores\`. An option that can be repeated takes an array. Unknown keys are errors.`),

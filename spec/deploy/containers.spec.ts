@@ -242,22 +242,29 @@ describe.skipIf(withoutContainers)("in a container", () => {
     await expect(runtime.run(get("features"), optionsOf("second"))).rejects.toThrow("exited with 1");
   });
 
-  test("the pod of sidecar.yaml passes its probes, and its application shares the store", async () => {
-    using network = new TestNetwork();
-    await using runtime = new Runtime([...image, ...installed()]);
-    const [spec] = podsOf("sidecar.yaml");
-    const [sidecar, app] = [spec!.initContainers![0]!, spec!.containers[0]!];
-    const pod = new Pod(runtime, spec!, { name: "app", host: network.add(), secret: { tokens: `read ${TOKEN}` } });
-    await pod.start(sidecar, ENTRYPOINT).printed('"ready"');
-    const probes = [sidecar.startupProbe!, sidecar.livenessProbe!].map(probe => pod.urlOf(sidecar, probe));
-    const others = ["/metrics", "/v1/stores"].map(path => new URL(path, probes[0]).href);
-    expect(await statusesOf(runtime, network.hub, [...probes, ...others])).toBe("200,200,200,421");
-    await pod.exec(app, put("main"));
-    expect(await pod.exec(sidecar, get("main"))).toBe('"kept"');
-  });
+  const FAMILIES: ("IPv4" | "IPv6")[] = ["IPv4", "IPv6"];
 
-  test.skipIf(withoutDirectory)("a pod of cluster.yaml hands its objects over before it is deleted", async () => {
-    using network = new TestNetwork();
+  test.each(FAMILIES)(
+    "the %s pod of sidecar.yaml passes its probes, and its application shares the store",
+    async family => {
+      using network = new TestNetwork(family);
+      await using runtime = new Runtime([...image, ...installed()]);
+      const [spec] = podsOf("sidecar.yaml");
+      const [sidecar, app] = [spec!.initContainers![0]!, spec!.containers[0]!];
+      const pod = new Pod(runtime, spec!, { name: "app", host: network.add(), secret: { tokens: `read ${TOKEN}` } });
+      await pod.start(sidecar, ENTRYPOINT).printed('"ready"');
+      const probes = [sidecar.startupProbe!, sidecar.livenessProbe!].map(probe => pod.urlOf(sidecar, probe));
+      const others = ["/metrics", "/v1/stores"].map(path => new URL(path, probes[0]).href);
+      expect(await statusesOf(runtime, network.hub, [...probes, ...others])).toBe("200,200,200,421");
+      await pod.exec(app, put("main"));
+      expect(await pod.exec(sidecar, get("main"))).toBe('"kept"');
+    },
+  );
+
+  const clusterTest = test.skipIf(withoutDirectory).each(FAMILIES);
+
+  clusterTest("an %s pod of cluster.yaml hands its objects over before it is deleted", async family => {
+    using network = new TestNetwork(family);
     await using runtime = new Runtime([...image, ...installed()]);
     const [nodeSpec, directorySpec] = podsOf("cluster.yaml");
     const node = nodeSpec!.containers[0]!;
@@ -286,15 +293,22 @@ describe.skipIf(withoutContainers)("in a container", () => {
     expect(await staying.exec(node, ping.split(" "))).toContain("is ready");
 
     const connect = 'import { connect } from "plasmid-store/cluster"; using node = await connect("features");';
+    // Large enough for the core's threads to transfer it.
+    const value = '{ text: "kept", bytes: new Uint8Array(8 << 20).fill(7) }';
     await leaving.exec(
       node,
-      bun(`${connect} await node.store.putAsync("kept", { name: "a", pin: "name", anywhere: true });`),
+      bun(`${connect} await node.store.putAsync(${value}, { name: "a", pin: "name", anywhere: true });`),
     );
+    const nodes = await staying.exec(node, ["plasmid", "nodes", "--json"]);
+    expect(nodes).toContain(`"http://${hosts["plasmid-1.plasmid"].hostname}:7420"`);
     expect(await leaving.exec(node, node.lifecycle!.preStop!.exec!.command!)).toContain("safe to switch this node off");
     expect(await statusesOf(runtime, network.hub, probes)).toBe("200,200,503");
     expect(await server.stop()).toBe(0);
-    expect(await staying.exec(node, bun(`${connect} console.log(await node.get("a", { anywhere: true }));`))).toBe(
-      "kept",
-    );
+    const read = 'const { text, bytes } = await node.get("a", { anywhere: true }); console.log(text, bytes.at(-1));';
+    expect(await staying.exec(node, bun(`${connect} ${read}`))).toBe("kept 7");
+
+    const onIpv4 = podOf("plasmid-1").start({ ...node, args: [...node.args!, "--listen=0.0.0.0:7420"] }, ENTRYPOINT);
+    await onIpv4.printed('"ready"');
+    expect(onIpv4.output.includes("accepts only IPv4")).toBe(family === "IPv6");
   });
 });

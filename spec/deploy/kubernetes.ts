@@ -30,6 +30,23 @@ export function expand({ env = [], command = [], args = [] }: IContainer, values
   return { env: variables, args: [...command, ...args].map(expanded) };
 }
 
+/** Returns the variables that a kubelet defines for a Service with one port, which is named "http". */
+export function serviceVariables(
+  service: string,
+  address: string,
+  port: number,
+  protocol = "tcp",
+): Record<string, string> {
+  const url = `${protocol}://${address.includes(":") ? `[${address}]` : address}:${port}`;
+  const link = `PORT_${port}_${protocol.toUpperCase()}`;
+  const variables = {
+    ...{ SERVICE_HOST: address, SERVICE_PORT: port, SERVICE_PORT_HTTP: port, PORT: url },
+    ...{ [link]: url, [`${link}_PROTO`]: protocol, [`${link}_PORT`]: port, [`${link}_ADDR`]: address },
+  };
+  const prefix = service.toUpperCase().replaceAll("-", "_");
+  return Object.fromEntries(Object.entries(variables).map(([name, value]) => [`${prefix}_${name}`, String(value)]));
+}
+
 /** Writes or updates a Secret volume as a kubelet does: each file is a link through `..data`, which is swapped. */
 export function writeSecret(volume: string, files: Record<string, string>, mode: number, group: number): void {
   const version = mkdtempSync(join(volume, "..version"));
@@ -83,7 +100,7 @@ export class Pod {
   /** Returns the URL that a kubelet requests for a probe. */
   urlOf({ ports }: IContainer, { httpGet }: IProbe): string {
     const { containerPort } = ports!.find(({ name }) => name === httpGet!.port)!;
-    return `http://${this.#options.host.address}:${containerPort}${httpGet!.path}`;
+    return `http://${this.#options.host.hostname}:${containerPort}${httpGet!.path}`;
   }
 
   #create({ secret }: IVolume): string {
@@ -103,6 +120,8 @@ export class Pod {
       target: mountPath,
       options: readOnly ? "ro" : "rw",
     }));
+    for (const service of ["plasmid", "plasmid-cluster", "plasmid-directory"])
+      Object.assign(env, serviceVariables(service, host.address, 80));
     return { args, options: { env, host, user: runAsUser!, group: fsGroup, mounts: [...mounts, ...volumes] } };
   }
 }

@@ -1,7 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { SETTINGS } from "../../src/server/settings/list.ts";
 import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
+import { serviceVariables } from "../deploy/kubernetes.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 /** The encodings and line ends that programs use for text files. */
@@ -69,6 +71,46 @@ test("a misspelt environment variable is refused, and unrelated variables are ig
   );
   for (const name of ["PLASMID_STORE", "PLASMID_HOME", "PLASMID_PROJECT_NAME", "CAPACTIY"])
     expect(() => collect(name)).not.toThrow();
+});
+
+test("the variables of Kubernetes Services and Docker links are ignored, whatever their names", () => {
+  // A service's variables come closest to a setting if the two begin alike.
+  const stems = SETTINGS.flatMap(({ name }) => [name, name.split("-")[0]!, `${name.split("-")[0]}s`]);
+  const defaults = collectSettings({}, undefined, {});
+  for (const service of new Set(["plasmid", ...["store", "redis", ...stems].map(stem => `plasmid-${stem}`)])) {
+    const prefix = service.toUpperCase().replaceAll("-", "_");
+    const docker = { [`${prefix}_NAME`]: `/web/${service}`, [`${prefix}_ENV_A`]: "1" };
+    for (const variables of [
+      serviceVariables(service, "10.96.0.7", 7700),
+      serviceVariables(service, "fd00::7", 1, "udp"),
+      { ...docker, [`${prefix}_PORT`]: "sctp://172.17.0.2:80" },
+    ])
+      expect(collectSettings({}, undefined, variables)).toEqual(defaults);
+  }
+});
+
+test("settings and mistakes still count beside the variables of a Service", () => {
+  const collect = (variables: object) =>
+    collectSettings({}, undefined, { ...serviceVariables("plasmid-cluster", "10.96.0.7", 80), ...variables });
+  expect(collect({ PLASMID_CLUSTER_NAME: "blue" }).get("cluster-name")!.value).toBe("blue");
+  expect(collect({ PLASMID_NODE_NAME: "/rack/one" }).get("node-name")!.value).toBe("/rack/one");
+  expect(() => collect({ PLASMID_CLUSTER_PORT: "6379" })).toThrow("unknown variable PLASMID_CLUSTER_PORT");
+  expect(() => collect({ PLASMID_LISTN: "tcp://10.0.0.1:80" })).toThrow("did you mean PLASMID_LISTEN?");
+});
+
+test("an address may have brackets or not, whether it is IPv4 or IPv6", () => {
+  const resolve = (address: string) => {
+    const options = { stores: ["a"], "token-file": "tokens", listen: address, advertise: address };
+    const { listen, advertise } = resolveSettings(collectSettings(options, undefined, {}));
+    expect(listen).toBe(advertise);
+    return advertise;
+  };
+  for (const address of ["fd00::1:7420", "[fd00::1]:7420", "FD00:0:0:0:0:0:0:1:7420"])
+    expect(resolve(address)).toBe("[fd00::1]:7420");
+  for (const address of ["10.0.0.1:7420", "[10.0.0.1]:7420"]) expect(resolve(address)).toBe("10.0.0.1:7420");
+  for (const address of ["node:80", "node", "[::1]"]) expect(resolve(address)).toBe(address);
+  for (const address of ["fd00::1", "[fd00::1]:70000", "a:b:7420", "[::1:7420"])
+    expect(() => resolve(address)).toThrow(`advertise (--advertise) is "${address}": expected HOST:PORT`);
 });
 
 test("times are in seconds unless they have a unit", () => {

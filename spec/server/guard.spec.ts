@@ -1,5 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { Server } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/support/leftovers.ts";
@@ -71,6 +72,34 @@ test("probes and Prometheus may use any IP address as Host, but only for their r
     expect((await ask("/metrics", { host })).status).toBe(401);
   }
   expect((await ask("/healthz", { host: "10.244.1.7.example" })).status).toBe(421);
+});
+
+test("an allowed IPv6 address matches however it is spelled", async () => {
+  const { server, ask } = await start({ advertise: "fd00:0::7:7420", "allow-host": ["FD00:0:0::8"] });
+  await using _ = server;
+  const statusOf = async (host: string) => (await ask("/v1/stores", { authorization: `Bearer ${READ}`, host })).status;
+  const hosts = ["[fd00::7]:7420", "[fd00::0:7]", "[fd00::8]:7420", "[fd00::9]:7420"];
+  expect(await Promise.all(hosts.map(statusOf))).toEqual([200, 200, 200, 421]);
+});
+
+test("a server on [::] listens on all IPv4 addresses if the kernel has no IPv6", async () => {
+  const { listen } = Server.prototype;
+  const tried: unknown[] = [];
+  using _spy = spyOn(Server.prototype, "listen").mockImplementation(function (
+    this: Server,
+    port: number,
+    host?: string,
+  ) {
+    if (host === undefined) return listen.call(this, port);
+    tried.push(host);
+    if (host !== "::") return listen.call(this, { port, host: "127.0.0.1" });
+    queueMicrotask(() => this.emit("error", Object.assign(new Error("no IPv6"), { code: "EAFNOSUPPORT" })));
+    return this;
+  } as never);
+  const { server, url } = await start({ listen: "[::]:0", insecure: true });
+  await using _ = server;
+  expect(tried).toEqual(["::", "0.0.0.0"]);
+  expect((await fetch(`http://127.0.0.1:${new URL(url).port}/healthz`)).status).toBe(200);
 });
 
 test("a browser's same-origin request passes even if a proxy has rewritten its Host", async () => {

@@ -45,6 +45,11 @@ export class Host implements Disposable {
     return `/proc/${process.pid}/fd/${this.#descriptor}`;
   }
 
+  /** The address as it appears in a URL. */
+  get hostname(): string {
+    return this.address.includes(":") ? `[${this.address}]` : this.address;
+  }
+
   /** The words before a command that runs on this host. The program keeps its process id, and ends with this process. */
   get launcher(): string[] {
     return ["nsenter", `--net=${this.path}`, "setpriv", "--pdeathsig", "KILL"];
@@ -79,10 +84,13 @@ export class Host implements Disposable {
 /** Hosts with a cable each to one switch. The machine's own namespace gets no link, address or route. */
 export class TestNetwork implements Disposable {
   /** The host that has the switch. */
-  readonly hub = new Host("198.18.0.1");
+  readonly hub: Host;
+  readonly #prefix: string;
   readonly #hosts: Host[] = [];
 
-  constructor() {
+  constructor(family: "IPv4" | "IPv6" = "IPv4") {
+    this.#prefix = family === "IPv4" ? "198.18.0." : "fd00:10:244::";
+    this.hub = new Host(`${this.#prefix}1`);
     try {
       this.hub.ip("link add name switch type bridge", ...setUp("switch", this.hub));
     } catch (error) {
@@ -92,7 +100,7 @@ export class TestNetwork implements Disposable {
   }
 
   add(): Host {
-    const host = new Host(`198.18.0.${this.#hosts.length + 2}`);
+    const host = new Host(`${this.#prefix}${this.#hosts.length + 2}`);
     this.#hosts.push(host);
     const port = this.#portOf(host);
     this.hub.ip(
@@ -122,7 +130,9 @@ export class TestNetwork implements Disposable {
 }
 
 function setUp(device: string, { address }: Host): string[] {
-  return [`address add ${address}/24 dev ${device}`, `link set dev ${device} up`, "link set dev lo up"];
+  // Duplicate address detection would make an IPv6 address unusable for a second.
+  const subnet = address.includes(":") ? "64 nodad" : "24";
+  return [`address add ${address}/${subnet} dev ${device}`, `link set dev ${device} up`, "link set dev lo up"];
 }
 
 let isPossible: boolean | undefined;

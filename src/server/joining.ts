@@ -28,11 +28,16 @@ export async function joinCluster(
       `${tokenFile} has no secret for the cluster: add a line "node SECRET", the same on all nodes`,
     );
   }
-  const scheme = new URL(listener.address).protocol;
-  const address = advertise === undefined ? listener.address : `${scheme}//${advertise}`;
-  if (/\/\/(0\.0\.0\.0|\[::\])/.test(address)) {
+  const [scheme, bound] = listener.address.split("//") as [string, string];
+  const address = `${scheme}//${advertise ?? bound}`;
+  // An IPv6 address with a zone is not a valid URL, and means nothing on another machine.
+  if (/\/\/(0\.0\.0\.0|\[::\])/.test(address) || !URL.canParse(address)) {
     throw new SettingsError(`other nodes cannot reach ${address}: pass --advertise HOST:PORT`);
   }
+  if (bound.startsWith("0.0.0.0:") && advertise?.startsWith("["))
+    log.write("warning", {
+      reason: `${bound} accepts only IPv4, but ${advertise} is advertised: listen on [::] instead`,
+    });
   const url = parseDirectoryUrl(cluster!);
   if ("warning" in url) log.write("warning", { reason: url.warning });
   const [store] = settings.stores as [string];

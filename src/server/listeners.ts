@@ -68,7 +68,7 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
 export async function listenOnTcp(settings: ServeSettings & { listen: string }, handle: Handle): Promise<Listener> {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(settings.listen);
   if (match === null)
-    throw new SettingsError(`listen is "${settings.listen}": expected HOST:PORT, such as 127.0.0.1:8080`);
+    throw new SettingsError(`listen is "${settings.listen}": expected HOST:PORT, such as 127.0.0.1:8080 or [::1]:8080`);
   const host = match[1] ?? (match[2] || "127.0.0.1");
   const { tlsCert, tlsKey, tokenFile, insecure, allowHost } = settings;
   if (!LOOPBACK.test(host) && tlsCert === undefined && !insecure) {
@@ -84,7 +84,12 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
       certificate === undefined
         ? createServer(options, handle(guard))
         : (createTlsServer({ ...options, ...certificate }, handle(guard)) as unknown as Server);
-    await listening(server, () => server.listen(port, host), settings.listen);
+    const listenOn = (host: string) => listening(server, () => server.listen(port, host), settings.listen);
+    await listenOn(host).catch(error => {
+      // [::] stands for all addresses of both families, so it also works on a kernel without IPv6.
+      if (host === "::" && error.cause?.code === "EAFNOSUPPORT") return listenOn("0.0.0.0");
+      throw error;
+    });
     return { server, certificate, end: limit(server, settings) };
   };
   let current = await open(Number(match[3]));
@@ -174,7 +179,7 @@ function listening(server: Server, listen: () => void, where: string): Promise<v
     server.once("error", (error: NodeJS.ErrnoException) => {
       const isTaken = error.code === "EADDRINUSE";
       const what = `cannot listen on ${where}: ${isTaken ? "the address is already in use" : error.message}`;
-      reject(isTaken ? new OccupiedError(what) : new SettingsError(what));
+      reject(isTaken ? new OccupiedError(what) : new SettingsError(what, { cause: error }));
     });
     server.once("listening", resolve);
     listen();

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
+import { canonicalHost } from "../settings/address.ts";
 import { HttpError } from "./http-error.ts";
 import type { Access, Tokens } from "./tokens.ts";
 
@@ -15,12 +16,13 @@ const LOOPBACK = ["localhost", "127.0.0.1", "[::1]"];
 /** Returns the host names that a TCP listener accepts: loopback names, its own address, and any from --allow-host. */
 export function hostsOf(address: string, allowed: readonly string[]): Set<string> {
   // `nameOf` returns undefined only for an IPv6 address without brackets, so add them.
-  return new Set([...LOOPBACK, address, ...allowed].map(host => nameOf(host) ?? `[${host.toLowerCase()}]`));
+  return new Set([...LOOPBACK, address, ...allowed].map(host => nameOf(host) ?? canonicalHost(`[${host}]`)));
 }
 
 /** Extracts the host name from `HOST` or `HOST:PORT`. */
 function nameOf(host: string): string | undefined {
-  return /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(host)?.[1]?.toLowerCase();
+  const name = /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(host)?.[1]?.toLowerCase();
+  return name && canonicalHost(name);
 }
 
 /** The routes that probes and Prometheus request by IP address, which a server on 0.0.0.0 cannot know in advance. */

@@ -71,6 +71,22 @@ function locateKey(file: string, text: string, key: string): Pick<FromFile, "loc
 }
 
 /**
+ * Removes the variables that Kubernetes and Docker links define for a service whose name starts with `plasmid`. Only two
+ * kinds can resemble a setting, `ALIAS_PORT=tcp://…` and Docker's `ALIAS_NAME=/container/alias`, and their values
+ * distinguish them from mistakes.
+ */
+export function withoutServiceLinks(
+  environment: Record<string, string | undefined>,
+): Record<string, string | undefined> {
+  const isLink = (name: string, value = "") => {
+    if (name.endsWith("_PORT")) return /^(tcp|udp|sctp):\/\//.test(value);
+    const alias = /^\/[^/]+\/([^/]+)$/.exec(value)?.[1];
+    return alias !== undefined && name === `${alias.toUpperCase().replaceAll("-", "_")}_NAME`;
+  };
+  return Object.fromEntries(Object.entries(environment).filter(([name, value]) => !isLink(name, value)));
+}
+
+/**
  * Rejects likely misspellings of known variables, which would be silently ignored. Other PLASMID_ variables are
  * allowed, since applications may define their own.
  *
@@ -81,8 +97,10 @@ export function checkVariables(environment: Record<string, string | undefined>):
   const known = ["PLASMID_STORE", CONFIG_VARIABLE, ...SETTINGS.map(variableOf)];
   for (const name of Object.keys(environment)) {
     if (!name.startsWith("PLASMID_") || known.includes(name)) continue;
-    const nearest = nearestOf(known, name);
-    if (distance(nearest, name) <= 2) throw new SettingsError(`unknown variable ${name}; did you mean ${nearest}?`);
+    // Compare lengths first, because a pod can have thousands of variables.
+    const similar = known.filter(each => Math.abs(each.length - name.length) <= 2 && distance(each, name) <= 2);
+    if (similar.length > 0)
+      throw new SettingsError(`unknown variable ${name}; did you mean ${nearestOf(similar, name)}?`);
   }
 }
 

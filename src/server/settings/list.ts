@@ -33,7 +33,11 @@ const DEFINITIONS = {
     defaultValue: false,
   },
   socket: { kind: "text", value: "PATH", about: "Unix socket (default: serve.sock in the store directory)" },
-  listen: { kind: "text", value: "HOST:PORT", about: "also listen on TCP, which needs --token-file" },
+  listen: {
+    kind: "text",
+    value: "HOST:PORT",
+    about: "also listen on TCP, which needs --token-file; [::] is all IPv4 and IPv6 addresses",
+  },
   "token-file": {
     kind: "text",
     value: "FILE",

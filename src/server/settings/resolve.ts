@@ -5,7 +5,8 @@ import { hideRedisPassword } from "../../base/hide-password.ts";
 import { parseSize } from "../../base/size.ts";
 import { parseDirectoryUrl } from "../../cluster/directory/url.ts";
 import { NODE_TIMEOUT_MS } from "../../cluster/timeouts.ts";
-import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.ts";
+import { normalizeAddress } from "./address.ts";
+import { CONFIG_VARIABLE, checkVariables, readConfigFile, withoutServiceLinks } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type SettingValues, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
@@ -30,8 +31,9 @@ export type CommandLine = Partial<Record<SettingName, unknown>>;
 export function collectSettings(
   options: CommandLine,
   configFile: string | undefined,
-  environment: Record<string, string | undefined>,
+  variables: Record<string, string | undefined>,
 ): GivenSettings {
+  const environment = withoutServiceLinks(variables);
   checkVariables(environment);
   const path = configFile ?? environment[CONFIG_VARIABLE];
   const file = path ? readConfigFile(path) : new Map<string, never>();
@@ -139,6 +141,12 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   if (settings.shutdownTimeout > MAX_WAIT_S) fail(`${from("shutdown-timeout")} must be at most a day`);
   if (settings.listen !== undefined && settings.tokenFile === undefined)
     fail(`${from("listen")} needs a token-file, because every user of this machine can connect by TCP`);
+  settings.listen &&= normalizeAddress(settings.listen);
+  settings.advertise &&= normalizeAddress(settings.advertise);
+  if (settings.listen && settings.advertise && !URL.canParse(`http://${settings.advertise}`))
+    fail(
+      `${from("advertise")} is "${settings.advertise}": expected HOST:PORT, such as 10.0.0.1:7420 or [fd00::1]:7420`,
+    );
   if (!/^(\/[\w~-][\w.~-]*)*\/?$/.test(settings.basePath))
     fail(
       `${from("base-path")} is "${settings.basePath}": expected a path such as /plasmid, of letters, digits and -._~`,
@@ -152,7 +160,7 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
 }
 
 function checkCluster(
-  { cluster, clusterCert, clusterKey, listen, stores, advertise }: ServeSettings,
+  { cluster, clusterCert, clusterKey, listen, stores }: ServeSettings,
   from: (name: SettingName) => string,
 ): void {
   try {
@@ -165,8 +173,6 @@ function checkCluster(
   if (listen === undefined) throw new SettingsError(`${from("cluster")} needs --listen, for the other nodes`);
   if (new Set(stores).size !== 1)
     throw new SettingsError(`${from("cluster")}: a node has exactly one store, and ${stores.length} are named`);
-  if (advertise !== undefined && !URL.canParse(`http://${advertise}`))
-    throw new SettingsError(`${from("advertise")} is "${advertise}": expected HOST:PORT`);
 }
 
 /**
