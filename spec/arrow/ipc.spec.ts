@@ -266,6 +266,15 @@ test("storing views over a Buffer does not change it", () => {
   expect(bytes).toEqual(before);
 });
 
+test("a stored stream whose view names a missing buffer is refused on writing", () => {
+  const table = new arrow.Table({ x: arrow.vectorFromArray(["the first long string"], new arrow.Utf8View()) });
+  const bytes = Buffer.from(arrow.tableToIPC(table));
+  bytes.writeInt32LE(9, bytes.indexOf(Buffer.from("\x15\0\0\0the ")) + 8);
+  expect(() => toArrow(through(new StoredStream(bytes), flechette), "file")).toThrow(
+    "view 0 lies outside of its buffer",
+  );
+});
+
 test("the error names a type that an older flechette does not support", () => {
   const older = { ...flechette, utf8View: undefined };
   expect(() => through(new StoredStream(fileOf("pyarrow-types.arrows")), older as never)).toThrow(

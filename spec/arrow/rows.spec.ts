@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { buildFlatBuffer } from "../../src/arrow/ipc/flatbuffers.ts";
 import { CONTINUATION, Kind, Version } from "../../src/arrow/ipc/messages.ts";
+import { IpcReader } from "../../src/arrow/ipc/read.ts";
 import { writeSchema } from "../../src/arrow/ipc/schema.ts";
 import { writeIpc } from "../../src/arrow/ipc/write.ts";
 import type { Elements, StoredArray, StoredField } from "../../src/arrow/stored.ts";
@@ -77,14 +78,81 @@ describe("a file is refused for", () => {
   });
 
   test("an index into dictionary values that only arrive in a later delta", () => {
-    const [field, array] = encoded(column("i", 1, [null, ints(3)]), three);
-    const stream = streamOf([field, { ...array, dictionary: [three[1], three[1]] }]);
+    const stream = fileOf("pyarrow-deltas.arrows");
     const marker = Buffer.from(ints(CONTINUATION).buffer);
     const batch = stream.lastIndexOf(marker, -9);
     const delta = stream.lastIndexOf(marker, batch - 1);
     const late = Buffer.concat([stream.subarray(0, delta), stream.subarray(batch, -8), stream.subarray(delta, batch)]);
-    expect(jsonOf(stream)).toBe("[7]");
-    expect(() => fromArrow(late)).toThrow("index 3, but its dictionary has 3 values");
+    expect(jsonOf(stream)).toBe("[[2,3],[1],[4],null,[2,3]]");
+    expect(() => fromArrow(late)).toThrow("index 3, but its dictionary has 2 values");
+  });
+});
+
+describe("merging dictionaries", () => {
+  /** Writes one batch for each dictionary, whose only row has this index. */
+  function write(dictionaries: Column[], index: Column = column("i", 1, [null, ints(0)])): Buffer {
+    const columns = dictionaries.map(values => encoded(index, values));
+    const batches = columns.map(([, array]) => ({ length: 1, columns: [array] }));
+    return Buffer.concat(writeIpc({ fields: [columns[0]![0]] }, batches, "file"));
+  }
+  const twice = (values: Column) => write([values, values]);
+  const nulls = (length: number) => withNulls(column("n", length, []), length);
+  const runs = (length: number, values: Column) =>
+    column("+r", length, [], column("s", 1, [null, Int16Array.of(length)]), values);
+  const listOf = (items: Column) => column("+l", 1, [null, ints(0, items[1].length)], items);
+
+  test.each<[string, Column, string]>([
+    ["offsets", column("u", 2, [null, ints(0, 99, 3), text]), "offset 1 is 99"],
+    ["a view", column("vu", 1, [null, ints(13, 0, 1, 0), text]), "view 0 lies outside"],
+    ["a child", column("+s", 4, [null], three), "3 elements of 4"],
+    ["a type id", column("+us:5", 1, [hex("06")], three), "unknown type id 6"],
+    ["no values", column("c", 0, [null, hex("")]), "index 0, but its dictionary has 0 values"],
+  ])("refuses damage from a store: %s", (_, values, message) => {
+    expect(() => twice(values)).toThrow(message);
+  });
+
+  test("refuses values that would take far more memory than their input", () => {
+    const views = Int32Array.from({ length: 4 * 4096 }, (_, i) => (i % 4 === 0 ? 2 ** 16 : 0));
+    const overlapping = column("vz", 4096, [null, views, new Uint8Array(2 ** 16)]);
+    for (const values of [listOf(overlapping), listOf(nulls(2 ** 30))])
+      expect(() => twice(values)).toThrow("expand to more than 32 times their size");
+  });
+
+  test("refuses run ends that overflow", () => {
+    const lists = [1, 2].map(value => listOf(runs(20_000, column("c", 1, [null, Int8Array.of(value)]))));
+    expect(() => write(lists)).toThrow("40000 values are too many for 16-bit run ends");
+  });
+
+  test("uses the whole range of an unsigned index", () => {
+    const from = (first: number) => column("i", 200, [null, Int32Array.from({ length: 200 }, (_, i) => first + i)]);
+    const last = column("C", 1, [null, Uint8Array.of(199)]);
+    expect(jsonOf(write([from(0), from(56)], last))).toBe("[199,255]");
+    expect(() => write([from(0), from(57)], last)).toThrow("too many values for its index type, which allows 256");
+  });
+
+  test("keeps apart values that differ only in their boundaries or nulls", () => {
+    const pair = (split: number) => listOf(column("u", 2, [null, ints(0, split, 3), text]));
+    const withNull = listOf(withNulls(column("u", 2, [hex("02"), ints(0, 0, 3), text]), 1));
+    expect(jsonOf(write([pair(0), pair(1), withNull, pair(1)]))).toBe(
+      '[["","abc"],["a","bc"],[null,"abc"],["a","bc"]]',
+    );
+  });
+
+  test("reaches the deltas within a dictionary that has none itself", () => {
+    const [field, array] = encoded(column("i", 1, [null, ints(4)]), three);
+    const file = write([column("+s", 1, [null], [field, { ...array, dictionary: [three[1], three[1]] }])]);
+    expect(jsonOf(file)).toBe('[{"x":8}]');
+    const [outer] = new IpcReader(file).read()[0]!.columns[0]!.dictionary!;
+    expect(outer!.children![0]!.dictionary!.map(({ length }) => length)).toEqual([3]);
+  });
+
+  test("leaves deltas in a stream only if they cannot be joined", () => {
+    const partsOf = (values: Column) => {
+      const [field, array] = encoded(column("i", 1, [null, ints(0)]), values);
+      const stream = streamOf([field, { ...array, dictionary: [values[1], values[1]] }]);
+      return new IpcReader(stream).read()[0]!.columns[0]!.dictionary!.map(({ length }) => length);
+    };
+    expect([partsOf(three), partsOf(nulls(2 ** 29))]).toEqual([[6], [2 ** 29, 2 ** 29]]);
   });
 });
 

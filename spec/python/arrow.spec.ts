@@ -1,16 +1,17 @@
 import { afterAll, expect } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { root } from "../../scripts/paths.ts";
 import { tableOf, useArrow } from "../../src/arrow/index.ts";
-import { StoredStream } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { output } from "../cli/plasmid.ts";
 import { TestServer } from "../server/client.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { INTERRUPTING } from "./calls.ts";
 import { arrowTest, pythonTest, runPython, startPython, WITH_ARROW } from "./python.ts";
 
@@ -118,6 +119,56 @@ for key in ["stream", "file", "cli"]:
 `;
   const lines = (await runPython(program, store.name, server.directory, WITH_ARROW)).split("\n");
   expect(lines).toEqual(["5.0", ...Array(3).fill("[True, 5.0, 1, 0]")]);
+});
+
+arrowTest("pyarrow, polars and DuckDB read what was written from changing dictionaries", async () => {
+  using folder = temporaryFolder("dictionaries");
+  const program = `${IMPORTS}
+import os, duckdb, polars as pl
+os.chdir(name)
+def write(key, table, **options):
+    with pa.ipc.new_stream(key, table.schema, options=pa.ipc.IpcWriteOptions(**options)) as writer:
+        writer.write_table(table)
+changing = pa.table(of_changing_dictionaries())
+write("changing", changing)
+words = [[LONG, None, "a"], ["b", LONG + "!", "a"]]
+kinds = {"x": pl.Categorical, "list": pl.List(pl.Categorical), "enum": pl.Enum([LONG, LONG + "!", "b", "a"])}
+frames = [pl.DataFrame({"x": part, "list": [part] * 3, "enum": part}, schema=kinds) for part in words]
+frame = pl.concat(frames, rechunk=False)
+write("polars", pa.concat_tables(map(pa.table, frames)))
+frame.write_ipc_stream("own")
+growing = [pa.DictionaryArray.from_arrays([i], pa.array([LONG, "a", "b"][: i + 1], pa.string_view())) for i in range(3)]
+write("deltas", pa.table({"x": pa.chunked_array(growing)}), emit_dictionary_deltas=True)
+say("written")
+input()
+for key in ["changing", "polars", "own", "deltas"]:
+    reader, source = pa.ipc.open_file(key + ".file"), pa.ipc.open_stream(key).read_all()
+    table = reader.read_all()
+    table.validate(full=True)
+    assert table.schema.equals(source.schema, check_metadata=True), key
+    assert reader.stats.num_dictionary_deltas == 0, key
+    for column in source.column_names:
+        assert table[column].to_pylist() == source[column].to_pylist(), column
+        if key == "changing":
+            assert len(table[column].chunk(0).dictionary) <= 3, column
+for key in ["polars", "own"]:
+    back = pl.read_ipc(key + ".file")
+    assert back.schema == frame.schema and back.rows() == frame.rows(), key
+    table = pa.ipc.open_file(key + ".file").read_all()
+    assert duckdb.from_arrow(table).fetchall() == frame.rows(), key
+say([pl.read_ipc("deltas.file")["x"].to_list()[1:], pl.read_ipc_stream("deltas.stream")["x"].to_list()[1:]])
+`;
+  const child = startPython(program, folder.path, WITH_ARROW);
+  expect(await child.line()).toBe("written");
+  await loadArrow();
+  for (const name of readdirSync(folder.path)) {
+    const path = join(folder.path, name);
+    for (const format of ["file", "stream"] as const)
+      writeFileSync(`${path}.${format}`, toArrow(fromArrow(readFileSync(path)), format));
+  }
+  child.send("");
+  expect(await child.line()).toBe("[['a', 'b'], ['a', 'b']]");
+  expect(await child.exited).toBe(0);
 });
 
 arrowTest("unusual tables written by Bun are read, and damaged ones are refused with their path", async () => {

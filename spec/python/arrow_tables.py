@@ -69,6 +69,34 @@ def of_pyarrow():
     }
 
 
+def of_changing_dictionaries():
+    """Columns by their names, whose batches have different dictionaries of each type."""
+
+    def encoded(values):
+        indexes = [*reversed(range(len(values))), None]
+        return pa.DictionaryArray.from_arrays(pa.array(indexes, pa.int8()), values)
+
+    def nested(values):
+        """Puts the values into lists that start in the middle of a bitmap's bytes."""
+        many = pa.concat_arrays([values] * 7)
+        return pa.ListArray.from_arrays([1, 3, 14, 19], many)
+
+    # Concatenated views have several data buffers.
+    views = pa.concat_arrays([pa.array([LONG + end], pa.string_view()) for end in "abc"])
+    overlapping = pa.ListViewArray.from_arrays([2, 0, 1], [2, 4, 0], [1, 2, None, 4])
+    # pyarrow cannot read back a dictionary of these.
+    excluded = (pa.DictionaryType, pa.BaseExtensionType)
+    plain = [each for each in columns() if not isinstance(each.type, excluded)]
+    inner = [
+        pa.StructArray.from_arrays([encoded(each[:2])], ["d"]) for each in (views, overlapping)
+    ]
+    kinds = [*plain, views, overlapping, *inner]
+    return {
+        f"{i} {values.type}": pa.chunked_array(map(encoded, [values[1:], values[:2], values]))
+        for i, values in enumerate([*kinds, *map(nested, kinds)])
+    }
+
+
 def of_other_libraries():
     """Values by their names, each with the rows that it must have in a store."""
     import duckdb

@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from "../base/errors.ts";
 import { hasBit } from "./bits.ts";
 
 /** Bytes per Arrow binary view: a length, then a short inline value, or else a prefix, buffer index and offset. */
@@ -20,7 +21,11 @@ export function sliceBinaryViews(
     for (let i = 0, at = 0; i < length; i++, at += VIEW_BYTES) {
       if (validity !== null && !hasBit(validity, i)) continue;
       if (from.getInt32(at, true) <= MAX_INLINE_BYTES) continue;
-      visit(at, ranges[from.getInt32(at + 8, true)]!, from.getInt32(at + 12, true));
+      const range = ranges[from.getInt32(at + 8, true)];
+      const offset = from.getInt32(at + 12, true);
+      if (range === undefined || offset < 0)
+        throw new InvalidArgumentError(`an Arrow table is damaged: view ${start + i} lies outside of its buffer`);
+      visit(at, range, offset);
     }
   };
   each((at, range, offset) => {

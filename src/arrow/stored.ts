@@ -95,3 +95,17 @@ export function viewAs(type: ElementsConstructor, elements: Elements): Elements 
 
 /** Whether an element is not null. */
 export const isValid = ({ buffers }: StoredArray, i: number) => !buffers[0] || hasBit(buffers[0] as Uint8Array, i);
+
+/** Reads a signed integer. 64-bit values are rounded above 2 ** 53, far beyond any valid position. */
+export function integerAt(view: DataView, index: number, width: number): number {
+  const at = index * width;
+  if (width === 4) return view.getInt32(at, true);
+  if (width === 8) return view.getUint32(at, true) + view.getInt32(at + 4, true) * 2 ** 32;
+  return width === 2 ? view.getInt16(at, true) : view.getInt8(at);
+}
+
+/** Converts integers to a width in bytes. */
+export function integersOf(values: Int32Array, width: number): Elements {
+  if (width === 8) return BigInt64Array.from(values, BigInt);
+  return width === 4 ? values : width === 2 ? new Int16Array(values) : new Int8Array(values);
+}

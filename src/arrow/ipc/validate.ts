@@ -3,7 +3,7 @@ import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { countZeros } from "../bits.ts";
 import { elementBytes, hasOffsets, isBinary, isListView, isView, offsetBytes, parseFormat, Type } from "../format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "../stored.ts";
-import { isValid } from "../stored.ts";
+import { integerAt, isValid } from "../stored.ts";
 import { viewOf } from "./flatbuffers.ts";
 import type { IpcArray } from "./read.ts";
 
@@ -164,14 +164,6 @@ function runsFault({ length, children }: StoredArray, width: number): string | u
     previous = end;
   }
   return previous < length ? `its runs cover ${previous} of ${length} elements` : undefined;
-}
-
-/** Reads a signed integer. 64-bit values are rounded above 2 ** 53, far beyond any valid position. */
-function integerAt(view: DataView, index: number, width: number): number {
-  const at = index * width;
-  if (width === 4) return view.getInt32(at, true);
-  if (width === 8) return view.getUint32(at, true) + view.getInt32(at + 4, true) * 2 ** 32;
-  return width === 2 ? view.getInt16(at, true) : view.getInt8(at);
 }
 
 const hasNulls = ({ length, nullCount, buffers }: StoredArray) =>

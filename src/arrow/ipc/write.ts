@@ -1,7 +1,7 @@
 import { isView, parseFormat } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { buildFlatBuffer, type Fields } from "./flatbuffers.ts";
-import { mergeDictionaries } from "./merge.ts";
+import { joinDeltas, mergeDictionaries } from "./merge.ts";
 import { CONTINUATION, Kind, MAGIC, Version } from "./messages.ts";
 import { writeSchema } from "./schema.ts";
 
@@ -13,7 +13,7 @@ const padding = (length: number) => (8 - (length % 8)) % 8;
 const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView) => new Uint8Array(buffer, byteOffset, byteLength);
 
 /**
- * Returns the pieces of an uncompressed stream or file. The buffers of the columns are not copied.
+ * Returns the pieces of an uncompressed stream or file. Only dictionaries that are merged, and their indexes, are copied.
  *
  * @throws InvalidArgumentError if the format cannot hold the table's dictionaries.
  */
@@ -93,7 +93,7 @@ class Writer {
     if (this.#sent.get(field) === parts) return;
     this.#sent.set(field, parts);
     const values = field.dictionary!;
-    for (const [i, part] of (parts.length > 0 ? parts : [emptyArray(values)]).entries()) {
+    for (const [i, part] of (parts.length > 0 ? joinDeltas(values, parts) : [emptyArray(values)]).entries()) {
       const [data, body] = this.batch(part.length, [values], [part], ids);
       this.message(Kind.DICTIONARY, [ids.get(field), { table: data }, i > 0], body);
     }
