@@ -56,11 +56,15 @@ const EQUAL_ENTRIES = extension(
   extension(5, byte(1, 0), Buffer.alloc(MANY, 1)),
 );
 
+const MANY_HEADERS = 3000;
+
 export interface Worst {
   readonly short: readonly Uint8Array[];
   readonly long?: readonly Uint8Array[];
   /** Long ones that take memory too. */
   readonly large?: readonly Uint8Array[];
+  /** Builds the value of the long case without the codec, if the runtime itself takes quadratic time for that. */
+  readonly buildLong?: () => unknown;
 }
 
 /** By the names of docs/internals/format.md: MessagePack's own types. */
@@ -219,7 +223,8 @@ export const extensions: Readonly<Record<number, Worst>> = {
   },
   50: {
     short: [extension(50, list([])), extension(50, list([text("a"), text("")]))],
-    long: [extension(50, list(named(3000, text("x"))))],
+    long: [extension(50, list(named(MANY_HEADERS, text("x"))))],
+    buildLong: () => new Headers(Array.from({ length: MANY_HEADERS }, (_, i) => [`n${i}`, "x"])),
   },
   51: {
     short: [

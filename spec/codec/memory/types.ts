@@ -38,10 +38,10 @@ function memoryOf(message: Uint8Array): number {
   return statusOf("VmHWM") - before;
 }
 
-/** Returns the processor time of decoding a message, in µs. */
-function timeOf(message: Uint8Array): number {
+/** Returns the processor time of some work, in µs. */
+function timeOf(work: () => unknown): number {
   const before = process.cpuUsage();
-  decode(message, { shared, buffers });
+  work();
   const { user, system } = process.cpuUsage(before);
   return user + system;
 }
@@ -53,7 +53,7 @@ function expectWithin(limit: number, measure: () => number): void {
   expect(least).toBeLessThanOrEqual(limit);
 }
 
-function check({ short, long = [], large = [] }: Worst, headers: Header[] = ["format 2", "graph"]): void {
+function check({ short, long = [], large = [], buildLong }: Worst, headers: Header[] = ["format 2", "graph"]): void {
   for (const [i, item] of [...short, ...large, ...long].entries()) {
     for (const header of headers) {
       const takesMemory = i < short.length + large.length;
@@ -61,7 +61,9 @@ function check({ short, long = [], large = [] }: Worst, headers: Header[] = ["fo
       // A small message warms up the decoder.
       decode(repeated(item, 1, header), { shared, buffers });
       if (takesMemory) expectWithin(MOST_BYTES, () => memoryOf(message) / message.length);
-      expectWithin(MOST_US, () => timeOf(message) / Math.max(message.length, 20_000));
+      const runtimeUs = () => (buildLong === undefined || takesMemory ? 0 : timeOf(buildLong));
+      const codecUs = () => timeOf(() => decode(message, { shared, buffers })) - runtimeUs();
+      expectWithin(MOST_US, () => codecUs() / Math.max(message.length, 20_000));
     }
   }
 }
