@@ -39,18 +39,6 @@ PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structur
 	return r;
 }
 
-PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t sends) {
-	pm_channel channel;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0)
-		pm_channel_leave(store, &channel, row, sends != 0);
-	pm_exit_call(store);
-	return r;
-}
-
 /* ---- sending ------------------------------------------------------------------------------------------- */
 
 /* Small messages that are sent in one call are packed into one object of up to this size, because an object's overhead
@@ -234,74 +222,6 @@ PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t struc
 	return r;
 }
 
-PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                           uint32_t again) {
-	pm_channel channel;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0)
-		r = pm_channel_settle(store, &channel, receiver, row, again != 0, 0);
-	pm_exit_call(store);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_channel_retry_after(plasmid_store *store, uint32_t structure, uint32_t receiver,
-                                                uint32_t row, double delay_ms) {
-	pm_channel channel;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0)
-		r = pm_channel_settle(store, &channel, receiver, row, true, whole_ms(delay_ms));
-	pm_exit_call(store);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t structure, uint32_t receiver,
-                                                uint32_t row, double ms) {
-	pm_channel channel;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0)
-		r = pm_channel_renew(store, &channel, receiver, row, whole_ms(ms));
-	pm_exit_call(store);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                           uint32_t target) {
-	pm_channel channel, other;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0 && target != 0)
-		r = pm_channel_of(store, target, &other);
-	if (r == 0 && target != 0 && (other.fans_out || other.slot == channel.slot))
-		r = pm_fail(PLASMID_E_INVALID, "the target of a rejected message must be another queue");
-	if (r == 0)
-		r = pm_channel_reject(store, &channel, receiver, row, target != 0 ? &other : NULL);
-	pm_exit_call(store);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure) {
-	pm_channel channel;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_channel_of(store, structure, &channel);
-	if (r == 0)
-		pm_channel_end(&channel);
-	pm_exit_call(store);
-	return r;
-}
-
 PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structure) {
 	pm_channel channel;
 	int32_t r = pm_enter_call(store);
@@ -312,4 +232,89 @@ PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structur
 		pm_channel_inspect(&channel, (plasmid_channel_state *)store->exchange->data);
 	pm_exit_call(store);
 	return r;
+}
+
+/* ---- releases ------------------------------------------------------------------------------------------ */
+
+typedef struct channel_call {
+	int32_t (*step)(const struct channel_call *call, pm_channel *channel);
+	plasmid_store *store;
+	uint32_t structure;
+	uint32_t party; /* the row of the receiver or sender */
+	uint32_t row;   /* the row of the message */
+	uint32_t target;
+	uint64_t ms;
+	bool again, sends;
+} channel_call;
+
+static int32_t run_step(pm_client *client, const void *arguments) {
+	(void)client;
+	const channel_call *call = arguments;
+	pm_channel channel;
+	int32_t r = pm_channel_of(call->store, call->structure, &channel);
+	return r != 0 ? r : call->step(call, &channel);
+}
+
+static int32_t release(plasmid_store *store, uint32_t structure, channel_call call) {
+	call.store = store;
+	call.structure = structure;
+	return pm_release_call(store, run_step, &call, sizeof call);
+}
+
+static int32_t leave(const channel_call *call, pm_channel *channel) {
+	pm_channel_leave(call->store, channel, call->party, call->sends);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t sends) {
+	return release(store, structure, (channel_call){.step = leave, .party = row, .sends = sends != 0});
+}
+
+static int32_t settle(const channel_call *call, pm_channel *channel) {
+	return pm_channel_settle(call->store, channel, call->party, call->row, call->again, call->ms);
+}
+
+PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                           uint32_t again) {
+	return release(store, structure, (channel_call){.step = settle, .party = receiver, .row = row, .again = again != 0});
+}
+
+PLASMID_API int32_t plasmid_channel_retry_after(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double delay_ms) {
+	const channel_call call = {.step = settle, .party = receiver, .row = row, .again = true, .ms = whole_ms(delay_ms)};
+	return release(store, structure, call);
+}
+
+static int32_t renew(const channel_call *call, pm_channel *channel) {
+	return pm_channel_renew(call->store, channel, call->party, call->row, call->ms);
+}
+
+PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t structure, uint32_t receiver,
+                                                uint32_t row, double ms) {
+	return release(store, structure, (channel_call){.step = renew, .party = receiver, .row = row, .ms = whole_ms(ms)});
+}
+
+static int32_t reject(const channel_call *call, pm_channel *channel) {
+	if (call->target == 0)
+		return pm_channel_reject(call->store, channel, call->party, call->row, NULL);
+	pm_channel other;
+	int32_t r = pm_channel_of(call->store, call->target, &other);
+	if (r == 0 && (other.fans_out || other.slot == channel->slot))
+		r = pm_fail(PLASMID_E_INVALID, "the target of a rejected message must be another queue");
+	return r != 0 ? r : pm_channel_reject(call->store, channel, call->party, call->row, &other);
+}
+
+PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                           uint32_t target) {
+	return release(store, structure, (channel_call){.step = reject, .party = receiver, .row = row, .target = target});
+}
+
+static int32_t end_channel(const channel_call *call, pm_channel *channel) {
+	(void)call;
+	pm_channel_end(channel);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure) {
+	return release(store, structure, (channel_call){.step = end_channel});
 }

@@ -21,7 +21,7 @@ PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t own) {
 static int32_t fits_resident(plasmid_store *store, uint64_t bytes) {
 	pm_client *client = store->client;
 	uint32_t start;
-	int32_t r = pm_enter_call(store);
+	int32_t r = pm_enter_briefly(store);
 	if (r != 0)
 		return r;
 	uint32_t page = client->plan.page;

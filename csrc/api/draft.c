@@ -51,11 +51,16 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 	if (r == 0)
 		return 0;
 	pm_token_released(client, token);
-	if (pm_lock(client) == 0) {
-		pm_drain_released(client, UINT32_MAX);
-		pm_unlock(client);
-	}
+	pm_run_or_postpone(client, pm_drain_all, NULL, 0);
 	return r;
+}
+
+/* Recycles the token of a draft that could not be created. */
+static int32_t cancel_token(pm_client *client, const void *arguments) {
+	const uint32_t token = *(const uint32_t *)arguments;
+	pm_token_retire(client, token);
+	pm_token_recycle(client, token);
+	return 0;
 }
 
 /* Creates a draft and returns its token. The token is allocated before the object, so that running out of memory cannot
@@ -77,11 +82,9 @@ static int32_t create(plasmid_store *store, plasmid_item *item) {
 	               : pm_create_item(client, item, &layout, &slot, &locked);
 	if (r != 0) {
 		if (token != 0 && !locked)
-			pm_token_released(client, token);
-		if (token != 0 && locked) {
-			pm_token_retire(client, token);
-			pm_token_recycle(client, token);
-		}
+			pm_postpone(client, cancel_token, &token, sizeof token);
+		if (token != 0 && locked)
+			cancel_token(client, &token);
 		if (locked)
 			pm_exit_call(store);
 		return r;
@@ -306,21 +309,26 @@ PLASMID_API int32_t plasmid_fulfil_many(plasmid_store *store, const plasmid_ref 
 	return r;
 }
 
-PLASMID_API int32_t plasmid_abort(plasmid_store *store, uint32_t draft) {
-	pm_client *client = store->client;
+typedef struct abort_call {
+	plasmid_store *store;
+	uint32_t draft;
+} abort_call;
+
+static int32_t abort_draft(pm_client *client, const void *arguments) {
+	const abort_call *call = arguments;
 	pm_token *at;
-	int32_t r = protect(store, draft, false);
-	if (r == 0)
-		r = pm_enter_call(store);
+	int32_t r = draft_of(call->store, call->draft, &at);
 	if (r != 0)
 		return r;
-	r = draft_of(store, draft, &at);
-	if (r == 0) {
-		uint32_t slot = at->slot;
-		uint64_t promised = at->promised;
-		retire(client, draft, at);
-		pm_draft_end(client, slot, promised);
-	}
-	pm_exit_call(store);
-	return r;
+	uint32_t slot = at->slot;
+	uint64_t promised = at->promised;
+	retire(client, call->draft, at);
+	pm_draft_end(client, slot, promised);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_abort(plasmid_store *store, uint32_t draft) {
+	const abort_call call = {.store = store, .draft = draft};
+	int32_t r = protect(store, draft, false);
+	return r != 0 ? r : pm_release_call(store, abort_draft, &call, sizeof call);
 }

@@ -22,7 +22,8 @@ static int32_t create_pin(pm_client *client, const plasmid_ref *ref, pm_pin_opti
 		return r;
 	}
 	pm_pin_create(client, *record, terms);
-	client->owns_pins |= terms->owned;
+	if (terms->owned)
+		pm_store_relaxed(&client->owns_pins, true);
 	pm_update_retention(client, terms->target);
 	return 0;
 }
@@ -105,6 +106,33 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	}
 	pm_exit_call(store);
 	return r;
+}
+
+typedef struct discard_call {
+	plasmid_ref ref;
+	uint32_t pin, first, second;
+} discard_call;
+
+static int32_t discard(pm_client *client, const void *arguments) {
+	const discard_call *call = arguments;
+	uint32_t target;
+	int32_t r = pm_locate_retainable(client, call->ref.slot, call->ref.id, &target);
+	if (r != 0)
+		return r;
+	if (record_of(client, target, call->pin, call->first, call->second) != 0)
+		pm_pin_end(client, call->pin);
+	const pm_entry *entry = pm_entry_at(client, target);
+	if (pm_entry_pinned(entry) || entry->contained != 0)
+		pm_update_retention(client, target);
+	else
+		pm_free_object(client, target);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_discard(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                    uint32_t pin, uint32_t first, uint32_t second) {
+	const discard_call call = {.ref = {.slot = slot, .id = {a, b, c, d}}, .pin = pin, .first = first, .second = second};
+	return pm_release_call(store, discard, &call, sizeof call);
 }
 
 PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {

@@ -18,6 +18,7 @@
 #include "process/exit.h"
 #include "process/fault_handler.h"
 #include "process/notifier.h"
+#include "segment/waiters.h"
 #include "segment/lock.h"
 #include "process/attach.h"
 #include "recovery/repair.h"
@@ -140,11 +141,23 @@ static void stop_and_detach(pm_client *client) {
 	detach_client(client);
 }
 
+static plasmid_store *late_store(const pm_client *client) {
+	plasmid_store *store = late_stores;
+	while (store != NULL && store->client != client)
+		store = store->previous;
+	return store;
+}
+
+/* Returns true if the client has nothing left to release. Requires the registry's mutex. */
+static bool holds_nothing(const pm_client *client) {
+	return pm_load(&client->tokens.live) == 0 && !pm_has_postponed(client) && late_store(client) == NULL;
+}
+
 /* Detaches a client that has no stores or tokens left. Returns true if it did. Called by the notifier thread. */
 static bool detach_unused(pm_client *client) {
 	bool done = false;
 	pm_mutex_lock(&pm_registry_mutex);
-	if (client->stores.count == 0 && pm_load(&client->closing) != 0 && pm_load(&client->tokens.live) == 0) {
+	if (client->stores.count == 0 && pm_load(&client->closing) != 0 && holds_nothing(client)) {
 		pm_thread_detach(client->notifier.thread);
 		client->notifier.running = false;
 		pm_io_thread_stop(client);
@@ -175,13 +188,6 @@ static bool has_views(const plasmid_store *store) {
 	}
 	pm_unlock(client);
 	return found;
-}
-
-static plasmid_store *late_store(const pm_client *client) {
-	plasmid_store *store = late_stores;
-	while (store != NULL && store->client != client)
-		store = store->previous;
-	return store;
 }
 
 /* Returns a store that the application dropped without closing, or NULL. The caller must close it. Skips dropped stores
@@ -446,7 +452,7 @@ static void remove_store(plasmid_store *store) {
 /* Handles the closing of the client's last store. Returns true if the caller must detach the client now, or false if
  * the notifier thread will do so once all tokens are released. Requires the registry's mutex. */
 static bool close_last(pm_client *client, bool by_notifier) {
-	if (!by_notifier && pm_load(&client->tokens.live) == 0)
+	if (!by_notifier && holds_nothing(client))
 		return true;
 	pm_linger(client, client->lock_timeout_ns);
 	pm_store(&client->closing, 1);
@@ -491,7 +497,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	pm_store_relaxed(&client->stores.count, client->stores.count - 1);
 	if (client->stores.count == 0 && pm_load(&client->refused) == 0)
 		pm_server_end(client);
-	if (client->stores.count == 0 && client->owns_pins && pm_load(&client->refused) == 0)
+	if (client->stores.count == 0 && pm_load_relaxed(&client->owns_pins) && pm_load(&client->refused) == 0)
 		pm_end_own_pins(client);
 	if (client->stores.count == 0 && close_last(client, by_notifier))
 		stop_and_detach(client);

@@ -7,7 +7,6 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
 #include "object/table/object_table.h"
-#include "object/table/tombstones.h"
 #include "object/lifecycle/promise.h"
 #include "object/space/space.h"
 #include "object/holders/token.h"
@@ -333,9 +332,7 @@ PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a
 	 * entry is the only record of which node to ask if that node comes back. */
 	bool stays = r == 0 && !sealed && pm_promise_is_copy(client, found) && pm_entry_at(client, found)->contained != 0;
 	if (r == 0 && code == PLASMID_E_FREED) {
-		pm_tombstone_add(client, id);
-		client->super->freed_total++;
-		pm_retire(client, found, PLASMID_FREED);
+		pm_free_object(client, found);
 	} else if (r == 0 && code == PLASMID_E_LOST && !stays) {
 		pm_retire(client, found, PLASMID_GONE);
 	} else if (r == 0 && !sealed) {

@@ -11,7 +11,6 @@
 #include "platform/clock.h"
 #include "platform/futex.h"
 #include "segment/registry.h"
-#include "object/table/tombstones.h"
 #include "api/store.h"
 #include "object/holders/token.h"
 #include "segment/waiters.h"
@@ -74,18 +73,24 @@ PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t 
 	return r;
 }
 
+typedef struct expiry {
+	plasmid_ref ref;
+	uint32_t ttl_ms;
+} expiry;
+
+static int32_t expire(pm_client *client, const void *arguments) {
+	const expiry *call = arguments;
+	uint32_t found;
+	int32_t r = pm_locate_sealed(client, call->ref.slot, call->ref.id, &found);
+	if (r == 0)
+		pm_expiry_set(client, found, call->ttl_ms);
+	return r;
+}
+
 PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t ttl_ms) {
-	const uint32_t id[4] = {a, b, c, d};
-	uint32_t found;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = pm_locate_sealed(store->client, slot, id, &found);
-	if (r == 0)
-		pm_expiry_set(store->client, found, ttl_ms);
-	pm_exit_call(store);
-	return r;
+	const expiry call = {.ref = {.slot = slot, .id = {a, b, c, d}}, .ttl_ms = ttl_ms};
+	return pm_release_call(store, expire, &call, sizeof call);
 }
 
 PLASMID_API double plasmid_clock_ms(void) {
@@ -119,11 +124,8 @@ PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a
 	if (r != 0)
 		return r;
 	r = pm_locate_retainable(client, slot, id, &found);
-	if (r == 0) {
-		pm_tombstone_add(client, id);
-		client->super->freed_total++;
-		pm_retire(client, found, PLASMID_FREED);
-	}
+	if (r == 0)
+		pm_free_object(client, found);
 	pm_exit_call(store);
 	return r;
 }
@@ -190,20 +192,29 @@ static __attribute__((noinline)) int32_t end_in_lane(plasmid_store *store, uint3
 	return done ? 0 : PM_LANE_DECLINED;
 }
 
+typedef struct token_end {
+	uint32_t token;
+	bool recycle;
+} token_end;
+
+static int32_t end_locked(pm_client *client, const void *arguments) {
+	const token_end *end = arguments;
+	pm_token_end(client, end->token);
+	if (end->recycle)
+		pm_token_recycle(client, end->token);
+	return 0;
+}
+
+/* Doesn't use pm_release_call, because it must work in a closed store too. */
 static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
 	pm_client *client = store->client;
+	const token_end end = {.token = token, .recycle = recycle};
 	if (client->base == NULL)
 		return 0; /* the client is detached, so all of its tokens have ended */
-	int32_t r = pm_store_lock(store);
-	if (r == PLASMID_E_LOCK_TIMEOUT && recycle && pm_is_server_loop(client)) {
-		pm_token_released(client, token); /* the next call that gets the lock ends it */
-		return 0;
-	}
+	int32_t r = pm_store_lock(store, true);
 	if (r != 0)
-		return r;
-	pm_token_end(client, token);
-	if (recycle)
-		pm_token_recycle(client, token);
+		return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(client, end_locked, &end, sizeof end) : r;
+	end_locked(client, &end);
 	pm_exit_call(store);
 	return 0;
 }
@@ -242,7 +253,7 @@ static __attribute__((noinline)) int32_t drain_in_lane(plasmid_store *store) {
 	return done ? 0 : PM_LANE_DECLINED;
 }
 
-PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
+static int32_t drain(plasmid_store *store, bool briefly) {
 	pm_client *client = store->client;
 	/* Disposing of a ref ends here. A server also calls this to poll a stuck lock, so it must take the lock. */
 	const bool in_lane =
@@ -252,7 +263,7 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 		return r == 0 ? 1 : r;
 	int32_t done = 0, some;
 	do {
-		r = pm_enter_call(store);
+		r = briefly ? pm_enter_briefly(store) : pm_enter_call(store);
 		if (r != 0)
 			return r;
 		pm_lock_unstuck(client);
@@ -264,4 +275,13 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 			pm_lock_await_handoff(client);
 	} while (some > 0);
 	return done;
+}
+
+PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
+	return drain(store, false);
+}
+
+PLASMID_API int32_t plasmid_finish_releases(plasmid_store *store) {
+	int32_t r = drain(store, true);
+	return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(store->client, pm_drain_all, NULL, 0) : r < 0 ? r : 0;
 }

@@ -11,6 +11,7 @@
 #include "platform/datagram.h"
 #include "process/attach.h"
 #include "process/notifier.h"
+#include "segment/postponed.h"
 #include "segment/restart.h"
 #include "segment/waiters.h"
 
@@ -64,15 +65,19 @@ static void set_server(pm_client *client, uint32_t serves) {
 	}
 	pm_store_relaxed(&own->serves, serves);
 	if (serves == 0)
-		pm_store_relaxed(&client->stuck_lock.thread, 0);
+		pm_store_relaxed(&client->server_loop, 0);
 	pm_notifier_wake(client); /* the thread polls for dead clients while this process is the server */
 }
 
+static int32_t change_role(pm_client *client, const void *arguments) {
+	set_server(client, *(const uint32_t *)arguments);
+	return 0;
+}
+
 void pm_server_end(pm_client *client) {
-	if (client->records[client->slot].serves == 0 || pm_lock(client) != 0)
-		return;
-	set_server(client, 0);
-	pm_unlock(client);
+	const uint32_t serves = 0;
+	if (pm_load_relaxed(&client->records[client->slot].serves) != 0)
+		pm_run_or_postpone(client, change_role, &serves, sizeof serves);
 }
 
 PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change) {
@@ -85,7 +90,7 @@ PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change) {
 	bool may_change = server == NULL || server == own;
 	if (change == PLASMID_SERVER_CLAIM && server == NULL) {
 		set_server(client, PM_SERVES);
-		pm_store_relaxed(&client->stuck_lock.thread, pm_thread_self());
+		pm_store_relaxed(&client->server_loop, pm_thread_self());
 	}
 	if (change == PLASMID_SERVER_JOIN && may_change) {
 		pm_store(&client->super->node, PM_NODE);

@@ -6,7 +6,7 @@
 #include "recovery/verify.h"
 #include "recovery/truncation.h"
 #include "object/lifecycle/lifecycle.h"
-#include "process/notifier.h"
+#include "segment/waiters.h"
 #include "segment/lock.h"
 #include "object/eviction/policy.h"
 #include "object/holders/token.h"
@@ -29,8 +29,8 @@ static void apply_touches(plasmid_store *store) {
 	store->deferred_touch_count = 0;
 }
 
-int32_t pm_store_lock_within(plasmid_store *store) {
-	int32_t r = pm_relock(store->client);
+int32_t pm_store_lock_within(plasmid_store *store, bool briefly) {
+	int32_t r = briefly ? pm_relock_briefly(store->client) : pm_relock(store->client);
 	if (r == 0 && store->deferred_touch_count > 0)
 		apply_touches(store);
 	return r;
@@ -74,10 +74,10 @@ void pm_touch_evictable(plasmid_store *store, uint32_t slot, uint64_t word) {
 	pm_unlock(client);
 }
 
-int32_t pm_enter_call_within(plasmid_store *store) {
+static inline int32_t enter_call(plasmid_store *store, bool briefly) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
-		r = pm_store_lock_within(store);
+		r = pm_store_lock_within(store, briefly);
 	if (r != 0)
 		return r;
 	pm_client *client = store->client;
@@ -88,6 +88,23 @@ int32_t pm_enter_call_within(plasmid_store *store) {
 	if (client->super->timed_pins != 0)
 		pm_end_due_pins(client);
 	return 0;
+}
+
+int32_t pm_enter_call_within(plasmid_store *store) {
+	return enter_call(store, false);
+}
+
+int32_t pm_enter_briefly_within(plasmid_store *store) {
+	return enter_call(store, true);
+}
+
+int32_t pm_release_call(plasmid_store *store, pm_release_function *release, const void *arguments, size_t bytes) {
+	int32_t r = pm_enter_briefly(store);
+	if (r != 0)
+		return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(store->client, release, arguments, bytes) : r;
+	r = release(store->client, arguments);
+	pm_exit_call(store);
+	return r;
 }
 
 #ifdef PLASMID_DEBUG_CHECK

@@ -5,6 +5,7 @@
 #include "segment/client.h"
 #include "base/error.h"
 #include "segment/lock.h"
+#include "segment/postponed.h"
 #include "object/eviction/policy.h"
 #include "object/table/spill_location.h"
 #include "platform/atomic.h"
@@ -22,8 +23,8 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 
 /* Takes the lock, then updates the LRU order for this store's earlier reads that found the lock busy. Returns 0,
  * LOCK_TIMEOUT, or an error from repairing the store. */
-#define pm_store_lock(store) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store))
-int32_t pm_store_lock_within(plasmid_store *store);
+#define pm_store_lock(store, briefly) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store, briefly))
+int32_t pm_store_lock_within(plasmid_store *store, bool briefly);
 
 /* Records a read (a touch) of an evictable object for the eviction policy. Only exact LRU needs the lock for this. If
  * the lock is busy, the touch is deferred until this store next takes it. Once PM_DEFERRED_TOUCHES are pending, the
@@ -44,6 +45,15 @@ int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, 
  * released. pm_exit_call releases the lock. */
 #define pm_enter_call(store) PM_UNWIND_POINT((store)->client, pm_enter_call_within(store))
 int32_t pm_enter_call_within(plasmid_store *store);
+
+/* Like pm_enter_call, but gives up on a stuck lock early. For calls whose work can be skipped. */
+#define pm_enter_briefly(store) PM_UNWIND_POINT((store)->client, pm_enter_briefly_within(store))
+int32_t pm_enter_briefly_within(plasmid_store *store);
+
+/* The whole of a public call that is a release: like pm_run_or_postpone. The arguments may point to the store, because
+ * closing it takes the lock first. */
+int32_t pm_release_call(plasmid_store *store, pm_release_function *release, const void *arguments, size_t bytes);
+
 #ifdef PLASMID_DEBUG_CHECK
 void pm_verify_sometimes(pm_client *client);
 #else

@@ -238,17 +238,25 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
 	return r;
 }
 
+typedef struct claim_end {
+	plasmid_store *store;
+	uint32_t structure, row, permits, flags;
+} claim_end;
+
+static int32_t end_claim(pm_client *client, const void *arguments) {
+	(void)client;
+	const claim_end *call = arguments;
+	pm_claim_table table;
+	int32_t r = table_of(call->store, call->structure, &table);
+	if (r != 0 || call->row == 0 || call->row > table.count)
+		return r;
+	return pm_claim_release(call->store, &table, call->row, call->permits, (call->flags & PLASMID_CLAIM_ALL) != 0);
+}
+
 PLASMID_API int32_t plasmid_claim_end(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t permits,
                                       uint32_t flags) {
-	pm_claim_table table;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	r = table_of(store, structure, &table);
-	if (r == 0 && row > 0 && row <= table.count)
-		r = pm_claim_release(store, &table, row, permits, (flags & PLASMID_CLAIM_ALL) != 0);
-	pm_exit_call(store);
-	return r;
+	const claim_end call = {.store = store, .structure = structure, .row = row, .permits = permits, .flags = flags};
+	return pm_release_call(store, end_claim, &call, sizeof call);
 }
 
 typedef bool claim_predicate(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
@@ -256,7 +264,7 @@ typedef bool claim_predicate(const plasmid_store *store, const pm_claim_table *t
 /* Applies `predicate` to the claim in `row`, under the lock. */
 static int32_t query_claim(plasmid_store *store, uint32_t structure, uint32_t row, claim_predicate *predicate) {
 	pm_claim_table table;
-	int32_t r = pm_enter_call(store);
+	int32_t r = pm_enter_briefly(store);
 	if (r != 0)
 		return r;
 	r = table_of(store, structure, &table);

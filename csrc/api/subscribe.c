@@ -97,11 +97,29 @@ static int32_t begin(plasmid_store *store, uint32_t kinds, uint32_t existing) {
 	return number;
 }
 
-static void end(plasmid_store *store, const pm_subscription *at) {
+static pm_subscription *subscription_of(plasmid_store *store, uint32_t subscription) {
+	if (subscription == 0 || subscription > store->subscription_count || !store->subscriptions[subscription - 1].open) {
+		pm_fail(PLASMID_E_INVALID, "%u is not a subscription of this store", subscription);
+		return NULL;
+	}
+	return &store->subscriptions[subscription - 1];
+}
+
+typedef struct subscription_end {
+	plasmid_store *store;
+	uint32_t number;
+} subscription_end;
+
+static int32_t unsubscribe(pm_client *client, const void *arguments) {
+	const subscription_end *call = arguments;
+	const pm_subscription *at = subscription_of(call->store, call->number);
+	if (at == NULL)
+		return PLASMID_E_INVALID;
 	uint32_t token = at->token;
-	pm_token_end(store->client, token);
-	if (!pm_token_at(store->client, token)->buffered)
-		pm_token_recycle(store->client, token);
+	pm_token_end(client, token);
+	if (!pm_token_at(client, token)->buffered)
+		pm_token_recycle(client, token);
+	return 0;
 }
 
 /* Reserves space in the store's file for the event ring buffer. Idempotent; needs no lock. */
@@ -129,24 +147,13 @@ PLASMID_API int32_t plasmid_subscribe(plasmid_store *store, uint32_t kinds, uint
 	pm_subscription *at = &store->subscriptions[number - 1];
 	r = PM_UNWIND_POINT(client, end_preallocations(client));
 	if (r != 0) {
-		if (pm_lock(client) == 0) {
-			end(store, at);
-			pm_unlock(client);
-		}
-		return r; /* if the lock cannot be taken, the subscription ends with the store */
+		pm_run_or_postpone(client, unsubscribe, &(subscription_end){store, (uint32_t)number}, sizeof(subscription_end));
+		return r;
 	}
 	at->cell = client->super->event_head;
 	at->number = client->super->event_next;
 	pm_exit_call(store);
 	return number;
-}
-
-static pm_subscription *subscription_of(plasmid_store *store, uint32_t subscription) {
-	if (subscription == 0 || subscription > store->subscription_count || !store->subscriptions[subscription - 1].open) {
-		pm_fail(PLASMID_E_INVALID, "%u is not a subscription of this store", subscription);
-		return NULL;
-	}
-	return &store->subscriptions[subscription - 1];
 }
 
 PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t subscription) {
@@ -162,14 +169,7 @@ PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t su
 }
 
 PLASMID_API int32_t plasmid_unsubscribe(plasmid_store *store, uint32_t subscription) {
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	pm_subscription *at = subscription_of(store, subscription);
-	if (at != NULL)
-		end(store, at);
-	pm_exit_call(store);
-	return at == NULL ? PLASMID_E_INVALID : 0;
+	return pm_release_call(store, unsubscribe, &(subscription_end){store, subscription}, sizeof(subscription_end));
 }
 
 typedef struct row_list {

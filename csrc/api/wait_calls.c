@@ -7,6 +7,7 @@
 #include "segment/descriptors.h"
 #include "base/error.h"
 #include "process/notifier.h"
+#include "object/lifecycle/lifecycle.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
 #include "object/table/lookup.h"
@@ -288,6 +289,17 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	return r;
 }
 
+PLASMID_API int32_t plasmid_lock_timeout(plasmid_store *store) {
+	uint64_t ms = store->client->lock_timeout_ns / 1000000u;
+	return ms < INT32_MAX ? (int32_t)ms : INT32_MAX;
+}
+
+PLASMID_API int32_t plasmid_wait_briefly(uint32_t briefly) {
+	const bool before = pm_waits_briefly;
+	pm_waits_briefly = briefly != 0;
+	return before;
+}
+
 PLASMID_API int32_t plasmid_end_with(uint32_t parent) {
 	pm_process_die_with_parent(parent);
 	return 0;
@@ -435,7 +447,15 @@ PLASMID_API int32_t plasmid_queue(plasmid_store *store) {
 	return r != 0 ? r : (int32_t)pm_queue_ticket(store->client);
 }
 
+static int32_t end_attempt(pm_client *client, const void *thread) {
+	pm_queue_end_attempt(client, *(const pm_thread *)thread);
+	return 0;
+}
+
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket) {
+	const pm_thread thread = pm_thread_self();
+	if (ticket == 0)
+		return pm_release_call(store, end_attempt, &thread, sizeof thread);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
@@ -444,14 +464,15 @@ PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket) {
 	return 0;
 }
 
-PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store) {
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	pm_queue_leave(store->client);
-	pm_exit_call(store);
-	notify_space(store->client); /* wake the waiter that is now first in the queue */
+static int32_t leave_queue(pm_client *client, const void *thread) {
+	pm_queue_leave(client, *(const pm_thread *)thread);
+	pm_space_released(client); /* wake the waiter that is now first in the queue */
 	return 0;
+}
+
+PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store) {
+	const pm_thread thread = pm_thread_self();
+	return pm_release_call(store, leave_queue, &thread, sizeof thread);
 }
 
 PLASMID_API int32_t plasmid_watch_space(plasmid_store *store) {

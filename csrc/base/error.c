@@ -6,6 +6,7 @@
 #include <string.h>
 
 static _Thread_local char detail[512];
+_Thread_local bool pm_timeout_unread;
 
 int32_t pm_fail(int32_t code, const char *format, ...) {
 	va_list arguments;
@@ -26,6 +27,7 @@ int32_t pm_fail_errno(const char *what) {
 }
 
 PLASMID_API const char *plasmid_detail(void) {
+	pm_timeout_unread = false;
 	return detail;
 }
 

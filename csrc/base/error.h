@@ -2,6 +2,7 @@
 #ifndef PM_BASE_ERROR_H
 #define PM_BASE_ERROR_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "plasmid.h"
@@ -13,5 +14,8 @@ int32_t pm_fail(int32_t code, const char *format, ...) __attribute__((format(pri
 /* Like pm_fail, for a failed system call: `what` names the operation and errno gives the cause. ENOSPC and EDQUOT map
  * to NO_SPACE, ENOMEM to NO_MEMORY, and everything else to SYSTEM. */
 int32_t pm_fail_errno(const char *what);
+
+/* Set from a timeout of the store's lock until this thread calls plasmid_detail; see segment/lock.h. */
+extern _Thread_local bool pm_timeout_unread;
 
 #endif

@@ -7,6 +7,12 @@
  *   - On failure it returns a negative code from PLASMID_ERRORS. Comments list these codes without their prefix.
  *   - plasmid_detail() describes the calling thread's most recent failure.
  *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms` or does disk I/O.
+ *   - After a LOCK_TIMEOUT, the thread's next calls fail at once while the same owner keeps the lock, until it calls
+ *     plasmid_detail or pauses for 300 ms. So a binding's function waits for one timeout, however many calls it makes.
+ *   - A call marked as a *release* never fails with LOCK_TIMEOUT. If the lock is stuck, it returns PLASMID_POSTPONED
+ *     and takes effect as soon as the lock is free, before any later call of this process.
+ *   - Releases, and calls marked as *brief*, count the lock as stuck once its owner is stopped, or has held it for a
+ *     tenth of `lock_timeout_ms` or for 500 ms.
  *   - Any thread may call, but a plasmid_store belongs to the thread that opened it and is closed when that thread
  *     exits.
  *   - A number at the start of a struct field's comment is the field's byte offset.
@@ -46,6 +52,9 @@ extern "C" {
 #endif
 
 #define PLASMID_API __attribute__((visibility("default")))
+
+/* The result of a release that has to wait for the lock. */
+#define PLASMID_POSTPONED 3
 
 /* X(NAME, code, message) for each error. */
 #define PLASMID_ERRORS(X)                                                                        \
@@ -143,6 +152,13 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
  * the size is below the current one or above the growth limit, or a process with a limited address space has the
  * store open; INVALID, NO_SPACE, SYSTEM, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
+
+/* Returns the `lock_timeout_ms` that is in effect, which is that of the process's first open of the segment. */
+PLASMID_API int32_t plasmid_lock_timeout(plasmid_store *store);
+
+/* While `briefly` is not 0, all of this thread's calls are brief. That lets an event loop wait for a stuck lock without
+ * blocking. Returns the previous setting. */
+PLASMID_API int32_t plasmid_wait_briefly(uint32_t briefly);
 
 /* Closes the store, aborting its drafts and releasing its handles; later calls fail. Leases last until their views
  * are released. On LOCK_TIMEOUT the store is still closed, and cleanup finishes once the lock is free. */
@@ -287,7 +303,7 @@ PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft);
 /* Seals a draft. Returns a handle's token and sets exchange.ref. Errors: NOT_DRAFT, ALREADY_SEALED, NAME_TAKEN;
  * FREED, LOST: the promised object no longer exists, and the caller should abort the draft. */
 PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft);
-/* Discards a draft. A promised object returns to PROMISED. Errors: NOT_DRAFT, ALREADY_SEALED. */
+/* Discards a draft. A promised object returns to PROMISED. A release. Errors: NOT_DRAFT, ALREADY_SEALED. */
 PLASMID_API int32_t plasmid_abort(plasmid_store *store, uint32_t draft);
 
 /* ---- reading objects ---------------------------------------------------------------------------- */
@@ -386,11 +402,11 @@ PLASMID_API void plasmid_share(void *context);
 PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);
 
 /* Releases a lease or handle before its buffer is collected, given the `context` from its row. Idempotent.
- * plasmid_release must still be called for the buffer. */
+ * plasmid_release must still be called for the buffer. A release. */
 PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context);
 
 /* Releases a token for which the caller has not created a buffer, so that plasmid_release will never be called for
- * it. */
+ * it. A release. */
 PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token);
 
 /* Adds a pin, which retains the object until plasmid_unpin or plasmid_free, even after this process exits. Errors:
@@ -435,8 +451,8 @@ PLASMID_API int32_t plasmid_export_time(plasmid_store *store, uint32_t slot, uin
 /* Marks the object as most recently used without reading or retaining it. A retained object becomes most recently
  * used when its last holder releases it. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-/* Sets the object to expire in `ttl_ms`. Expired objects are evicted first, unless they are retained. Errors:
- * NOT_SEALED, FREED, LOST. */
+/* Sets the object to expire in `ttl_ms`. Expired objects are evicted first, unless they are retained. A release.
+ * Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t ttl_ms);
 /* Returns 1 if the object is sealed and its name is still bound to it, else 0. Also marks the object as recently used.
@@ -452,9 +468,17 @@ PLASMID_API double plasmid_uptime_ms(void);
  * LOST. */
 PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
+/* Frees an object unless it is pinned or contained in another. First ends the pin `pin, first, second`, as given to
+ * plasmid_adopt, if that is not 0. A release. Errors: NOT_SEALED, FREED, LOST. */
+PLASMID_API int32_t plasmid_discard(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                    uint32_t pin, uint32_t first, uint32_t second);
+
 /* Finishes releasing the leases, handles and drafts that plasmid_release has queued. Returns a positive number if it
  * did any work, else 0. Other calls also do a bounded amount of this work. */
 PLASMID_API int32_t plasmid_drain(plasmid_store *store);
+
+/* Like plasmid_drain, but a release. For a caller that has just disposed of a buffer and needs no space itself. */
+PLASMID_API int32_t plasmid_finish_releases(plasmid_store *store);
 
 /* ---- spilling ----------------------------------------------------------------------------------- */
 
@@ -701,7 +725,7 @@ PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
 
 /* Returns 1 if `bytes` fit into free space that already has memory. Otherwise has pending PLASMID_EVENT_COLLECTABLE
  * events sent to the other processes now, blocks until space may have been freed or `timeout_ms` is over, and returns
- * 0. */
+ * 0. Brief. */
 PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes, uint32_t timeout_ms);
 
 /* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
@@ -714,10 +738,10 @@ PLASMID_API int32_t plasmid_queue(plasmid_store *store);
 
 /* Makes this thread's next puts allocate on behalf of the waiter `ticket`, which should be the thread's oldest. With
  * ticket 0, they allocate like puts that are not queued. A waiting thread must call this at least once a second, or the
- * next waiter takes its place at the head of the queue. Errors: LOCK_TIMEOUT. */
+ * next waiter takes its place at the head of the queue. With ticket 0, a release. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
-/* Removes all waiters of this thread from the queue. Errors: LOCK_TIMEOUT. */
+/* Removes all waiters of this thread from the queue. A release. */
 PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store);
 
 /* Requests one PLASMID_EVENT_WAKE when space is freed. */
@@ -770,7 +794,7 @@ PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscript
  * release recycles the token. */
 PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t subscription);
 
-/* Cancels a subscription. plasmid_close cancels all of the store's subscriptions. */
+/* Cancels a subscription. plasmid_close cancels all of the store's subscriptions. A release. */
 PLASMID_API int32_t plasmid_unsubscribe(plasmid_store *store, uint32_t subscription);
 
 /* ---- inspection --------------------------------------------------------------------------------- */
@@ -1140,14 +1164,14 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
                                   uint32_t key_high, uint32_t permits, uint32_t limit, uint32_t flags);
 
 /* Releases `permits` of a claim's permits, and removes the claim when none are left. Passing 0 removes the claim
- * unconditionally, even if it is still waiting. Returns 1, or 0 if the claim no longer existed. */
+ * unconditionally, even if it is still waiting. Returns 1, or 0 if the claim no longer existed. A release. */
 PLASMID_API int32_t plasmid_claim_end(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t permits,
                                       uint32_t flags);
 
-/* Returns 1 if this thread still holds the claim's permits, else 0. */
+/* Returns 1 if this thread still holds the claim's permits, else 0. Brief. */
 PLASMID_API int32_t plasmid_claim_holds(plasmid_store *store, uint32_t structure, uint32_t row);
 
-/* Returns 1 if another claim is waiting for the same key, else 0. */
+/* Returns 1 if another claim is waiting for the same key, else 0. Brief. */
 PLASMID_API int32_t plasmid_claim_awaited(plasmid_store *store, uint32_t structure, uint32_t row);
 
 typedef struct plasmid_claim_row {
@@ -1265,7 +1289,7 @@ enum plasmid_channel_role {
  * PLASMID_CHANNEL_PARTIES rows are in use. */
 PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t role);
 
-/* Undoes plasmid_channel_join. Messages that a receiver has not taken go to other receivers. */
+/* Undoes plasmid_channel_join. Messages that a receiver has not taken go to other receivers. A release. */
 PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t sends);
 
 /* Sends `count` messages, starting at offset `at` in exchange.data. Returns the number accepted, or ENDED. If
@@ -1296,7 +1320,7 @@ PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t struc
 
 /* Acknowledges the received message in `row`, or requeues it if `again` is set. Returns 1, or 0 if the receiver does
  * not hold that message. With `row` 0, acknowledges all messages that the receiver has marked as taken, which makes
- * room for waiting senders. */
+ * room for waiting senders. A release, as are the next four functions. */
 PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t again);
 

@@ -5,6 +5,7 @@
 #include "segment/descriptors.h"
 #include "base/error.h"
 #include "segment/lock.h"
+#include "segment/release_queue.h"
 #include "recovery/repair.h"
 #include "platform/atomic.h"
 #include "platform/wake_socket.h"
@@ -199,6 +200,7 @@ void pm_detach(pm_client *client) {
 	uint64_t bytes = client->held.array_bytes;
 	bool reaped = pm_reaped_alive(client);
 	client->enlisted = false;
+	pm_release_queue_discard(client);
 	/* If another process took this client for dead and cleaned up after it, the record may now belong to a new client. */
 	if (!reaped && client->lock_word != 0)
 		pm_store(&client->records[client->slot].state, PM_CLIENT_FREE);

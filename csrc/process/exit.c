@@ -4,6 +4,7 @@
 #include "process/attach.h"
 #include "platform/atomic.h"
 #include "platform/process.h"
+#include "segment/release_queue.h"
 #include "segment/registry.h"
 
 /* Maximum wait for the registry mutex or a store's lock, so that exit never hangs. */
@@ -14,9 +15,13 @@ static bool exiting;
 /* Marks the client as cleanly closed, so that other processes don't report it as dead. If this was the last client of a
  * store created with PLASMID_OPEN_LAST_CLOSE, also destroys the store. */
 static void close_client(pm_client *client) {
-	if (pm_load(&client->refused) != 0 || pm_load(&client->stores.count) == 0 || pm_lock_held_here(client))
+	if (pm_load(&client->refused) != 0 || pm_lock_held_here(client))
 		return;
-	pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
+	/* Being reaped releases everything, but it would redeliver a message whose acknowledgement is still postponed. */
+	if (pm_has_postponed(client) && pm_lock_within(client, EXIT_TIMEOUT_MS * 1000000ull) == 0)
+		pm_unlock(client);
+	if (pm_load(&client->stores.count) != 0)
+		pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 }
 
 /* Marks all of this process's clients as closed. Gives up if the registry mutex stays locked, which happens if a signal

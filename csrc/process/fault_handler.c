@@ -6,7 +6,7 @@
 
 #include "segment/client.h"
 #include "recovery/truncation.h"
-#include "process/notifier.h"
+#include "segment/waiters.h"
 #include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"

@@ -13,6 +13,7 @@
 #include "platform/signal.h"
 #include "platform/thread.h"
 #include "recovery/reap.h"
+#include "segment/release_queue.h"
 #include "segment/registry.h"
 #include "segment/restart.h"
 #include "object/space/free_pages.h"
@@ -24,7 +25,7 @@
 
 #define IDLE_NS 250000000ull /* how often an idle notifier thread checks the store's file and the signal handlers */
 #define PREFAULT_STEP (16u << 20)
-#define RESTART_LOCK_NS 10000000ull /* closing the store waits for this thread, so it must not wait long for the lock */
+#define LOCK_WAIT_NS 20000000ull /* closing the store waits for this thread, so it must not wait long for the lock */
 #define LINGER_NS 500000000ull
 #define COMPACT_DELAY_NS 500000000ull /* compaction waits this long, so that dead spill files can be reused first */
 
@@ -104,17 +105,21 @@ static bool lane_keeps_up(pm_client *client) {
 	return now < pm_load_relaxed(&client->notifier.next_drain_ns) && pm_load(&client->closing) == 0;
 }
 
-static void drain(pm_client *client) {
+/* Finishes the releases of the garbage collector, and the postponed ones. Returns false if the lock is stuck. */
+static bool drain(pm_client *client) {
 	uint32_t drained;
 	/* The client is closing and may no longer use the store (`refused`), so it can never acquire the lock again. Process
 	 * its released tokens without touching shared memory. */
 	if (pm_load(&client->refused) != 0 && pm_load(&client->closing) != 0) {
 		pm_drain_released(client, UINT32_MAX);
-		return;
+		return true;
 	}
 	do {
-		if ((pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0) || pm_lock(client) != 0)
-			return;
+		if (pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0 && !pm_has_postponed(client))
+			return true;
+		int32_t r = pm_lock_within(client, LOCK_WAIT_NS);
+		if (r != 0)
+			return r != PLASMID_E_LOCK_TIMEOUT;
 		drained = pm_drain_released(client, PM_DRAIN_BATCH);
 		/* Releasing these tokens may have freed a spilled object and left dead space in its file. Request a compaction
 		 * here, because the application may make no further call that would trigger one. */
@@ -122,6 +127,7 @@ static void drain(pm_client *client) {
 			pm_store(&client->notifier.compaction_requested, 1);
 		pm_unlock(client);
 	} while (drained > 0);
+	return true;
 }
 
 /* Clears `loop_waiting` after an idle period, so that other processes stop waking this thread. An event loop may start
@@ -203,7 +209,7 @@ static uint64_t check_other_clients(pm_client *client) {
 	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
 	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
 		notify_stores(client, true);
-	if (pm_restart_overdue(client) && pm_lock_within(client, RESTART_LOCK_NS) == 0) {
+	if (pm_restart_overdue(client) && pm_lock_within(client, LOCK_WAIT_NS) == 0) {
 		if (pm_restart_overdue(client))
 			pm_restart_end(client);
 		pm_unlock(client);
@@ -217,6 +223,7 @@ static void *run(void *argument) {
 	uint32_t *notifier_seq = &record->notifier_seq, last_seen = 0, last_wake_seq = 0;
 	range ahead = {0};
 	uint64_t compaction_since = 0;
+	bool is_drained = true;
 	while (pm_load(&client->notifier.stop) == 0) {
 		uint32_t seen = pm_load(notifier_seq), notifier_wakes = pm_load(&client->notifier_wakes),
 						 wake_seq = pm_load(&record->wake_seq);
@@ -225,8 +232,8 @@ static void *run(void *argument) {
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;
 		/* A wake-up may mean that another process needs space, so it always drains. */
-		if (seen != last_seen || !lane_keeps_up(client))
-			drain(client);
+		if (!is_drained || seen != last_seen || !lane_keeps_up(client))
+			is_drained = drain(client);
 		last_seen = seen;
 		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
@@ -234,7 +241,8 @@ static void *run(void *argument) {
 		 * other threads may be too busy with requests or disk I/O to do it. */
 		bool serves = !finished && pm_load_relaxed(&record->serves) != 0;
 		uint64_t sleep_ns = loop_waiting || serves ? check_other_clients(client) : IDLE_NS;
-		if (prefault_step(client, &ahead))
+		/* All other work needs the lock too, so go back to waiting for it. */
+		if (prefault_step(client, &ahead) || !is_drained)
 			continue;
 		if (pm_load(&client->late) != 0) {
 			client->notifier.end_late(client);
@@ -264,14 +272,6 @@ int32_t pm_notifier_start(pm_client *client) {
 		return pm_fail_errno("starting the notifier thread");
 	client->notifier.running = true;
 	return 0;
-}
-
-void pm_notifier_wake(pm_client *client) {
-	uint32_t *notifier_seq = &client->records[client->slot].notifier_seq;
-	pm_add(&client->notifier_wakes, 1);
-	pm_futex_wake(&client->notifier_wakes, INT32_MAX);
-	pm_add(notifier_seq, 1);
-	pm_futex_wake(notifier_seq, 1);
 }
 
 void pm_notify_sockets_changed(pm_client *client) {

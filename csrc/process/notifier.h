@@ -1,7 +1,7 @@
 /* notifier.h - the notifier thread. A process has one per segment.
  *
  * It sleeps on `notifier_seq` in its client record. When woken, it notifies waiting event loops through their wake
- * sockets and drains released tokens. While there are waiters it also checks for dead clients. It runs the housekeeping, and detaches from the
+ * sockets and drains released tokens and postponed releases. While there are waiters it also checks for dead clients. It runs the housekeeping, and detaches from the
  * segment once no store is open and the last lease is released. */
 #ifndef PM_PROCESS_NOTIFIER_H
 #define PM_PROCESS_NOTIFIER_H
@@ -21,9 +21,6 @@ void pm_notify_sockets_changed(pm_client *client);
 
 /* Marks the store's event loop as waiting for a wake-up. The next wake-up clears the mark. */
 void pm_notify_arm(plasmid_store *store);
-
-/* Wakes the notifier thread. */
-void pm_notifier_wake(pm_client *client);
 
 /* Stops and joins the notifier thread. Must not be called from that thread or with the registry mutex held. */
 void pm_notifier_stop(pm_client *client);

@@ -15,6 +15,7 @@
 #include "platform/clock.h"
 #include "platform/prefetch.h"
 #include "object/table/object_table.h"
+#include "segment/postponed.h"
 #include "segment/waiters.h"
 
 #define SLOTS_PER_SECTION 2048u /* slots scanned before the lock is released and reacquired */
@@ -105,19 +106,30 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 	return 0;
 }
 
+/* Releases this client's pins and promises in one section of the table. Returns the next slot, or 0 at the end. */
+static uint32_t end_own_pins_from(pm_client *client, uint32_t from) {
+	uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
+	for (uint32_t slot = from; slot < to; slot++)
+		if (!release_pin(client, slot, client->slot) && pm_promise_owned_by(client, slot, client->slot))
+			pm_retire(client, slot, PLASMID_GONE);
+	pm_store_relaxed(&client->owns_pins, to <= used);
+	return to <= used ? to : 0;
+}
+
+static int32_t end_remaining_pins(pm_client *client, const void *arguments) {
+	for (uint32_t from = *(const uint32_t *)arguments; from != 0;)
+		from = end_own_pins_from(client, from);
+	return 0;
+}
+
 int32_t pm_end_own_pins(pm_client *client) {
-	for (uint32_t from = 1; client->owns_pins;) {
+	for (uint32_t from = 1; from != 0;) {
 		if (from > 1)
 			pm_lock_await_handoff(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
-			return r;
-		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
-		for (uint32_t slot = from; slot < to; slot++)
-			if (!release_pin(client, slot, client->slot) && pm_promise_owned_by(client, slot, client->slot))
-				pm_retire(client, slot, PLASMID_GONE);
-		from = to;
-		client->owns_pins = to <= used;
+			return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(client, end_remaining_pins, &from, sizeof from) : r;
+		from = end_own_pins_from(client, from);
 		pm_unlock(client);
 	}
 	return 0;
@@ -181,7 +193,12 @@ uint64_t pm_reap_when_due(pm_client *client) {
 	if (now - last < interval)
 		return interval - (now - last);
 	/* The compare-and-swap lets only one thread of this process run the check. */
-	if (pm_cas(&client->reaped_ns, &last, now))
-		pm_reap_dead(client);
+	if (!pm_cas(&client->reaped_ns, &last, now))
+		return interval;
+	/* The caller is waiting for something else, and may have a shorter timeout. */
+	bool before = pm_waits_briefly;
+	pm_waits_briefly = true;
+	pm_reap_dead(client);
+	pm_waits_briefly = before;
 	return interval;
 }

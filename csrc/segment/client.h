@@ -218,12 +218,17 @@ typedef struct pm_client_registration {
 	uint32_t hidden; /* if set, registry lookups skip this client */
 } pm_client_registration;
 
-/* Keeps a server's event loop from waiting for a stopped lock owner; see segment/lock.h. */
-typedef struct pm_client_stuck_lock {
-	pm_thread thread;            /* the event loop's thread, or 0; no other thread uses the remaining fields */
+/* One thread's finding that the lock is stuck, which saves it from waiting again; see segment/lock.h. */
+typedef struct pm_stuck_lock {
 	uint32_t owner;              /* lock word of the owner that was last found stuck */
 	uint64_t since_ns, until_ns; /* when the wait for that owner began, and how long the finding stays valid */
-} pm_client_stuck_lock;
+} pm_stuck_lock;
+
+/* The releases that wait for the lock; see segment/release_queue.h. */
+typedef struct pm_client_postponed {
+	struct pm_postponed *pushed;  /* newest first; any thread pushes without a lock */
+	struct pm_postponed *ordered; /* taken from `pushed`, oldest first; under the store's lock */
+} pm_client_postponed;
 
 typedef struct pm_client {
 	/* the mappings */
@@ -262,7 +267,9 @@ typedef struct pm_client {
 	pm_process process;
 	uint32_t slot, epoch, lock_word;
 	uint64_t lock_timeout_ns;
-	pm_client_stuck_lock stuck_lock;
+	pm_thread server_loop;    /* the thread that runs the server's event loop, or 0 */
+	pm_stuck_lock stuck_lock; /* used only by that thread */
+	pm_client_postponed postponed;
 	pm_thread lock_thread;              /* the thread of this process that holds the lock or is in the lane, or 0 */
 	pm_lane *lane;                      /* the lane, while `lock_thread` is in it; otherwise NULL */
 	uint32_t contention;                /* enum pm_contention */

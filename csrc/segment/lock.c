@@ -13,6 +13,7 @@
 #include "segment/capacity.h"
 #include "segment/lane_lock.h"
 #include "segment/lock_queue.h"
+#include "segment/release_queue.h"
 #include "segment/waiters.h"
 
 #define CHECK_OWNER_NS 4000000u /* how often a waiter checks that the lock's owner is still alive */
@@ -35,12 +36,19 @@
  * dead. */
 #define HANDOFF_NS 300000u
 
-/* A server's event loop checks this often whether the lock's owner is stopped. It cannot see that for a frozen container
- * or another pid namespace, so any other process that keeps the lock for STUCK_NS counts as stuck too. The finding is
- * valid for STUCK_VALID_NS after it was last confirmed. */
+/* A brief wait checks this often whether the lock's owner is stopped. It cannot see that for a frozen container or
+ * another pid namespace, so an owner that keeps the lock for STUCK_NS counts as stuck too. The finding is valid for
+ * STUCK_VALID_NS after it was last confirmed. */
 #define CHECK_STOPPED_NS 20000000u
 #define STUCK_NS 500000000u
 #define STUCK_VALID_NS 300000000u
+#define BRIEF_WAITS_PER_TIMEOUT 10u /* keeps brief waits short beside a short timeout, except in a server */
+
+__thread bool pm_waits_briefly;
+
+/* The finding of a thread that is not a server's event loop, and the client that it is about. */
+static __thread pm_stuck_lock stuck_here;
+static __thread const pm_client *stuck_client;
 
 #ifdef PLASMID_DEBUG_CHECK
 __thread const void *pm_unwind_frame;
@@ -353,17 +361,39 @@ static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 	}
 }
 
-/* Returns true if `owner` is another process that is stopped, or has held the lock for too long. */
-static bool is_stuck(const pm_client *client, uint32_t owner, uint64_t held_ns) {
-	uint32_t record = (owner >> 20) - 1;
-	if (owner == client->lock_word || record >= client->plan.max_clients)
-		return false;
-	const pm_process process = process_of(&client->records[record]);
-	return held_ns >= STUCK_NS || held_ns >= client->lock_timeout_ns || pm_process_is_stopped(&process);
+/* Returns how long an owner may hold the lock before a brief wait counts it as stuck. */
+static uint64_t stuck_after_ns(const pm_client *client) {
+	uint64_t ns = client->lock_timeout_ns / (pm_is_server_loop(client) ? 1 : BRIEF_WAITS_PER_TIMEOUT);
+	return ns < STUCK_NS ? ns : STUCK_NS;
 }
 
-static int32_t report_stuck(pm_client *client) {
-	pm_client_stuck_lock *stuck = &client->stuck_lock;
+/* Returns true if `owner` is stopped, or has held the lock for too long. A server waits for its own threads. */
+static bool is_stuck(const pm_client *client, uint32_t owner, uint64_t held_ns) {
+	uint32_t record = (owner >> 20) - 1;
+	if ((owner == client->lock_word && pm_is_server_loop(client)) || record >= client->plan.max_clients)
+		return false;
+	const pm_process process = process_of(&client->records[record]);
+	return held_ns >= stuck_after_ns(client) || pm_process_is_stopped(&process);
+}
+
+static pm_stuck_lock *finding_of(pm_client *client) {
+	if (pm_is_server_loop(client))
+		return &client->stuck_lock;
+	if (stuck_client != client)
+		stuck_here.until_ns = 0;
+	stuck_client = client;
+	return &stuck_here;
+}
+
+/* Returns true if the owner that was found stuck seems not to have released the lock since. That would have cleared the
+ * waiters bit, which pm_lanes_blocker requires too. */
+static bool is_still_stuck(const pm_client *client, const pm_stuck_lock *stuck, uint64_t now) {
+	const uint32_t word = stuck->owner | PM_LOCK_WAITERS;
+	return now < stuck->until_ns && (pm_load(&client->super->lock) == word || pm_lanes_blocker(client) == word) &&
+	       pm_word_alive(client, stuck->owner);
+}
+
+static int32_t report_stuck(pm_client *client, pm_stuck_lock *stuck) {
 	uint64_t now = pm_monotonic_ns();
 	stuck->until_ns = now + STUCK_VALID_NS;
 	return timeout_error(client, stuck->owner, now - stuck->since_ns);
@@ -371,20 +401,20 @@ static int32_t report_stuck(pm_client *client) {
 
 /* Like lock_contended, but gives up on a stuck owner. */
 static __attribute__((noinline)) int32_t lock_unless_stuck(pm_client *client, uint64_t timeout_ns) {
-	pm_client_stuck_lock *stuck = &client->stuck_lock;
+	pm_stuck_lock *stuck = finding_of(client);
 	uint64_t from = pm_monotonic_ns();
-	if (from < stuck->until_ns && current_owner(client) == stuck->owner && pm_word_alive(client, stuck->owner)) {
+	if (is_still_stuck(client, stuck, from)) {
 		int32_t r = spin(client, 0) ? finish_acquire(client, 0) : PLASMID_E_LOCK_TIMEOUT;
 		if (r == PLASMID_E_LOCK_TIMEOUT)
-			return report_stuck(client);
+			return report_stuck(client, stuck);
 		stuck->until_ns = 0;
 		return r;
 	}
-	stuck->owner = current_owner(client);
-	stuck->since_ns = from;
-	stuck->until_ns = 0;
+	*stuck = (pm_stuck_lock){.owner = current_owner(client), .since_ns = from};
+	pm_timeout_unread = false; /* it was about the previous finding */
+	const uint64_t check_ns = stuck_after_ns(client) < CHECK_STOPPED_NS ? stuck_after_ns(client) : CHECK_STOPPED_NS;
 	for (;;) {
-		int32_t r = lock_contended(client, timeout_ns < CHECK_STOPPED_NS ? timeout_ns : CHECK_STOPPED_NS);
+		int32_t r = lock_contended(client, timeout_ns < check_ns ? timeout_ns : check_ns);
 		if (r != PLASMID_E_LOCK_TIMEOUT)
 			return r;
 		uint64_t now = pm_monotonic_ns();
@@ -393,20 +423,49 @@ static __attribute__((noinline)) int32_t lock_unless_stuck(pm_client *client, ui
 			stuck->owner = owner;
 			stuck->since_ns = now;
 		} else if (is_stuck(client, owner, now - stuck->since_ns)) {
-			return report_stuck(client);
+			return report_stuck(client, stuck);
 		}
 		if (now - from >= timeout_ns)
 			return timeout_error(client, owner, timeout_ns);
 	}
 }
 
-int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns) {
-	int32_t r = pm_lock_try_once(client);
-	if (__builtin_expect(r == PLASMID_E_LOCK_TIMEOUT, 0))
-		r = pm_is_server_loop(client) ? lock_unless_stuck(client, timeout_ns) : lock_contended(client, timeout_ns);
-	if (r == 0)
-		PM_FAILPOINT("lock:taken");
+/* Like lock_contended, but fails at once if the current call has already waited a whole timeout for the same owner. */
+static __attribute__((noinline)) int32_t lock_patiently(pm_client *client, uint64_t timeout_ns) {
+	if (timeout_ns < client->lock_timeout_ns)
+		return lock_contended(client, timeout_ns);
+	pm_stuck_lock *stuck = finding_of(client);
+	if (pm_timeout_unread && is_still_stuck(client, stuck, pm_monotonic_ns()))
+		return timeout_error(client, stuck->owner, timeout_ns);
+	int32_t r = lock_contended(client, timeout_ns);
+	pm_timeout_unread = r == PLASMID_E_LOCK_TIMEOUT;
+	if (pm_timeout_unread) {
+		uint64_t now = pm_monotonic_ns();
+		*stuck = (pm_stuck_lock){current_owner(client), now - timeout_ns, now + STUCK_VALID_NS};
+	}
 	return r;
+}
+
+static inline int32_t relock(pm_client *client, uint64_t timeout_ns, bool briefly) {
+	int32_t r = pm_lock_try_once(client);
+	if (__builtin_expect(r == PLASMID_E_LOCK_TIMEOUT, 0)) {
+		briefly = briefly || pm_waits_briefly || pm_is_server_loop(client);
+		r = briefly ? lock_unless_stuck(client, timeout_ns) : lock_patiently(client, timeout_ns);
+	}
+	if (r != 0)
+		return r;
+	PM_FAILPOINT("lock:taken");
+	if (pm_has_postponed(client))
+		pm_release_queue_run(client);
+	return 0;
+}
+
+int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns) {
+	return relock(client, timeout_ns, false);
+}
+
+int32_t pm_relock_briefly(pm_client *client) {
+	return relock(client, client->lock_timeout_ns, true);
 }
 
 void pm_lock_await_handoff(pm_client *client) {

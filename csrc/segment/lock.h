@@ -13,8 +13,13 @@
  *
  * The lock also has a shared mode; see segment/lane_lock.h.
  *
- * A stopped owner counts as alive. Its lock is never stolen; other threads fail with LOCK_TIMEOUT. A server's
- * event loop fails as soon as it finds the owner stopped, and from then on without waiting at all. */
+ * A stopped owner counts as alive. Its lock is never stolen; other threads fail with LOCK_TIMEOUT. One call of an
+ * application may take the lock many times, but must wait for one timeout in all. So after a timeout, a thread does not
+ * wait for that owner again until its binding has read the error.
+ *
+ * A thread may also wait *briefly*: it fails as soon as it finds the lock stuck, and from then on without waiting at all.
+ * A server's event loop always does. Other threads do for releases (segment/postponed.h) and for work that can be
+ * skipped. */
 #ifndef PM_SEGMENT_LOCK_H
 #define PM_SEGMENT_LOCK_H
 
@@ -64,13 +69,19 @@ int32_t pm_unwound(pm_client *client);
 int32_t pm_relock(pm_client *client);
 int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 
+/* Like pm_relock, but waits only briefly. */
+int32_t pm_relock_briefly(pm_client *client);
+
+/* While this is set, all of this thread's waits for a lock are brief. */
+extern __thread bool pm_waits_briefly;
+
 /* Takes the lock if it is free; otherwise returns LOCK_TIMEOUT at once. */
 #define pm_lock_try(client) PM_UNWIND_POINT(client, pm_lock_try_once(client))
 int32_t pm_lock_try_once(pm_client *client);
 
 /* Returns true if this thread is the event loop of the store's server. */
 static inline bool pm_is_server_loop(const pm_client *client) {
-	pm_thread loop = pm_load_relaxed(&client->stuck_lock.thread);
+	pm_thread loop = pm_load_relaxed(&client->server_loop);
 	return loop != 0 && pm_thread_equal(loop, pm_thread_self());
 }
 

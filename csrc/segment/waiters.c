@@ -79,6 +79,14 @@ void pm_wake_all(pm_client *client) {
 			wake_client(client, i, true);
 }
 
+void pm_notifier_wake(pm_client *client) {
+	uint32_t *notifier_seq = &client->records[client->slot].notifier_seq;
+	pm_add(&client->notifier_wakes, 1);
+	pm_futex_wake(&client->notifier_wakes, INT32_MAX);
+	pm_add(notifier_seq, 1);
+	pm_futex_wake(notifier_seq, 1);
+}
+
 void pm_wake_notifiers(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		pm_client_record *record = &client->records[i];

@@ -45,6 +45,9 @@ void pm_wake_own(pm_client *client);
 /* Wakes the threads and event loops of all clients immediately. */
 void pm_wake_all(pm_client *client);
 
+/* Wakes this client's notifier thread. */
+void pm_notifier_wake(pm_client *client);
+
 /* Makes the notifier threads of the other clients check for events now. Their waiters stay asleep. */
 void pm_wake_notifiers(pm_client *client);
 

@@ -6,6 +6,7 @@
 #include "base/failpoint.h"
 #include "base/error.h"
 #include "segment/lock.h"
+#include "segment/postponed.h"
 #include "object/table/spill_location.h"
 #include "platform/atomic.h"
 #include "platform/file.h"
@@ -110,13 +111,13 @@ static void claim(pm_client *client, uint32_t *from, enum dead_fraction threshol
 	}
 }
 
-static void finish(pm_client *client, const batch *group) {
-	if (pm_lock(client) != 0)
-		return; /* the files stay owned by this process until it exits */
+/* Gives up the ownership of a batch's files. Requires the lock. */
+static int32_t finish(pm_client *client, const void *arguments) {
+	const batch *group = arguments;
 	for (uint32_t word = 0; word < PM_SPILL_FILES / 64; word++)
 		for (uint64_t left = group->marked[word]; left != 0; left &= left - 1)
 			pm_file_table_finish(client, word * 64 + (uint32_t)__builtin_ctzll(left));
-	pm_unlock(client);
+	return 0;
 }
 
 /* ---- collecting live objects -------------------------------------------------------------------- */
@@ -273,10 +274,7 @@ static void rewrite(pm_client *client, relocation *moves, uint32_t count, uint64
 		return;
 	if (write_target(client, (uint32_t)target, moves, count, end) == 0)
 		move_all(client, (uint32_t)target, moves, count);
-	if (pm_lock(client) != 0)
-		return;
-	pm_file_table_finish(client, (uint32_t)target);
-	pm_unlock(client);
+	pm_file_table_release(client, (uint32_t)target);
 }
 
 /* Merges the next batch of partly dead files into one new file. Returns 1 if it found a batch, 0 if no file needs
@@ -298,7 +296,7 @@ static int32_t rewrite_batch(pm_client *client, uint32_t *from, enum dead_fracti
 	if (r > 0 && (end + group.bytes / 8 <= group.bytes || (group.crowded && group.files > 1)))
 		rewrite(client, moves, (uint32_t)r, end);
 	free(moves);
-	finish(client, &group);
+	pm_run_or_postpone(client, finish, &group, sizeof group);
 	return r < 0 ? r : 1;
 }
 

@@ -222,6 +222,15 @@ static int32_t begin_file(pm_client *client, uint64_t bytes) {
 	return r != 0 ? r : pm_fail(PLASMID_E_SPILL_LIMIT, "all %u files are in use", PM_SPILL_FILES - 1);
 }
 
+static int32_t complete_file(pm_client *client, uint32_t file) {
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	pm_file_table_complete(client, file);
+	pm_unlock(client);
+	return 0;
+}
+
 int32_t pm_spill_drop_copies(pm_client *client) {
 	uint32_t used, slot = 1;
 	int32_t r;
@@ -249,22 +258,12 @@ static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, 
 		return file;
 	PM_FAILPOINT("spill:begun");
 	int32_t r = write_file(client, (uint32_t)file, victims, count, bytes);
-	int32_t locked = pm_lock(client);
-	if (locked != 0)
-		return locked; /* another process removes the file after this one exits */
 	if (r == 0)
-		pm_file_table_complete(client, (uint32_t)file);
-	else
-		pm_file_table_finish(client, (uint32_t)file);
-	pm_unlock(client);
-	if (r != 0)
-		return r;
-	int32_t done = publish_all(client, victims, count, false, (uint32_t)file);
-	if (pm_lock(client) == 0) {
-		pm_file_table_finish(client, (uint32_t)file);
-		pm_unlock(client);
-	}
-	return done;
+		r = complete_file(client, (uint32_t)file);
+	if (r == 0)
+		r = publish_all(client, victims, count, false, (uint32_t)file);
+	pm_file_table_release(client, (uint32_t)file);
+	return r;
 }
 
 /* ---- a pass ---------------------------------------------------------------------------------------- */

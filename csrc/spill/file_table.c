@@ -5,6 +5,7 @@
 #include "base/failpoint.h"
 #include "base/error.h"
 #include "segment/lock.h"
+#include "segment/postponed.h"
 #include "object/table/spill_location.h"
 #include "platform/atomic.h"
 #include "platform/file.h"
@@ -121,6 +122,15 @@ void pm_file_table_disown(pm_client *client, uint32_t index) {
 void pm_file_table_finish(pm_client *client, uint32_t index) {
 	pm_file_table_disown(client, index);
 	pm_store(&client->spill->needs_compaction, 1);
+}
+
+static int32_t finish_file(pm_client *client, const void *index) {
+	pm_file_table_finish(client, *(const uint32_t *)index);
+	return 0;
+}
+
+void pm_file_table_release(pm_client *client, uint32_t index) {
+	pm_run_or_postpone(client, finish_file, &index, sizeof index);
 }
 
 static void remove_one(const pm_client *client, const pm_spill_file *file) {

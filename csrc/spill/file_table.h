@@ -44,6 +44,9 @@ void pm_file_table_disown(pm_client *client, uint32_t index);
  * Requires the lock. */
 void pm_file_table_finish(pm_client *client, uint32_t index);
 
+/* Takes the lock for pm_file_table_finish, or postpones that. */
+void pm_file_table_release(pm_client *client, uint32_t index);
+
 /* Removes the spill files that hold no live object and that no process is writing. Acquires the lock as needed. Returns
  * the number removed, or LOCK_TIMEOUT. */
 int32_t pm_file_table_remove_dead(pm_client *client);

@@ -20,6 +20,7 @@
 #include "object/space/space.h"
 #include "spill/evict_to_disk.h"
 #include "spill/payload_reader.h"
+#include "segment/postponed.h"
 #include "segment/waiters.h"
 
 #define POLL_NS 10000000u /* how often a waiter checks that the restoring process is alive */
@@ -134,14 +135,19 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_update_retention(client, slot);
 }
 
-/* Finishes this thread's restore of an object, given the result `r` of reading it from disk. If the read succeeded,
- * marks the object as in memory (SEALED). Returns 0, WAIT to retry, or an error. */
-static int32_t release_claim(pm_client *client, const pm_payload_reader *reader, int32_t r) {
+typedef struct finished_read {
+	pm_payload_reader reader;
+	int32_t result;
+} finished_read;
+
+/* Finishes a restore of this process. If the read from disk succeeded, marks the object as in memory (SEALED). Returns
+ * 0, WAIT to retry, or an error. Requires the lock. */
+static int32_t finish_restore(pm_client *client, const void *arguments) {
+	const finished_read *read = arguments;
+	const pm_payload_reader *reader = &read->reader;
+	int32_t r = read->result;
 	pm_disk_location *location = &client->locations[reader->slot];
 	pm_entry *entry = pm_entry_at(client, reader->slot);
-	int32_t locked = pm_lock(client);
-	if (locked != 0)
-		return locked; /* other processes can take over the restore once this one exits */
 	uint32_t hash = entry->id[0];
 	bool ours = location->restorer == client->lock_word;
 	bool same = pm_load(&entry->word) == reader->word;
@@ -165,6 +171,18 @@ static int32_t release_claim(pm_client *client, const pm_payload_reader *reader,
 	}
 	pm_notify(client, hash);
 	pm_space_released(client);
+	return r;
+}
+
+/* Calls finish_restore, given the result of the read. Every other reader of the object waits until that has run. */
+static int32_t release_claim(pm_client *client, const pm_payload_reader *reader, int32_t result) {
+	const finished_read read = {.reader = *reader, .result = result};
+	int32_t r = pm_lock(client);
+	if (r == PLASMID_E_LOCK_TIMEOUT)
+		pm_postpone(client, finish_restore, &read, sizeof read);
+	if (r != 0)
+		return r;
+	r = finish_restore(client, &read);
 	pm_unlock(client);
 	return r;
 }

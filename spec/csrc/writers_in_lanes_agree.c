@@ -10,6 +10,7 @@
 #include "object/table/object_table.h"
 #include "platform/futex.h"
 #include "process/notifier.h"
+#include "segment/waiters.h"
 #include "support.h"
 
 #define WRITERS 4u

@@ -13,6 +13,7 @@
 #include "platform/atomic.h"
 #include "platform/memory.h"
 #include "platform/prefetch.h"
+#include "segment/postponed.h"
 #include "segment/view_mapping.h"
 
 #define DRAIN_AHEAD 8u /* prefetch distance, in tokens */
@@ -204,13 +205,20 @@ static void recycle_last(pm_client *client, uint32_t token) {
 	client->tokens.free_tail = token;
 }
 
-void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
-	if (!locked) {
-		pm_token_released(client, token);
-		return;
-	}
+static int32_t drop(pm_client *client, const void *arguments) {
+	const uint32_t token = *(const uint32_t *)arguments;
 	pm_token_end(client, token);
 	pm_token_recycle(client, token);
+	return 0;
+}
+
+void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
+	if (locked)
+		drop(client, &token);
+	else if (pm_load(&client->refused) != 0)
+		pm_token_released(client, token); /* the lock will never be taken again */
+	else
+		pm_postpone(client, drop, &token, sizeof token);
 }
 
 /* Prefetches the memory needed to end a token. It was last used before a garbage collection, so it is rarely cached. */
@@ -274,7 +282,11 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 			if (pm_load_relaxed(&client->tokens.released) == 0)
 				break;
 			pm_store_relaxed(&client->tokens.draining, take_released(client));
+			/* Another thread may have postponed a release since the lock was taken, and it may need one of these tokens. */
+			if (pm_has_postponed(client))
+				pm_release_queue_run(client);
 			ahead = prefetch_first(client);
+			continue;
 		}
 		if (ahead != 0) {
 			prefetch_end(client, ahead);
@@ -286,6 +298,12 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 		done += end_released(client, token);
 	}
 	return done;
+}
+
+int32_t pm_drain_all(pm_client *client, const void *unused) {
+	(void)unused;
+	pm_drain_released(client, UINT32_MAX);
+	return 0;
 }
 
 uint32_t pm_released_first(pm_client *client) {

@@ -43,8 +43,8 @@ int32_t pm_token_protect(const pm_client *client, uint32_t token);
 /* Puts an ended token on the free list, so that its number can be reused. */
 void pm_token_recycle(pm_client *client, uint32_t token);
 
-/* Ends and recycles a token that no JavaScript buffer uses. If `locked` is false, only queues the token; a later call
- * that holds the lock finishes the work. */
+/* Ends and recycles a token that no JavaScript buffer uses. If `locked` is false, that is postponed
+ * (segment/postponed.h). */
 void pm_token_drop(pm_client *client, uint32_t token, bool locked);
 
 /* Queues a token whose buffer was released. Takes no lock, because buffer deallocators call it. `at` must be
@@ -62,6 +62,9 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
 /* Ends and recycles released tokens until none are left or `budget` handles, leases and drafts have been dropped (a
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
+
+/* Drains all released tokens. It has the type pm_release_function, so that it can be postponed. */
+int32_t pm_drain_all(pm_client *client, const void *unused);
 
 /* For the lane, which ends released tokens itself: pm_released_first returns the next one, or 0, and
  * pm_released_recycle_first recycles that token after it has ended. */

@@ -20,6 +20,7 @@
 #include "platform/clock.h"
 #include "segment/entry.h"
 #include "segment/map_for_write.h"
+#include "segment/release_queue.h"
 #include "segment/waiters.h"
 
 /* A call adds INTERRUPTION_COST to the store's debt if the lock was taken since the previous one, and otherwise repays 1.
@@ -38,7 +39,7 @@ static bool needs_lock(pm_client *client) {
 	return pm_load_relaxed(&client->refused) != 0 || pm_reaped_alive(client) || pm_load_relaxed(&super->damaged) != 0 ||
 	       pm_load_relaxed(&super->capacity) != pm_load_relaxed(&client->size.capacity_word) || pm_subscribed(client) ||
 	       pm_queued(client) || pm_load_relaxed(&super->space_watchers) != 0 || super->drop_head != 0 ||
-	       pm_pins_due(client);
+	       pm_pins_due(client) || pm_has_postponed(client);
 }
 
 static void update_debt(plasmid_store *store, bool interrupted) {

@@ -17,6 +17,7 @@
 #include "platform/clock.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
+#include "object/table/tombstones.h"
 #include "segment/view_mapping.h"
 #include "segment/waiters.h"
 
@@ -280,6 +281,12 @@ void pm_draft_end(pm_client *client, uint32_t slot, uint64_t promised) {
 
 void pm_retire(pm_client *client, uint32_t slot, uint32_t state) {
 	remove_as(client, slot, state, state == PLASMID_FREED ? PLASMID_KIND_FREE : PLASMID_KIND_EVICT);
+}
+
+void pm_free_object(pm_client *client, uint32_t slot) {
+	pm_tombstone_add(client, pm_entry_at(client, slot)->id);
+	client->super->freed_total++;
+	pm_retire(client, slot, PLASMID_FREED);
 }
 
 void pm_quarantine(pm_client *client, uint32_t slot) {

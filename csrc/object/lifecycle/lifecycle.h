@@ -22,6 +22,9 @@ void pm_update_retention(pm_client *client, uint32_t slot);
 /* Removes a SEALED, SPILLED, CREATED or PROMISED object. `state` is FREED for an explicit free, else GONE. */
 void pm_retire(pm_client *client, uint32_t slot, uint32_t state);
 
+/* Removes an object, and records that it was freed explicitly. */
+void pm_free_object(pm_client *client, uint32_t slot);
+
 /* Returns a promised object to PROMISED, discarding its local copy or draft. */
 void pm_promise_reset(pm_client *client, uint32_t slot);
 

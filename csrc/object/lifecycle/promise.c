@@ -185,7 +185,7 @@ void pm_promise_own(pm_client *client, uint32_t slot) {
 	pm_promise *promise = pm_promise_at(client, slot);
 	PM_ASSERT(promise->node == 0);
 	promise->slot = client->slot + 1;
-	client->owns_pins = true;
+	pm_store_relaxed(&client->owns_pins, true);
 }
 
 bool pm_promise_owned_by(const pm_client *client, uint32_t slot, uint32_t record) {

@@ -20,18 +20,22 @@ static bool is_before(uint32_t a, uint32_t b) {
 	return ((a - b) & TICKETS) > TICKETS / 2;
 }
 
+static bool belongs_to(const pm_client *client, const pm_waiter *waiter, pm_thread thread) {
+	return waiter->ticket != 0 && waiter->owner == client->lock_word && waiter->thread == (uint64_t)thread;
+}
+
 static bool is_mine(const pm_client *client, const pm_waiter *waiter) {
-	return waiter->ticket != 0 && waiter->owner == client->lock_word && waiter->thread == (uint64_t)pm_thread_self();
+	return belongs_to(client, waiter, pm_thread_self());
 }
 
 uint32_t pm_queue_ticket(const pm_client *client) {
 	return pm_add(&client->super->queue.tickets, 1) % TICKETS + 1;
 }
 
-static pm_waiter *row_of(const pm_client *client, bool take) {
+static pm_waiter *row_of(const pm_client *client, pm_thread thread, bool take) {
 	pm_waiter *waiters = client->super->queue.waiters, *free = NULL;
 	for (uint32_t i = 0; i < PM_QUEUE_ROWS; i++) {
-		if (is_mine(client, &waiters[i]))
+		if (belongs_to(client, &waiters[i], thread))
 			return &waiters[i];
 		if (free == NULL && (waiters[i].ticket == 0 || now_ms() - waiters[i].seen_ms > ABANDONED_MS))
 			free = &waiters[i];
@@ -40,18 +44,20 @@ static pm_waiter *row_of(const pm_client *client, bool take) {
 }
 
 void pm_queue_attempt(pm_client *client, uint32_t ticket) {
-	pm_waiter *row = row_of(client, ticket != 0);
+	pm_waiter *row = row_of(client, pm_thread_self(), true);
 	if (row == NULL)
 		return; /* the queue is full, so this thread waits without priority */
-	if (ticket == 0) {
-		row->trying = 0;
-		return;
-	}
 	if (row->ticket != ticket || !is_mine(client, row))
 		*row = (pm_waiter){.ticket = ticket, .owner = client->lock_word, .thread = (uint64_t)pm_thread_self()};
 	row->trying = 1;
 	row->seen_ms = now_ms();
 	client->super->queued = 1;
+}
+
+void pm_queue_end_attempt(pm_client *client, pm_thread thread) {
+	pm_waiter *row = row_of(client, thread, false);
+	if (row != NULL)
+		row->trying = 0;
 }
 
 static void update_queued(pm_client *client) {
@@ -62,8 +68,8 @@ static void update_queued(pm_client *client) {
 	client->super->queued = queued;
 }
 
-void pm_queue_leave(pm_client *client) {
-	pm_waiter *row = row_of(client, false);
+void pm_queue_leave(pm_client *client, pm_thread thread) {
+	pm_waiter *row = row_of(client, thread, false);
 	if (row == NULL)
 		return;
 	row->ticket = 0;
@@ -225,7 +231,7 @@ static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
 
 void pm_queue_reserve(pm_client *client, uint32_t granules, uint32_t align) {
 	pm_queue *queue = &client->super->queue;
-	pm_waiter *row = row_of(client, false);
+	pm_waiter *row = row_of(client, pm_thread_self(), false);
 	if (row == NULL || row->trying == 0)
 		return;
 	row->needs_slot = granules == 0;

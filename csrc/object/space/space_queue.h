@@ -20,12 +20,14 @@
 /* Returns a ticket that gives a new waiter its position in the queue; never 0. */
 uint32_t pm_queue_ticket(const pm_client *client);
 
-/* Makes this thread's next allocations count as retries of the waiter that holds `ticket`. Pass 0 to make them ordinary
- * allocations again. */
+/* Makes this thread's next allocations count as retries of the waiter that holds `ticket`. */
 void pm_queue_attempt(pm_client *client, uint32_t ticket);
 
-/* Removes this thread from the queue of threads waiting for space. */
-void pm_queue_leave(pm_client *client);
+/* Makes a thread's allocations ordinary ones again. */
+void pm_queue_end_attempt(pm_client *client, pm_thread thread);
+
+/* Removes a thread of this process from the queue of threads waiting for space. */
+void pm_queue_leave(pm_client *client, pm_thread thread);
 
 /* Removes the waiters of a dead client. */
 void pm_queue_drop(pm_client *client, uint32_t record);
