@@ -744,8 +744,9 @@ export interface OpenOptions {
    */
   eviction?: "sieve" | "lru";
   /**
-   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds or as a string
-   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store.
+   * How long a call waits in all for the store's lock while a stopped process holds it, in milliseconds or as a string
+   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store. Releases don't wait that long:
+   * they take effect when the lock is free.
    */
   lockTimeoutMs?: Duration;
   /**
@@ -1017,7 +1018,7 @@ export declare class Store implements Disposable {
   /**
    * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
    * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first.
+   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeoutMs`.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`

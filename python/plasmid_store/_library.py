@@ -127,6 +127,8 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "touch": (c_int32, [c_void_p, *REF]),
     "free": (c_int32, [c_void_p, *REF]),
     "drain": (c_int32, [c_void_p]),
+    "finish_releases": (c_int32, [c_void_p]),
+    "detail": (c_void_p, []),
     "spill": (c_int32, [c_void_p, c_uint64]),
     "restore": (c_int32, [c_void_p, *REF, c_uint32]),
     "watch": (c_int32, [c_void_p, *REF]),

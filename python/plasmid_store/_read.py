@@ -103,7 +103,7 @@ class _Leased:
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
         if inband_at:
             session.settle()
-            core.drain(session.at)  # release the lease now, in case this process goes idle
+            core.finish_releases(session.at)  # now, in case this process goes idle
         return data, arrays, refs
 
 

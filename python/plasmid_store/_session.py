@@ -70,6 +70,8 @@ def failure(
     """Builds the exception for an error code. `cause` defaults to the core's last message."""
     what = cause or _cause(code, next(details))
     name = core.error_name(code).decode()
+    if name == "LOCK_TIMEOUT":
+        core.detail()  # until this call, the core does not wait for that lock again
     return errors.BY_CODE.get(f"ERR_PLASMID_{name}", errors.SystemError)(what, store, object)
 
 

@@ -129,7 +129,7 @@ def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream])
         session.settle()
         raise
     finally:
-        core.drain(session.at)  # release the draft now, in case this process goes idle
+        core.finish_releases(session.at)  # now, in case this process goes idle
 
 
 def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: float) -> int:

@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { FreedError, ObjectLostError } from "../../src/base/errors.ts";
-import { Code } from "../../src/native/code.ts";
+import { patiently, StuckLock } from "../paused/injector.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -66,17 +66,22 @@ test.each(["SIGKILL", "a clean exit"])(
   },
 );
 
-test("a promise can be fulfilled again after the lock got stuck between the creation and the seal", () => {
-  const store = freshStore();
+test("a promise can be fulfilled again after the lock got stuck between the creation and the seal", async () => {
+  const store = freshStore({ lockTimeoutMs: 200 });
+  const lock = new StuckLock(store);
   const { refs, writer } = store.internals;
   const promised = refs.promise();
   const value = [store.put("inner")];
   {
-    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockReturnValue(Code.LOCK_TIMEOUT);
-    using _abort = spyOn(writer.segment.core, "plasmid_abort").mockReturnValue(Code.LOCK_TIMEOUT);
+    const seal = writer.segment.core.plasmid_seal;
+    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockImplementation((at, draft) => {
+      lock.pause();
+      return seal(at, draft);
+    });
     expect(() => writer.fulfil(promised, value)).toThrow(expect.objectContaining({ name: "LockTimeoutError" }));
   }
-  expect(writer.fulfil(promised, value)).toBe(true);
+  lock.resume();
+  expect(await patiently(() => writer.fulfil(promised, value))).toBe(true);
   expect(store.peek(promised)).toHaveLength(1);
   store.check();
 });

@@ -16,7 +16,6 @@ import {
 import type { Segment } from "../../src/native/segment.ts";
 import { WriteWarnings } from "../../src/store/admin/write-warnings.ts";
 import { GcTrigger } from "../../src/store/wait/gc-trigger.ts";
-import { LockGate } from "../../src/store/wait/lock-gate.ts";
 import { threadWaits } from "../../src/store/wait/thread-waits.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
@@ -67,7 +66,7 @@ test("the arguments of a wait are checked first, even if it would not have to wa
 });
 
 test("a wait whose last lookup fails is rejected with that error", async () => {
-  const waiting = new WaitQueue("s", new LockGate(undefined as never), () => new StoreClosedError("closed"));
+  const waiting = new WaitQueue("s", freshStore().internals.lock, () => new StoreClosedError("closed"));
   waiting.attach({ hold() {}, release() {}, rest() {} } as unknown as WakeLoop);
   const before = threadWaits.count;
   const late = () => {

@@ -1,6 +1,6 @@
 import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
-import { InvalidArgumentError } from "../base/errors.ts";
+import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
@@ -467,6 +467,8 @@ export class Cache<T = unknown> implements Disposable {
         if (entries.store.closed) return;
         entries.counters.count(Stat.ERRORS);
         if (stale !== undefined) entries.failures.warnOfRefresh(key, error);
+        // Storing this error would wait for the lock again, and it says nothing about the key.
+        if (error instanceof LockTimeoutError) return;
         entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.sequence, tagSlots);
       },
       storedOutcome: (): Outcome | undefined => {
@@ -489,7 +491,12 @@ export class Cache<T = unknown> implements Disposable {
         // Avoid `await` where possible: another computation could run meanwhile and overwrite a buffer in this value.
         const value = isPending(result) ? await result : Bun.peek(result);
         // After an abort, the function may have returned a partial result or a fallback.
-        if (!signal.aborted) job.createdAt = entries.write(name, key, value, times, tagSlots, state);
+        try {
+          if (!signal.aborted) job.createdAt = entries.write(name, key, value, times, tagSlots, state);
+        } catch (error) {
+          // As in a full cache, the callers get the value although it is not stored.
+          if (!(error instanceof LockTimeoutError)) throw error;
+        }
         if (typeof value !== "object" || value === null) return value;
         lastReturnedBy.set(memoryOf(value), job.id);
         if (job.createdAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value, false);

@@ -1,5 +1,5 @@
 import { now, startTimeout } from "../base/clock.ts";
-import { FreedError, NameTakenError, ObjectLostError, StoreError } from "../base/errors.ts";
+import { FreedError, LockTimeoutError, NameTakenError, ObjectLostError, StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
 import { parseSize } from "../base/size.ts";
 import { encodableError } from "../codec/encodable-error.ts";
@@ -240,7 +240,8 @@ export class Entries {
     try {
       // Read through a lease, so that the value's large arrays are released now rather than at garbage collection.
       return this.store.lease(ref).use(stored => this.validEntry(stored, name, key, levels) !== undefined);
-    } catch {
+    } catch (error) {
+      if (error instanceof LockTimeoutError) throw error;
       // The value was just replaced, or this process can't decode it. Delete the key anyway.
       return true;
     }

@@ -1,5 +1,5 @@
 import { SharedClock } from "../base/fake-time.ts";
-import { Code } from "../native/code.ts";
+import { Code, POSTPONED } from "../native/code.ts";
 import { CHANNEL_LEAD_AT, ChannelHeader, ChannelState, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -22,6 +22,10 @@ const MAX_RECEIVERS = 64;
 
 /** A channel this large or larger wakes blocked senders only when three quarters empty (`BATCHED_WAKE_CAPACITY`). */
 const SMALL_CAPACITY = 64;
+
+function wasHeld(code: number): boolean {
+  return code === 1 || code === POSTPONED;
+}
 
 /** Wraps the core's functions for one channel: see plasmid.h. */
 export class ChannelCalls {
@@ -98,22 +102,22 @@ export class ChannelCalls {
     return this.segment.dataWords[0]!;
   }
 
-  /** Removes a message. Like the next two methods, returns false if the receiver does not hold it. */
+  /** Removes a message. Like the next two methods, returns false if the receiver is known not to hold it. */
   acknowledge(receiver: number, row: number): boolean {
-    return this.#core.plasmid_channel_settle(this.#at, this.token, receiver, row, 0) === 1;
+    return wasHeld(this.#core.plasmid_channel_settle(this.#at, this.token, receiver, row, 0));
   }
 
   retry(receiver: number, row: number, delayMs: number): boolean {
     if (delayMs > 0) this.#clock.fakeTime();
-    return this.#core.plasmid_channel_retry_after(this.#at, this.token, receiver, row, delayMs) === 1;
+    return wasHeld(this.#core.plasmid_channel_retry_after(this.#at, this.token, receiver, row, delayMs));
   }
 
   limitLease(receiver: number, row: number, ms: number): boolean {
     this.#clock.fakeTime();
-    return this.#core.plasmid_channel_limit_lease(this.#at, this.token, receiver, row, ms) === 1;
+    return wasHeld(this.#core.plasmid_channel_limit_lease(this.#at, this.token, receiver, row, ms));
   }
 
-  /** Moves a message to `target`, or drops it. Returns 1, 0 if it is not held, FULL, ENDED or an error code. */
+  /** Moves a message to `target`, or drops it. Returns 1, 0 if it is not held, FULL, ENDED, POSTPONED or an error code. */
   reject(receiver: number, row: number, target: ChannelCalls | undefined): number {
     return this.#core.plasmid_channel_reject(this.#at, this.token, receiver, row, target?.token ?? 0);
   }

@@ -1,5 +1,6 @@
 import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
+import { POSTPONED } from "../native/code.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
 import { type ChannelOptions, optionsOf } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
@@ -28,7 +29,9 @@ export class DeadLetters {
     this.#replaceIfDestroyed();
     const code = this.#source.reject(receiver, row, this.#target);
     if (code === 0 || code === 1) return code === 1;
+    // After a postponed move, this takes effect only if the move fails.
     if (!this.#source.retry(receiver, row, DEAD_LETTER_RETRY_MS)) return false;
+    if (code === POSTPONED) return true;
     const [source, target] = [this.#source.name, this.#target?.name].map(name => JSON.stringify(name));
     const state = code === FULL ? "is full" : code === ENDED ? "has ended" : "cannot be opened";
     const text = `The dead-letter channel ${target} ${state}, so failed messages stay in ${source} for now.`;

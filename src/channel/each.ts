@@ -2,7 +2,7 @@ import { inspect } from "node:util";
 import { showValue } from "../base/arguments.ts";
 import { race, whenAborted } from "../base/race.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-import type { Inbox } from "./inbox.ts";
+import type { Inbox, Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import type { LeaseLimits, LeaseOptions } from "./options.ts";
 import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
@@ -71,7 +71,13 @@ export async function runEach<T>(
   try {
     for (;;) {
       if (slice.isOver()) await slice.yield();
-      const message = await inbox.next();
+      let message: Received | undefined;
+      try {
+        message = await inbox.next();
+      } catch (error) {
+        await inbox.outlast(error);
+        continue;
+      }
       if (message !== undefined) void run(new Job<T>(loop, message));
       // The channel is empty, but a message that is still being processed may fail and be redelivered.
       else if (running > 0) await change();

@@ -172,6 +172,14 @@ export class Inbox {
     }
   }
 
+  /** If `error` says that the store's lock is stuck, waits until it is free or the inbox is stopped. Else throws it. */
+  async outlast(error: unknown): Promise<void> {
+    const { lock, structures } = this.#store.internals;
+    if (!lock.catches(error)) throw error;
+    const isOver = () => this.#isStopped || lock.error === undefined;
+    await structures.until(isOver, undefined, () => undefined);
+  }
+
   /** True if the inbox was stopped, or the channel has ended and no retried message is still to come. */
   get isFinished(): boolean {
     return this.#isStopped || (this.#isEnded && this.#retryTimers.size === 0 && this.#retries.length === 0);

@@ -42,14 +42,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
   const [pin, first, second] = [words[0]!, words[1]!, words[2]!];
   return {
     decode: () => store.peek(ref),
-    release() {
-      const token = core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second);
-      // The object was freed, or the store is gone.
-      if (token < 0) return;
-      core.plasmid_forget(at, token);
-      // The channel did not free the message because it was pinned, so the last receiver to unpin it must do so.
-      const info = store.internals.server.objectInfo(ref);
-      if (info?.pins === 0 && info.contained === 0) core.plasmid_free(at, slot, a, b, c, d);
-    },
+    // The channel did not free the message because it was pinned, so the last receiver to unpin it must do so.
+    release: () => void core.plasmid_discard(at, slot, a, b, c, d, pin, first, second),
   };
 }

@@ -102,8 +102,9 @@ class SendBatch implements Pending {
       if (encoded === undefined) return undefined;
       if (typeof encoded !== "number") {
         if (this.#count > 0) return undefined;
+        const putting = this.#putObject(encoded);
         this.#next++;
-        return this.#putObject(encoded);
+        return putting;
       }
       // No room left in this batch. The value is encoded again for the next one.
       if (at + Message.size + encoded > TARGET_AT) return undefined;
@@ -231,7 +232,7 @@ export class Outbox {
     // `put` reclaims space if the store is full.
     const ref = this.#store.put(value);
     const sent = this.sendObject(0, ref, delayMs);
-    if (sent !== 1) this.#store.free(ref);
+    if (sent !== 1) this.freeObject(ref);
     return this.#check(sent) === 1;
   }
 
@@ -310,8 +311,8 @@ export class Outbox {
   /** Sends an object, and hands its ownership to the channel. */
   sendObject(row: number, ref: ObjectRef, delayMs: number): number {
     const code = this.calls.sendObject(row, ref, delayMs);
-    if (code === NO_RECEIVERS) this.#store.free(ref);
-    if (code === 1 || code === NO_RECEIVERS) this.segment.detachAndRelease(ref.handle!);
+    if (code === NO_RECEIVERS) this.freeObject(ref);
+    if (code === 1) this.segment.detachAndRelease(ref.handle!);
     return code === NO_RECEIVERS ? 1 : code;
   }
 
@@ -322,8 +323,7 @@ export class Outbox {
   /** Frees the object of a message that will not be sent. */
   freeObject({ slot, a, b, c, d, handle }: ObjectRef): void {
     const { core, at } = this.segment;
-    // This fails only if the store is gone, and the object with it.
-    core.plasmid_free(at, slot, a, b, c, d);
+    core.plasmid_discard(at, slot, a, b, c, d, 0, 0, 0);
     this.segment.detachAndRelease(handle!);
   }
 

@@ -83,3 +83,6 @@ export const EventKind = ["gap", "existing", "seal", "evict", "spill", "restore"
 
 /** Names for the values of the C enum `plasmid_object_state`, indexed by value. */
 export const ObjectState = ["absent", "created", "sealed", "freed", "gone", "spilled", "promised"] as const;
+
+/** `PLASMID_POSTPONED`: the result of a release that takes effect as soon as the store's lock is free. */
+export const POSTPONED = 3;

@@ -162,9 +162,7 @@ export class Segment {
   /** Seals a draft that has no view, or else discards it. Returns the token of a handle, or an error code. */
   sealOrDiscard(draft: number): number {
     const token = this.core.plasmid_seal(this.at, draft);
-    // An abort would fail on the stuck lock too, and the draft would block every retry. A server queues a release.
-    if (token === Code.LOCK_TIMEOUT) this.core.plasmid_forget(this.at, draft);
-    else if (token < 0) this.core.plasmid_abort(this.at, draft);
+    if (token < 0) this.core.plasmid_abort(this.at, draft);
     return token;
   }
 

@@ -41,7 +41,7 @@ export function releaseLeases(
   for (const buffer of buffers) segment.detachAndRelease(buffer);
   // Refs may share a handle.
   for (const { handle } of references) if (handle !== null && !handle.detached) segment.detachAndRelease(handle);
-  if (buffers.length + references.length > 0) segment.core.plasmid_drain(segment.at);
+  if (buffers.length + references.length > 0) segment.core.plasmid_finish_releases(segment.at);
 }
 
 /** For each handle that several refs share, the number of those refs that have been released. */
@@ -60,7 +60,7 @@ export function releaseRef(segment: Segment, ref: ObjectRef): void {
     if (released < handle.byteLength) return;
   }
   segment.detachAndRelease(handle);
-  segment.core.plasmid_drain(segment.at);
+  segment.core.plasmid_finish_releases(segment.at);
 }
 
 function readU64(rows: Pointer, at: number): number {

@@ -21,9 +21,6 @@ export const REMOTE_OBJECT_TIMEOUT_MS = 30_000;
 /** Maximum time that a request waits for a name to be published. */
 export const MAX_NAME_WAIT_MS = 3_600_000;
 
-/** How long the server's workers wait for a store's lock. It is long, so that a stopped process does not fail tasks. */
-export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;
-
 // Event streams
 
 /** Interval of the heartbeats that keep proxies from closing a quiet event stream. */

@@ -80,7 +80,7 @@ export class StoreInternals implements RefHome {
     this.spilled = new SpilledObjects(segment, codec, reclaimer);
     this.resolver = new Resolver(segment, codec, refs, warnings, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
-    this.writer = new Writer(segment, codec, refs, reclaimer, gc);
+    this.writer = new Writer(segment, codec, refs, reclaimer, gc, this.lock);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
     this.exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {

@@ -65,8 +65,9 @@ export interface OpenOptions {
    */
   eviction?: "sieve" | "lru";
   /**
-   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds or as a string
-   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store.
+   * How long a call waits in all for the store's lock while a stopped process holds it, in milliseconds or as a string
+   * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store. Releases don't wait that long:
+   * they take effect when the lock is free.
    */
   lockTimeoutMs?: Duration;
   /**

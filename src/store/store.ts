@@ -243,7 +243,7 @@ export class Store implements Disposable {
   /**
    * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
    * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first.
+   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeoutMs`.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`

@@ -53,5 +53,5 @@ export const NAME_RETRY_BACKOFF_MS = { initial: 50, max: 1000 };
 /** How long a task's result or a fetched object waits for memory before it is written straight to a spill directory. */
 export const OVERFLOW_DELAY_MS = 200;
 
-/** How often a server retries a lock that a stopped process holds. */
+/** How often `LockGate` retries a lock that a stopped process holds. */
 export const STUCK_LOCK_POLL_MS = 20;

@@ -141,3 +141,6 @@ export const RECONNECT_TIMEOUT_MS = 30_000;
 
 /** How often a disconnected client checks for calls that have waited too long. */
 export const HELD_REQUEST_POLL_MS = 20;
+
+/** How long workers wait for the store's lock. It is long, so that a stopped process does not fail tasks. */
+export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;

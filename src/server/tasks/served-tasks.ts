@@ -33,7 +33,6 @@ import type { ServedStores } from "../served-stores.ts";
 import { amountsOf } from "../settings/amounts.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
-import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 
 /** If this many bytes are waiting to be sent to a client, the server drops its tasks' console output to save memory. */
 const MAX_BUFFERED_BYTES = 1 << 20;
@@ -73,7 +72,6 @@ export class ServedTasks {
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,
-      lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS,
     };
     for (const name of stores.names) {
       // A cache is served to be inspected, so its workers start only on demand.

@@ -58,7 +58,7 @@ export class ServerAccess {
 
   /** Marks an object as recently used. Returns false if it is not in the store. */
   touch({ slot, a, b, c, d }: ObjectRef): boolean {
-    return this.#segment.core.plasmid_touch(this.#segment.at, slot, a, b, c, d) === 0;
+    return this.#segment.checkLock(this.#segment.core.plasmid_touch(this.#segment.at, slot, a, b, c, d)) === 0;
   }
 
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {

@@ -91,7 +91,7 @@ export class ArrivingObject {
     const { core, at } = this.#segment;
     core.plasmid_abort(at, this.#token);
     this.#release();
-    core.plasmid_drain(at);
+    core.plasmid_finish_releases(at);
   }
 
   #release(): void {

@@ -155,6 +155,6 @@ export class Lease<T = unknown> implements Disposable {
     this.#buffers = [];
     this.#value = undefined;
     // Free the released memory now. If this call fails, a later call or the notifier thread does it.
-    if (released) segment.core.plasmid_drain(segment.at);
+    if (released) segment.core.plasmid_finish_releases(segment.at);
   }
 }

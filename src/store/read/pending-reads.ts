@@ -168,12 +168,13 @@ export class PendingReads {
       // One native call finds the reads that can make progress.
       const codes = pending.length > 0 ? this.#readiness.watchMany(pending.map(({ target }) => target)) : NO_CODES;
       pending = pending.filter(
-        (read, i) => (codes[i] === 1 && !read.restore.isRunning) || !this.#attempt(read, values),
+        (read, i) => (codes[i] === 1 && !read.restore.isRunning && !read.isDone) || !this.#attempt(read, values),
       );
       while (pending.length < MAX_WATCHED && next < reads.length) {
-        const read = reads[next++]!;
+        const read = reads[next]!;
+        if (!this.#attempt(read, values)) pending.push(read);
         namesAhead.delete(read);
-        if (!read.isDone && !this.#attempt(read, values)) pending.push(read);
+        next++;
       }
       for (const read of namesAhead) if (this.#readAhead(read, values)) namesAhead.delete(read);
       interest.groups = this.#groupsOf(pending);
@@ -213,6 +214,7 @@ export class PendingReads {
   // Tries to read the value into `values`. If it returns false, a wake-up has been requested for the retry.
   #attempt(read: PendingRead, values: unknown[]): boolean {
     const { target, restore } = read;
+    if (read.isDone) return true;
     // Check a running restore first, because only its result says why the object could not be read from disk.
     let code = restore.isRunning ? restore.poll() : 0;
     while (code !== undefined) {
@@ -243,6 +245,7 @@ export class PendingReads {
         restore.end();
         this.#completed++;
         values[read.index] = found.value;
+        read.isDone = true;
         return true;
       }
     }

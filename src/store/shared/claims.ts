@@ -112,10 +112,10 @@ export class Claims {
     }
   }
 
-  /** Whether another thread is waiting for this claim's permits. */
+  /** Whether another thread is waiting for this claim's permits, or may be because the store's lock is stuck. */
   isAwaited({ row }: Claim): boolean {
     const { core, at } = this.#structures.segment;
-    return core.plasmid_claim_awaited(at, this.#structure.token, row) === 1;
+    return isTrueOrUnknown(core.plasmid_claim_awaited(at, this.#structure.token, row));
   }
 
   /** Acquires the permits or joins the queue. `row` is 0 on the first call, and `this.waiting` on later ones. */
@@ -125,12 +125,12 @@ export class Claims {
     return undefined;
   }
 
-  /** Lists the claims of all threads. Empty if the store is closed. */
+  /** Lists the claims of all threads. Empty if the store is closed. @throws LockTimeoutError */
   list(): ClaimInfo[] {
     const { segment } = this.#structures;
     const rows = new Uint32Array((MAX_LISTED * ClaimRow.size) / 4);
-    const count = Math.max(0, segment.core.plasmid_claims(segment.at, this.#structure.token, rows, MAX_LISTED));
-    return Array.from({ length: count }, (_, i) => {
+    const code = segment.checkLock(segment.core.plasmid_claims(segment.at, this.#structure.token, rows, MAX_LISTED));
+    return Array.from({ length: Math.max(0, code) }, (_, i) => {
       const at = i * ClaimRow.size;
       const word = (field: number) => rows[(at + field) / 4]!;
       return {
@@ -151,10 +151,10 @@ export class Claims {
     core.plasmid_claim_end(at, this.#structure.token, row, permits, all ? Flag.ALL : 0);
   }
 
-  /** Whether this thread still holds the claim's permits. */
+  /** Whether this thread still holds the claim's permits. Nobody can take them while the store's lock is stuck. */
   holds(row: number): boolean {
     const { core, at } = this.#structures.segment;
-    return core.plasmid_claim_holds(at, this.#structure.token, row) === 1;
+    return isTrueOrUnknown(core.plasmid_claim_holds(at, this.#structure.token, row));
   }
 
   #take(row: number, { low, high, permits, limit, joins }: ClaimRequest, waits: number): boolean {
@@ -171,4 +171,8 @@ export class Claims {
     const { counts } = this.#structures.segment;
     return { claims: this, row: counts[Claimed.row / 4]!, permits, token: counts[0]! + counts[1]! * 2 ** 32 };
   }
+}
+
+function isTrueOrUnknown(code: number): boolean {
+  return code === 1 || code === Code.LOCK_TIMEOUT;
 }

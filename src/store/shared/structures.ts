@@ -132,8 +132,8 @@ export class SharedStructures {
     last(structure);
     const code = core.plasmid_free(at, slot!, a!, b!, c!, d!);
     this.segment.detachAndRelease(structure.buffer);
-    core.plasmid_drain(at);
-    return code >= 0;
+    core.plasmid_finish_releases(at);
+    return this.segment.checkLock(code) >= 0;
   }
 
   /** Reclaims space and retries `attempt` until it succeeds; see `SpaceReclaimer.reclaimAsync`. */

@@ -1,5 +1,5 @@
-import { now, startTimeout } from "../../base/clock.ts";
-import { LockTimeoutError } from "../../base/errors.ts";
+import { MAX_TIMER_MS, now, startInterval, startTimeout } from "../../base/clock.ts";
+import { LockTimeoutError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -12,15 +12,22 @@ export interface LockListener {
   failed(error: unknown): void;
 }
 
+const WARNS: LockListener = {
+  failed(error) {
+    if (!(error instanceof StoreClosedError || error instanceof StoreDestroyedError))
+      process.emitWarning(`Work that had waited for a store's lock failed: ${String(error)}`, "PlasmidWarning");
+  },
+};
+
 /**
- * Postpones a server's work while a stopped process holds the store's lock. On a server's event loop the core does not
- * wait for such a lock, but fails at once. In any other process the gate is disabled, and work simply runs.
+ * Postpones work while a stopped process holds the store's lock. It is for work that has no caller to report a
+ * LockTimeoutError to: that of servers, pools and pending waits.
  */
 export class LockGate {
   readonly #segment: Segment;
   /** In order of arrival. */
   #postponed = new Set<() => void>();
-  #listener: LockListener | undefined;
+  #listener = WARNS;
   #error: LockTimeoutError | undefined;
   #since = 0;
 
@@ -28,9 +35,29 @@ export class LockGate {
     this.#segment = segment;
   }
 
-  /** Call it only on the event loop of the store's server. */
+  /** Call it only on the event loop of the store's server. There, the core never waits for a stuck lock. */
   enable(listener: LockListener): void {
     this.#listener = listener;
+  }
+
+  get isServer(): boolean {
+    return this.#listener !== WARNS;
+  }
+
+  /** The store's `lockTimeoutMs`. */
+  get timeoutMs(): number {
+    return this.#segment.core.plasmid_lock_timeout(this.#segment.at);
+  }
+
+  /** Runs `work` as a server would: its calls fail as soon as they find the lock stuck, instead of blocking. */
+  briefly<T>(work: () => T): T {
+    const { core } = this.#segment;
+    const before = core.plasmid_wait_briefly(1);
+    try {
+      return work();
+    } finally {
+      core.plasmid_wait_briefly(before);
+    }
   }
 
   /** The error that names the holder, while the lock is known to be stuck. */
@@ -51,12 +78,12 @@ export class LockGate {
 
   /** Whether `error` says that the lock is stuck. If so, work is postponed from now on until the lock is free. */
   catches(error: unknown): boolean {
-    if (this.#listener === undefined || !(error instanceof LockTimeoutError)) return false;
+    if (!(error instanceof LockTimeoutError)) return false;
     if (this.#error !== undefined) return true;
     this.#error = error;
     this.#since = now();
     this.#listener.stuck?.(error);
-    startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
+    this.#pollLater();
     return true;
   }
 
@@ -82,7 +109,12 @@ export class LockGate {
           throw error;
         };
         this.#postponed.add(resolve);
-        await race(promise, { timeoutMs: end - now(), signal: limit.signal, onTimeout: giveUp, onAbort: giveUp });
+        const keepAlive = startInterval(() => undefined, MAX_TIMER_MS);
+        try {
+          await race(promise, { timeoutMs: end - now(), signal: limit.signal, onTimeout: giveUp, onAbort: giveUp });
+        } finally {
+          keepAlive.cancel();
+        }
       }
     }
   }
@@ -97,23 +129,28 @@ export class LockGate {
     }
   }
 
-  // Draining also ends the refs and drafts that were released while the lock was stuck.
   #tryLock(): LockTimeoutError | undefined {
-    const code = this.#segment.core.plasmid_drain(this.#segment.at);
+    const code = this.briefly(() => this.#segment.core.plasmid_drain(this.#segment.at));
     return code === Code.LOCK_TIMEOUT ? (this.#segment.failure(code) as LockTimeoutError) : undefined;
+  }
+
+  // A stopped process must not keep this one from exiting, unless something awaits `retry`.
+  #pollLater(): void {
+    const timer = startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
+    if (!this.isServer) timer.unref();
   }
 
   readonly #poll = (): void => {
     const { stuckMs } = this;
     this.#error = this.#tryLock();
-    if (this.#error !== undefined) return void startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
-    this.#listener!.resumed?.(stuckMs);
+    if (this.#error !== undefined) return void this.#pollLater();
+    this.#listener.resumed?.(stuckMs);
     for (const work of this.#postponed) {
       this.#postponed.delete(work);
       try {
         if (!this.#attempt(work)) this.#postponed = new Set([work, ...this.#postponed]);
       } catch (error) {
-        this.#listener!.failed(error);
+        this.#listener.failed(error);
       }
       if (this.#error !== undefined) return;
     }

@@ -81,7 +81,8 @@ export class Readiness {
     if (refs.length === 0) return { states, readyCount: 0 };
     this.#refs.bindAll(refs);
     const { core, at } = this.#segment;
-    const code = core.plasmid_states(at, refWords(refs), refs.length, states);
-    return { states, readyCount: this.#segment.check(code) };
+    const readyCount = this.#segment.check(core.plasmid_states(at, refWords(refs), refs.length, states));
+    if (states.includes(Code.LOCK_TIMEOUT)) throw this.#segment.failure(Code.LOCK_TIMEOUT);
+    return { states, readyCount };
   }
 }

@@ -128,7 +128,7 @@ export class SpaceReclaimer {
     const needed = this.#spaceNeeded(bytes, bytes);
     const begin = now();
     const ticket = this.#queue.join(bytes);
-    const queuedAttempt = () => this.#queue.attempt(ticket, attempt);
+    const queuedAttempt = () => this.#segment.checkLock(this.#queue.attempt(ticket, attempt));
     let code = 0;
     let polls = 0;
     const poll = () => {
@@ -151,7 +151,7 @@ export class SpaceReclaimer {
         // Drop the pins of refs that were serialized to JSON only after others have had time to collect garbage.
         if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(queuedAttempt, code, needed);
       }
-      if (!SpaceReclaimer.isOutOfSpace(code)) return true;
+      if (!SpaceReclaimer.isOutOfSpace(this.#segment.checkLock(code))) return true;
       this.#gc.requestFromOthers();
       // Retry periodically: if the first waiter stays idle, the core assumes it is stopped and serves the next one.
       this.#schedulePoll();
@@ -278,6 +278,7 @@ export class SpaceReclaimer {
     let last = code;
     while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
       const freed = core.plasmid_spill(at, needed);
+      if (freed === Code.LOCK_TIMEOUT) return freed;
       this.#spillCode = freed;
       this.#spillReason = freed < 0 ? String(core.plasmid_detail()) : "";
       this.#spillFailure = freed < 0 ? this.#segment.failure(freed) : undefined;

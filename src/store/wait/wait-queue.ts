@@ -70,6 +70,8 @@ export class WaitQueue implements WakeHandler {
    * Resolves when `poll` returns true, and rejects if it throws. `poll` runs now and on each wake-up that matches
    * `interest`, and must request the next wake-up from the core before it returns false. `onTimeout` returns or throws
    * the error to reject with, or returns undefined to resolve. `count` returns the number of awaited objects.
+   *
+   * Once it is pending, a wait outlasts a stuck lock, so `poll` must be repeatable after a LockTimeoutError.
    */
   until(
     poll: () => boolean,
@@ -81,7 +83,7 @@ export class WaitQueue implements WakeHandler {
     return new Promise((resolve, reject) => {
       const timeoutMs = timeoutOf(options);
       const signal = checkSignal(options, this.#store);
-      if (this.#isOver(poll)) {
+      if (this.lock.isServer ? this.#isOver(poll) : poll()) {
         this.#wakeLoop.rest();
         resolve();
         return;
@@ -106,7 +108,8 @@ export class WaitQueue implements WakeHandler {
       };
       this.#pending.add(pending);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
-      if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(onTimeout)), timeoutMs);
+      if (timeoutMs <= MAX_TIMER_MS)
+        timer = startUserTimeout(() => pending.finish(this.lock.briefly(() => outcome(onTimeout))), timeoutMs);
     });
   }
 
@@ -124,7 +127,12 @@ export class WaitQueue implements WakeHandler {
   }
 
   poll(groups = ALL_GROUPS): void {
-    for (const listener of [...this.#listeners]) listener.deref()?.onWake();
+    if (this.lock.error !== undefined) this.lock.run(this.#pollAll);
+    else for (const listener of [...this.#listeners]) listener.deref()?.onWake();
+    this.lock.briefly(() => this.#pollPending(groups));
+  }
+
+  #pollPending(groups: number): void {
     let count = 0;
     for (const pending of this.#pending) {
       if (groups !== ALL_GROUPS && (pending.interest.groups & groups) === 0) continue;
@@ -138,7 +146,7 @@ export class WaitQueue implements WakeHandler {
     this.#pauseMs = count > MAX_UNTHROTTLED ? count / OBJECTS_PER_MS : 0;
   }
 
-  // In a server, a wait outlasts a stuck lock. Its poll may not have requested a wake-up, so it is repeated afterwards.
+  // A poll that finds the lock stuck may not have requested a wake-up, so it is repeated afterwards.
   #isOver(poll: () => boolean): boolean {
     try {
       return poll();

@@ -201,7 +201,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     // A closed or destroyed store has aborted the draft already.
     segment.core.plasmid_abort(segment.at, this.token);
     this.#end("aborted");
-    segment.core.plasmid_drain(segment.at);
+    segment.core.plasmid_finish_releases(segment.at);
   }
 
   /** Throws the error of a failed seal. The draft stays open, but has no view because `seal` has detached it. */

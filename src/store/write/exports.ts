@@ -55,7 +55,7 @@ export class Exports {
 
   /** How long the object's exports still pin it, in milliseconds. Ignores those that only end with their process. */
   timeLeft({ slot, a, b, c, d }: ObjectRef): number {
-    const ms = this.#segment.core.plasmid_export_time(this.#segment.at, slot, a, b, c, d);
+    const ms = this.#segment.checkLock(this.#segment.core.plasmid_export_time(this.#segment.at, slot, a, b, c, d));
     return ms === 2 ** 31 - 1 ? Number.POSITIVE_INFINITY : Math.max(0, ms);
   }
 

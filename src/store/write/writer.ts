@@ -14,6 +14,7 @@ import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
@@ -44,10 +45,18 @@ export class Writer {
   readonly #refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gc: GcTrigger;
+  readonly #lock: LockGate;
   readonly #smallItem: SmallItem;
   readonly #memory = new MessageMemory();
 
-  constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, collector: GcTrigger) {
+  constructor(
+    segment: Segment,
+    codec: ObjectCodec,
+    refs: Refs,
+    reclaimer: SpaceReclaimer,
+    collector: GcTrigger,
+    lock: LockGate,
+  ) {
     this.segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
@@ -55,6 +64,7 @@ export class Writer {
     this.#refs = refs;
     this.#reclaimer = reclaimer;
     this.#gc = collector;
+    this.#lock = lock;
     this.#smallItem = new SmallItem(segment.exchangeAt);
   }
 
@@ -226,7 +236,7 @@ export class Writer {
     checkSignal(options, this.segment.name);
     const put = async (object: EncodedObject) => {
       object.flags |= flags;
-      this.#reclaimer.reuse.collect(payloadBytes(object));
+      this.#lock.briefly(() => this.#reclaimer.reuse.collect(payloadBytes(object)));
       return { ref: await this.#putByDeadline(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
@@ -285,15 +295,37 @@ export class Writer {
       setCondition(this.segment, options[CONDITION]?.());
       return this.#core.plasmid_put_many(this.#at, items.words, 1);
     };
-    let code = attempt();
-    if (SpaceReclaimer.isOutOfSpace(code)) {
+    const lock = this.#lock;
+    // Don't overtake the puts that wait for a stuck lock. In a server none do, because it reports that at once.
+    let code = lock.error === undefined || lock.isServer ? lock.briefly(attempt) : Code.LOCK_TIMEOUT;
+    const awaitsLock = code === Code.LOCK_TIMEOUT && !lock.isServer;
+    if (awaitsLock || SpaceReclaimer.isOutOfSpace(code)) {
       // Copy before waiting, because the next call reuses this memory.
       object.inband = object.inband.slice();
       if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
+    }
+    if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
+    if (SpaceReclaimer.isOutOfSpace(code)) {
       const timeoutMs = Math.max(0, deadline - now());
       code = await this.#reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
     }
     return this.#adoptFirst(items, code, options.name);
+  }
+
+  // Repeats `attempt` once the stuck lock is free, without blocking the event loop. Returns its code.
+  async #awaitLock(attempt: () => number, options: WaitOptions, deadline: number): Promise<number> {
+    const lock = this.#lock;
+    const limit = { ...options, timeoutMs: Math.min(deadline - now(), lock.timeoutMs) };
+    const attemptInTurn = () => {
+      if (lock.error !== undefined) throw lock.error;
+      return this.segment.checkLock(lock.briefly(attempt));
+    };
+    try {
+      return await lock.retry(attemptInTurn, limit);
+    } catch (error) {
+      checkSignal(options, this.segment.name);
+      throw error;
+    }
   }
 
   #adoptFirst(items: Items, code: number, name?: string): ObjectRef {

@@ -50,8 +50,6 @@ export interface HostOptions extends SchedulerOptions {
   readonly forwardsLines?: boolean;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
-  /** The workers' `lockTimeoutMs`. Default: that of `Store.open`. */
-  readonly lockTimeoutMs?: number;
   /** Whether the host is a cluster node. Default: false. */
   readonly isNode?: boolean;
   /** Whether arguments and results may contain serialized functions. Default: false. */
@@ -143,7 +141,6 @@ export class TaskHost {
       code = false,
       forwardsLines = false,
       ownsResults = false,
-      lockTimeoutMs,
       ...limits
     } = options;
     this.#store = store;
@@ -160,7 +157,6 @@ export class TaskHost {
         parent: process.pid,
         code,
         forwardsLines,
-        ...(lockTimeoutMs !== undefined && { lockTimeoutMs }),
         ...this.welcome,
       },
       ...(program !== undefined && { program }),

@@ -91,7 +91,6 @@ export interface OpenMessage extends Welcome {
   readonly forwardsLines?: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
-  readonly lockTimeoutMs?: number;
 }
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */

@@ -7,6 +7,7 @@ import { enterPool } from "../client/current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
 import { WorkerStateView } from "../protocol/worker-state.ts";
+import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
@@ -113,14 +114,9 @@ function receive(message: ToWorker): void {
 }
 
 // Opens the pool's store. On failure, prints only the error's message, because the stack has no user code.
-function openStore({ store: name, directory, code, lockTimeoutMs }: OpenMessage): Store {
+function openStore({ store: name, directory, code }: OpenMessage): Store {
   try {
-    const store = Store.open(name, {
-      directory,
-      mustExist: true,
-      code,
-      ...(lockTimeoutMs !== undefined && { lockTimeoutMs }),
-    });
+    const store = Store.open(name, { directory, mustExist: true, code, lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS });
     store.internals.spilled.copyWhenFull();
     return store;
   } catch (error) {
