@@ -70,7 +70,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const entry of asyncIterable(entriesOf(entries))) builder.addEntry(entry);
-    return new SharedMap(builder.finishKeyed(sorted));
+    return new SharedMap(await builder.finishKeyedAsync(sorted));
   }
 
   /** Whether the map was built with `{ sorted: true }`. */

@@ -64,7 +64,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const member of asyncIterable(members)) builder.addKey(member);
-    return new SharedSet(builder.finishKeyed(sorted));
+    return new SharedSet(await builder.finishKeyedAsync(sorted));
   }
 
   /** Whether the set was built with `{ sorted: true }`. */

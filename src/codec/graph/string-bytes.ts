@@ -1,4 +1,5 @@
 import { isSerialized, REDUCE } from "../classes/serializers.ts";
+import { utf8Length } from "../wire/text.ts";
 
 /** The scan gives up on values with more parts than this. */
 const MAX_PARTS = 1_000_000;
@@ -23,8 +24,8 @@ function countStringBytes(root: unknown, limit: number): number {
   let bytes = 0;
   while (pending.length > 0 && bytes <= limit) {
     const value = pending.pop();
-    // Each UTF-16 code unit takes at least one byte.
-    if (typeof value === "string") bytes += value.length;
+    // A string with a lone surrogate is not written as UTF-8, but each code unit takes at least one byte.
+    if (typeof value === "string") bytes += value.isWellFormed() ? utf8Length(value) : value.length;
     if (typeof value !== "object" || value === null || seen.has(value)) continue;
     seen.add(value);
     left -= sizeOf(value);

@@ -20,11 +20,19 @@ const LOOP_BYTES = 24;
 /** Up to this length, copying an ASCII string in a loop is faster than a native call. */
 const LOOP_UNITS = 20;
 
-/** When a message grows past this size, the output checks whether its strings will exceed the 4 GiB limit. */
+/** When a message grows past this size, the output checks whether its strings will exceed the size limit. */
 const LARGE_BYTES = 1 << 27;
 
 /** Returns true if encoding `root` will certainly take more than `limit` bytes. */
 export type SizeCheck = (root: unknown, limit: number) => boolean;
+
+/** The maximum size of a message, and the error for one that would exceed it. */
+export interface SizeLimit {
+  readonly bytes: number;
+  error(): EncodeError;
+}
+
+const MESSAGE_LIMIT: SizeLimit = { bytes: c.MAX_MESSAGE_BYTES, error: tooLarge };
 
 const bufferCopy = Buffer.prototype.copy as (this: Uint8Array, target: Uint8Array) => number;
 
@@ -45,6 +53,8 @@ export class Output {
   minFixint = MIN_FIXINT;
   /** @internal Up to this offset, the message is too short to be worth searching for repeats. */
   shortUntil = 0;
+  /** @internal */
+  sizeLimit: SizeLimit = MESSAGE_LIMIT;
   protected stringsCounted = false;
   /** Whether `bytes` is the caller's memory, which cannot grow. */
   protected fixed = false;
@@ -86,7 +96,8 @@ export class Output {
       this.leaveFixed(p, size);
       return;
     }
-    if (p + size > c.MAX_MESSAGE_BYTES || (p + size > LARGE_BYTES && this.willPassLimit())) throw tooLarge();
+    if (p + size > this.sizeLimit.bytes || (p + size > LARGE_BYTES && this.willPassLimit()))
+      throw this.sizeLimit.error();
     const bytes = this.memoryOf(p + size);
     bytes.set(this.bytes.subarray(0, p));
     this.bytes = bytes;
@@ -98,12 +109,12 @@ export class Output {
   private willPassLimit(): boolean {
     if (this.stringsCounted) return false;
     this.stringsCounted = true;
-    return this.exceeds(this.root, c.MAX_MESSAGE_BYTES);
+    return this.exceeds(this.root, this.sizeLimit.bytes);
   }
 
   /** Allocates at least `size` bytes, starting at offset 0 of their buffer. */
   protected memoryOf(size: number): Uint8Array {
-    return new Uint8Array(Math.min(Math.max(size, this.capacity * 2), c.MAX_MESSAGE_BYTES));
+    return new Uint8Array(Math.min(Math.max(size, this.capacity * 2), this.sizeLimit.bytes));
   }
 
   writeNumber(value: number, p: number): number {

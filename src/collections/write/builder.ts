@@ -1,5 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep, entryStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";
@@ -12,6 +13,7 @@ import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
+const TIME_SLICE_MS = 2;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
@@ -70,13 +72,32 @@ export class Builder {
 
   /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */
   finishKeyed(sorted: boolean, newSeed?: () => number): f.Layout {
-    let indexer = new IndexBuilder(this.#keys(), newSeed);
+    const steps = this.#keyedSteps(sorted, newSeed);
+    for (;;) {
+      const { done, value } = steps.next();
+      if (done) return value;
+    }
+  }
+
+  /** Like `finishKeyed`, but lets the event loop run, because indexing and sorting millions of keys takes seconds. */
+  async finishKeyedAsync(sorted: boolean): Promise<f.Layout> {
+    const slice = new TimeSlice(TIME_SLICE_MS);
+    const steps = this.#keyedSteps(sorted);
+    for (;;) {
+      const { done, value } = steps.next();
+      if (done) return value;
+      if (slice.isOver()) await slice.yield();
+    }
+  }
+
+  *#keyedSteps(sorted: boolean, newSeed?: () => number): Generator<void, f.Layout> {
+    let indexer = yield* IndexBuilder.build(this.#keys(), newSeed);
     // Rearranging the entries needs about as much memory as the index, so the index is built again afterwards.
     if (indexer.winners !== null || sorted) {
       indexer.discard();
       if (indexer.winners !== null) this.#removeReplaced(indexer.winners);
-      if (sorted) this.#entries.select(sortedOrder(this.#keys()));
-      indexer = new IndexBuilder(this.#keys(), newSeed);
+      if (sorted) this.#entries.select(yield* sortedOrder(this.#keys()));
+      indexer = yield* IndexBuilder.build(this.#keys(), newSeed);
     }
     const index = indexer.finish(this.#entries.area());
     return { ...this.finishList(), index, seed: indexer.seed, ...(sorted && { sorted }) };

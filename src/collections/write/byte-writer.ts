@@ -1,7 +1,9 @@
 import { EncodeError } from "../../codec/wire/errors.ts";
+import type { SizeLimit } from "../../codec/wire/output.ts";
 import { utf8Length, utf8Write } from "../../codec/wire/text.ts";
 import * as f from "../format.ts";
 import type { Key } from "../keys.ts";
+import { free } from "./free.ts";
 
 const utf16Write = Buffer.prototype.ucs2Write as (this: Uint8Array, text: string, offset: number) => number;
 /** Up to this length, a loop copies an ASCII string faster than a native call. */
@@ -10,6 +12,13 @@ const MAX_LOOPED_LENGTH = 12;
 const MAX_ESTIMATED_LENGTH = 1 << 16;
 /** Enough for a tag with any fixed payload, or with a size. */
 const HEADER_BYTES = 9;
+/** From this size on, an item is measured once, and then gets the maximum size, of which only used pages count. */
+const LARGE_BYTES = 1 << 26;
+
+export const ENTRY_LIMIT: SizeLimit = {
+  bytes: f.MAX_ENTRY_BYTES,
+  error: () => new EncodeError("an entry may have at most 1 GiB, not counting large typed arrays; split it", "$"),
+};
 
 /** Writes one item into scratch memory. Each method takes a position and returns the position after its output. */
 export class ByteWriter {
@@ -22,11 +31,25 @@ export class ByteWriter {
   }
 
   #grow(used: number, needed: number): void {
-    if (needed > f.MAX_ENTRY_BYTES) {
-      throw new EncodeError("an entry may have at most 1 GiB, not counting large typed arrays; split it", "$");
+    if (needed > f.MAX_ENTRY_BYTES || (needed > LARGE_BYTES && this.willPassLimit())) {
+      throw ENTRY_LIMIT.error();
     }
-    const bytes = new Uint8Array(Math.min(Math.max(needed, this.bytes.length * 2), f.MAX_ENTRY_BYTES));
-    bytes.set(this.bytes.subarray(0, used));
+    this.#use(new Uint8Array(needed > LARGE_BYTES ? f.MAX_ENTRY_BYTES : Math.max(needed, this.bytes.length * 2)), used);
+  }
+
+  /** Frees large scratch memory, except for its first `kept` bytes. */
+  protected shrink(kept: number): void {
+    if (this.bytes.length > LARGE_BYTES) this.#use(new Uint8Array(kept + HEADER_BYTES), kept);
+  }
+
+  /** Whether the item that is being written is known to become too large. */
+  protected willPassLimit(): boolean {
+    return false;
+  }
+
+  #use(bytes: Uint8Array, kept: number): void {
+    bytes.set(this.bytes.subarray(0, kept));
+    if (this.bytes.length > LARGE_BYTES) free(this.bytes as Uint8Array<ArrayBuffer>);
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer);
   }

@@ -9,6 +9,9 @@ export interface Keys {
   keyAt(entry: number): Key;
 }
 
+/** How many keys are handled between two points at which building can pause. */
+export const KEYS_PER_STEP = 1 << 12;
+
 /** Slots per entry. At this load, a lookup that succeeds reads 2.5 slots on average. */
 const SLOTS_PER_ENTRY = 4 / 3;
 /** A 32-bit hash fills the largest tables unevenly under every seed, so each retry also lowers the load. */
@@ -16,29 +19,37 @@ const GROWTH_PER_RETRY = 1.125;
 
 /** A hash table under construction. Its slots hold entry numbers until `finish` replaces them with addresses. */
 export class IndexBuilder {
-  seed = 0;
+  readonly seed: number;
   /**
    * Null if all keys are distinct. Otherwise, the entry that provides the value at each entry's position: the last one
    * with its key if it is the first, and -1 if it is a repeat.
    */
   winners: Int32Array<ArrayBuffer> | null = null;
   readonly #keys: Keys;
-  #slots = new Int32Array(0);
+  readonly #slots: Int32Array<ArrayBuffer>;
 
-  constructor(keys: Keys, newSeed: () => number = randomSeed) {
+  private constructor(keys: Keys, seed: number, slots: number) {
     this.#keys = keys;
+    this.seed = seed;
+    this.#slots = new Int32Array(2 * (Math.floor(slots) + 1));
+  }
+
+  /** Inserts all keys, and yields between steps. */
+  static *build(keys: Keys, newSeed: () => number = randomSeed): Generator<void, IndexBuilder> {
     // Readers give up when they exceed their budget, so a seed under which keys collide that badly is rejected.
     for (let slots = keys.count * SLOTS_PER_ENTRY; ; slots *= GROWTH_PER_RETRY) {
-      this.seed = newSeed() | 1;
-      this.#slots = new Int32Array(2 * (Math.floor(slots) + 1));
-      if (this.#insertAll()) return;
-      this.discard();
+      const builder = new IndexBuilder(keys, newSeed() | 1, slots);
+      for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count)); ) {
+        start += KEYS_PER_STEP;
+        if (start >= keys.count) return builder;
+        yield;
+      }
+      builder.discard();
     }
   }
 
-  #insertAll(): boolean {
-    this.winners = null;
-    for (let entry = 0; entry < this.#keys.count; entry++) if (!this.#insert(entry)) return false;
+  #insertRange(start: number, end: number): boolean {
+    for (let entry = start; entry < end; entry++) if (!this.#insert(entry)) return false;
     return true;
   }
 

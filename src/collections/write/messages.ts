@@ -2,7 +2,7 @@ import { Encoder } from "../../codec/encoder.ts";
 import type * as f from "../format.ts";
 import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
-import type { ByteWriter } from "./byte-writer.ts";
+import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
 
 /** Typed arrays of at least this many bytes are read in place, as in a store. */
 const IN_PLACE_BYTES = 32768;
@@ -29,6 +29,7 @@ export class Messages {
     };
     this.#encoder = new Encoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
     this.#encoder.copiesShared = true;
+    this.#encoder.sizeLimit = ENTRY_LIMIT;
   }
 
   /**

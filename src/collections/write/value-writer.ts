@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
 import { isSerialized } from "../../codec/classes/serializers.ts";
+import { stringsExceed } from "../../codec/graph/string-bytes.ts";
 import { isPlainArray } from "../../codec/registry/select.ts";
 import { Memo } from "../../codec/tables/memo.ts";
 import { isOrdinaryMember } from "../../codec/types/builtin-objects.ts";
@@ -26,21 +27,34 @@ export class ValueWriter extends ByteWriter {
   /** The objects of the current value. */
   readonly #seen = new Memo();
   #messages: Messages | null = null;
+  /** The current value, until it has been measured. */
+  #unmeasured: unknown;
 
   /** Writes the value of entry number `entry`. @throws EncodeError; any error thrown by a getter */
   writeValue(value: unknown, p: number, entry: number): number {
     let end: number;
+    this.#unmeasured = value;
     try {
       end = this.#write(value, p, 0);
     } catch (error) {
       // The error of a part has a path relative to that part. Encoding the whole value gives the full path.
       if (error !== INSEPARABLE && !(error instanceof EncodeError)) throw error;
       this.#messages?.discard();
+      // A message stores repeated strings once, so it may fit. Its encoder has the same limit.
+      this.#unmeasured = undefined;
+      this.shrink(p);
       end = this.#writeMessage(value, p, null);
     }
+    this.#unmeasured = undefined;
     this.#seen.clear();
     this.#messages?.commit(entry);
     return end;
+  }
+
+  protected override willPassLimit(): boolean {
+    const value = this.#unmeasured;
+    this.#unmeasured = undefined;
+    return stringsExceed(value, f.MAX_ENTRY_BYTES);
   }
 
   /** Drops the buffers and refs of replaced entries. */
