@@ -11,8 +11,11 @@ describe("numbers", () => {
   test.each<[string, unknown]>([
     ["9007199254740991", 9007199254740991],
     ["-9007199254740991", -9007199254740991],
-    ["9007199254740992", 9007199254740992],
-    ["10000000000000000", 1e16],
+    ["9007199254740992", 2n ** 53n],
+    ["-9007199254740992", -(2n ** 53n)],
+    ["10000000000000000", 10n ** 16n],
+    ["1279631239892172800", 1279631239892172800n],
+    ["1e16", 1e16],
     ["1152921504606846976", 2n ** 60n],
     ["1152921504606847000", 1152921504606847000n],
     ["-1e400", -Infinity],
@@ -73,6 +76,14 @@ describe("syntax errors", () => {
       Buffer.from(marked, "utf16le").swap16(),
     ])
       expect(() => parseJson(bytes)).toThrow(message);
+  });
+
+  test("bytes that are not text are reported with their line", () => {
+    const start = '[\r\n"\ufffd é",\n"';
+    expect(() => parseJson(Buffer.concat([Buffer.from(start), Buffer.of(0xe9, 0x22)]))).toThrow(
+      "line 3 has the byte 0xE9",
+    );
+    expect(() => parseJson(Buffer.from(`\ufeff${start}\ud800"`, "utf16le"))).toThrow(/not in UTF-16LE.*line 3/);
   });
 
   test("in JSON Lines, empty lines count", () => {

@@ -168,9 +168,9 @@ test("a decimal can have any scale", () => {
 
 describe("JSON", () => {
   test("keeps the digits of large integers, and distinguishes large doubles from them", () => {
-    const value = { id: 1234567890123456789n, list: [-(2n ** 70n), 2 ** 60, -1e21, 1e16, 2 ** 53 - 1, -0] };
+    const value = { id: 1234567890123456789n, list: [-(2n ** 70n), 2 ** 60, -1e21, 1e16, 10n ** 16n, 2 ** 53 - 1, -0] };
     const text =
-      '{"id":1234567890123456789,"list":[-1180591620717411303424,1.152921504606847e+18,-1e+21,10000000000000000,9007199254740991,-0.0]}';
+      '{"id":1234567890123456789,"list":[-1180591620717411303424,1.152921504606847e+18,-1e+21,1e+16,10000000000000000,9007199254740991,-0.0]}';
     expect([isJson(value), writeJson(value), toJson(value)]).toEqual([true, text, text]);
     expect(parseJson(Buffer.from(text))).toStrictEqual(value);
     expect(isJson(-(10n ** 10_000n))).toBe(false);

@@ -1,44 +1,88 @@
+type Encoding = "utf-8" | "utf-16le" | "utf-16be";
+
 /**
  * Decodes a text file in UTF-8, or in UTF-16 with a byte-order mark. Strips the mark and converts CRLF to LF, so the
  * result does not depend on the editor that saved the file.
  *
- * @throws TypeError if the bytes are not valid text
+ * @throws TypeError with the line, if the bytes are not valid text
  */
 export function decodeText(bytes: Uint8Array): string {
-  return decoderFor(bytes)(bytes, false).replaceAll("\r\n", "\n");
+  return decode(bytes, checkedEncodingOf(bytes), 1, true);
 }
 
 /** Like `decodeText`, for a file that arrives in chunks. The first chunk must contain the whole byte-order mark. */
 export async function* decodeTextStream(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  let decode: Decode | undefined;
-  let held = "";
+  let encoding: Encoding | undefined;
+  let held: Uint8Array = new Uint8Array(0);
+  let line = 1;
+  let isStart = true;
   for await (const chunk of chunks) {
-    decode ??= decoderFor(chunk);
-    const text = held + decode(chunk, true);
-    // The next chunk may start with the LF of a CRLF.
-    held = text.endsWith("\r") ? "\r" : "";
-    yield text.slice(0, text.length - held.length).replaceAll("\r\n", "\n");
+    encoding ??= checkedEncodingOf(chunk);
+    const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
+    const end = completeLength(bytes, encoding);
+    const text = decode(bytes.subarray(0, end), encoding, line, isStart);
+    held = bytes.subarray(end);
+    line += countLineBreaks(text);
+    isStart &&= end === 0;
+    yield text;
   }
-  yield held + (decode?.(new Uint8Array(0), false) ?? "");
+  yield decode(held, encoding ?? "utf-8", line, isStart);
 }
 
-type Decode = (bytes: Uint8Array, hasMore: boolean) => string;
+/** Returns the length of a chunk without a last character that the next chunk may continue, such as the CR of a CRLF. */
+function completeLength(bytes: Uint8Array, encoding: Encoding): number {
+  const { length } = bytes;
+  if (encoding === "utf-8") {
+    for (let at = length - 1; at >= length - 3 && bytes[at]! >= 0x80; at--) if (bytes[at]! >= 0xc0) return at;
+    return bytes[length - 1] === 0x0d ? length - 1 : length;
+  }
+  const end = length - (length % 2);
+  const [high, low] = encoding === "utf-16be" ? [bytes[end - 2], bytes[end - 1]] : [bytes[end - 1], bytes[end - 2]];
+  return (high === 0 && low === 0x0d) || (high! & 0xfc) === 0xd8 ? end - 2 : end;
+}
 
-function decoderFor(head: Uint8Array): Decode {
+function decode(bytes: Uint8Array, encoding: Encoding, line: number, isStart: boolean): string {
+  try {
+    return new TextDecoder(encoding, { fatal: true, ignoreBOM: !isStart }).decode(bytes).replaceAll("\r\n", "\n");
+  } catch (error) {
+    throw error instanceof TypeError ? invalidText(bytes, encoding, line) : error;
+  }
+}
+
+/** Returns the error for bytes that are not valid in `encoding`. They start on the line `firstLine` of their file. */
+export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1): TypeError {
+  const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes);
+  // The decoder writes U+FFFD for invalid bytes, but the file may also contain that character itself.
+  const replacement = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[encoding];
+  let [index, offset] = [0, 0];
+  for (const match of text.matchAll(/\ufffd/g)) {
+    offset += Buffer.byteLength(text.slice(index, match.index), encoding === "utf-8" ? "utf8" : "utf16le");
+    index = match.index;
+    if (replacement.some((byte, i) => bytes[offset + i] !== byte)) break;
+  }
+  const line = firstLine + countLineBreaks(text.slice(0, index).replaceAll("\r\n", "\n"));
+  const byte = bytes
+    .subarray(offset, offset + 1)
+    .toHex()
+    .toUpperCase();
+  return new TypeError(
+    `it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has the byte 0x${byte})`,
+  );
+}
+
+function countLineBreaks(text: string): number {
+  let count = 0;
+  for (const end of ["\n", "\r"]) for (let at = text.indexOf(end); at >= 0; at = text.indexOf(end, at + 1)) count++;
+  return count;
+}
+
+function checkedEncodingOf(head: Uint8Array): Encoding {
   if (isUtf32(head)) throw new TypeError("it is in UTF-32: save it as UTF-8");
-  const encoding = encodingOf(head);
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  return (bytes, stream) => {
-    try {
-      return decoder.decode(bytes, { stream });
-    } catch {
-      throw new TypeError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8`);
-    }
-  };
+  return encodingOf(head);
 }
 
 /** Detects the encoding from the byte-order mark. Defaults to UTF-8. */
-export function encodingOf([a, b]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+export function encodingOf([a, b]: Uint8Array): Encoding {
   return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "utf-8";
 }
 

@@ -1,5 +1,5 @@
 import { SharedList } from "../collections/index.ts";
-import { fitsDouble, MAX_JSON_DIGITS } from "./json-parser.ts";
+import { MAX_JSON_DIGITS } from "./json-parser.ts";
 
 const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
 
@@ -17,7 +17,7 @@ export function isJson(value: unknown): boolean {
     }
     if (typeof next === "bigint") {
       // A small BigInt would be parsed back as a number, and a huge one would be rejected.
-      if ((next < 0n ? -next : next) >= BIGINT_LIMIT || fitsDouble(String(next))) return false;
+      if ((next < 0n ? -next : next) >= BIGINT_LIMIT || Number.isSafeInteger(Number(next))) return false;
       continue;
     }
     if (typeof next !== "object" || seen.has(next)) return false;

@@ -13,7 +13,7 @@ const TOKEN = /[\w.+-]{1,24}|./suy;
 
 type Container = unknown[] | Record<string, unknown>;
 
-/** Parses what `JSON.parse` does, but keeps large integers as BigInts, limits the nesting, and reports where an error is. */
+/** Parses what `JSON.parse` does, but reads unsafe integers as BigInts, limits the nesting, and reports where an error is. */
 export class JsonParser {
   readonly #text: string;
   readonly #positionOf: (offset: number) => string;
@@ -109,7 +109,7 @@ export class JsonParser {
     const token = this.#match(NUMBER);
     if (token === undefined) return JSON.parse(this.#match(LITERAL) ?? this.#expected("a value"));
     const number = Number(token);
-    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER || /[.eE]/.test(token) || fitsDouble(token)) return number;
+    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER || /[.eE]/.test(token)) return number;
     if (token.length - (number < 0 ? 1 : 0) > MAX_JSON_DIGITS)
       this.#fail(`the integer is longer than the limit of ${MAX_JSON_DIGITS} digits: quote it`, start);
     return BigInt(token);
@@ -126,16 +126,7 @@ export class JsonParser {
   }
 }
 
-/**
- * Whether an integer is exact as a double and also prints with the same digits. True for 10 ** 16, but not for 2 ** 60,
- * which prints as 1152921504606847000 and would corrupt an id.
- */
-export function fitsDouble(digits: string): boolean {
-  const number = Number(digits);
-  return Number.isInteger(number) && String(number) === digits && String(BigInt(number)) === digits;
-}
-
-function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
+export function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
   if (key !== "__proto__") object[key] = value;
   else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }

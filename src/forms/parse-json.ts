@@ -4,7 +4,7 @@ import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 /** Matches a line. Splitting at carriage returns is safe, because JSON strings cannot contain them unescaped. */
 const LINES = /[^\r\n]+/g;
 
-/** Reads a JSON file. Integers that a double cannot hold become BigInts. @throws SyntaxError with the line and column */
+/** Reads a JSON file. Integers beyond the safe range become BigInts. @throws SyntaxError with the line and column */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = decodeText(bytes);
   if (text.trim() === "") throw new SyntaxError("it is empty");

@@ -1,5 +1,4 @@
 import { SharedList } from "../collections/index.ts";
-import { fitsDouble } from "./json-parser.ts";
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
@@ -17,14 +16,14 @@ export function writeJson(value: unknown): string {
 export function numberJson(value: number): string {
   if (!Number.isFinite(value)) return "null";
   if (!isSpecialNumber(value)) return String(value);
-  // Use float notation. As integers, Python would read -0 as 0, and `parseJson` would turn 2 ** 60 into a wrong BigInt.
+  // Use float notation. As integers, Python would read -0 as 0, and `parseJson` would turn 1e16 into a BigInt.
   return value === 0 ? "-0.0" : value.toExponential();
 }
 
 /** Whether the value is a BigInt, or a number that would not round-trip through `JSON.stringify`. */
 function isSpecialNumber(value: unknown): boolean {
   if (typeof value !== "number") return typeof value === "bigint";
-  return Object.is(value, -0) || (Math.abs(value) > Number.MAX_SAFE_INTEGER && !fitsDouble(String(value)));
+  return Object.is(value, -0) || Math.abs(value) > Number.MAX_SAFE_INTEGER;
 }
 
 function needsReplacer(value: unknown): boolean {

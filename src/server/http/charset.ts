@@ -1,3 +1,4 @@
+import { invalidText } from "../../base/text-file.ts";
 import { parametersOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
@@ -24,5 +25,9 @@ export function decodeExactly(body: Uint8Array, contentType = ""): string {
   } catch {
     throw new HttpError(415, "ERR_PLASMID_TYPE", `the charset ${charset} is unknown: send the text in utf-8`);
   }
-  return decoder.decode(body);
+  try {
+    return decoder.decode(body);
+  } catch (error) {
+    throw decoder.encoding === "utf-8" ? invalidText(body, "utf-8") : error;
+  }
 }
