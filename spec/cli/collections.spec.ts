@@ -2,8 +2,9 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromArrays } from "@uwdata/flechette";
+import { findPython } from "../../scripts/tools/python.ts";
 import { decode, encode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
-import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { loadArrow } from "../../src/forms/arrow.ts";
 import { fromNpy } from "../../src/tensor/index.ts";
 import { damaged, MARK } from "../forms/damaged-collection.ts";
@@ -13,6 +14,8 @@ import { output, precompileProgram, run } from "./plasmid.ts";
 
 cleanUpAfterEach();
 precompileProgram();
+
+const python = findPython();
 
 describe("put --key", () => {
   test("builds a SharedMap from JSON Lines or a JSON array, in a file or a pipe", async () => {
@@ -36,7 +39,7 @@ describe("put --key", () => {
     expect([...store.peek<SharedMap>("map")!.keys()]).toEqual(["007", 7, 9007199254740993n]);
   });
 
-  test("warns of duplicate keys and of an empty input", async () => {
+  test("warns of duplicate keys", async () => {
     const store = freshStore();
     const put = (input: string) => run(["put", "map", "--key", "k", "--replace", "--store", store.name], input);
     expect(await put('{"k":"a","v":1}\n{"k":"b"}\n{"k":"a","v":2}\n')).toMatchObject({
@@ -44,9 +47,39 @@ describe("put --key", () => {
       err: 'plasmid: warning: 1 of 3 records has a duplicate key, such as "a" at line 3; the last record of each key is kept\n',
     });
     expect(store.peek<SharedMap>("map")!.getIn("a", "v")).toBe(2);
-    expect(await put("")).toMatchObject({ code: 0, err: expect.stringContaining("has no records") });
-    expect(store.peek<SharedMap>("map")!.size).toBe(0);
   });
+
+  test("reads gzip, and finds the records at a path", async () => {
+    using folder = temporaryFolder("gzip");
+    const store = freshStore();
+    const file = join(folder.path, "PLACES.GEOJSON.GZ");
+    writeFileSync(file, Bun.gzipSync('{"result":{"features":[{"id":"x1"}]}}'));
+    await output(["put", "map", file, "--path", "result", "--path", "features", "--key", "id", "--store", store.name]);
+    expect([...store.peek<SharedMap>("map")!]).toEqual([["x1", { id: "x1" }]]);
+    await output(["put", "array", "--json-lines", "--store", store.name], Bun.gzipSync("1\n2\n"));
+    expect(store.peek<number[]>("array")).toEqual([1, 2]);
+  });
+
+  test.skipIf(python === undefined)(
+    "gives advice for CSV that builds the map when it is pasted into a shell",
+    async () => {
+      using folder = temporaryFolder("csv");
+      const store = freshStore();
+      const file = join(folder.path, "it's $& FILE.csv");
+      writeFileSync(file, '\ufeff"sku";"name"\r\n007;"Kettle; é"\r\n18;Toaster\r\n;\r\n');
+      const { code, err } = await run(["put", "my map", file, "--key", "sku", "--pin-name", "--store", store.name]);
+      expect(code).toBe(1);
+      // The functions stand in for the two programs, and the second one prints its arguments.
+      const script = `python3() { "${python}" "$@"; }; plasmid() { printf '%s\\0' "$@"; }; ${err.split("put the result: ")[1]}`;
+      const printed = await Bun.$`sh -c ${script}`.cwd(folder.path).text();
+      await output(printed.split("\0").slice(0, -1).with(2, `${file}.jsonl`));
+      expect(printed).toContain("\0it's $& FILE.csv.jsonl\0");
+      expect([...store.peek<SharedMap>("my map")!]).toEqual([
+        ["007", { sku: "007", name: "Kettle; é" }],
+        ["18", { sku: "18", name: "Toaster" }],
+      ]);
+    },
+  );
 
   test.each([
     ["a missing key", '{"k":1}\n\n{"K":2,"v":3}', 'line 3: the record has no field "k"; it has "K", "v"'],
@@ -54,7 +87,7 @@ describe("put --key", () => {
     ["a record that is no object", '{"k":1}\n5', "line 2: the record is 5, not an object"],
     ["invalid JSON", '{"k":1}\n{"k":2,}', "line 2, column 8: expected a key"],
     ["a comment", '// a, b\n{"k":1,"v":2}\n{"k":2,"v":3}', "line 1, column 1: expected a value, but found '/'\n"],
-    ["a compressed file", Bun.gzipSync('{"k":1}'), "it is compressed with gzip. Unpack it first"],
+    ["a file that is cut off", Bun.gzipSync('{"k":1}').subarray(0, -1), "is not valid gzip: it is cut off"],
   ])("stores nothing after %s", async (_, input, message) => {
     const store = freshStore();
     store.put("old", { name: "map", pin: true });
@@ -64,12 +97,61 @@ describe("put --key", () => {
   });
 
   test("refuses options that don't go with it", async () => {
-    for (const options of [["--sorted"], ["--key", "k", "--npy"]])
+    for (const options of [["--sorted"], ["--path", "a"], ["--key", "k", "--npy"], ["--key", "k", "--as", "set"]])
       expect(await run(["put", "map", ...options])).toMatchObject({ code: 2, err: expect.stringContaining("--key") });
   });
 });
 
+test("empty input replaces nothing without --allow-empty", async () => {
+  const store = freshStore();
+  const put = (input: string | Uint8Array, ...options: string[]) =>
+    run(["put", "live", "--replace", "--pin-name", "--store", store.name, ...options], input);
+  expect(await put("", "--key", "k")).toMatchObject({ code: 0, err: expect.stringContaining("has no records") });
+  store.put("old", { name: "live", pin: true, replace: true });
+  const refused = [
+    put("", "--key", "k"),
+    put(Bun.gzipSync("\ufeff \r\n"), "--as", "list"),
+    put("\n", "--json-lines"),
+    put("", "--text"),
+    put(""),
+  ];
+  for (const result of await Promise.all(refused))
+    expect(result).toMatchObject({ code: 1, err: expect.stringContaining('"live" was not replaced') });
+  expect(store.peek<string>("live")).toBe("old");
+  expect((await put("", "--key", "k", "--allow-empty")).code).toBe(0);
+  expect(store.peek<SharedMap>("live")!.size).toBe(0);
+});
+
 describe("get", () => {
+  test("writes a line for each entry of a map, which put reads back", async () => {
+    using folder = temporaryFolder("lines");
+    const store = freshStore();
+    const entries: [Key, unknown][] = [
+      ["a", { id: 2n ** 64n }],
+      [1, [2]],
+      [1n, null],
+    ];
+    store.put(SharedMap.from(entries), { name: "map", pin: true });
+    store.put(
+      new Map<string, unknown>([
+        ["a", 1],
+        ["b", new Date(0)],
+      ]),
+      { name: "dates", pin: true },
+    );
+    const [file, at] = [join(folder.path, "MAP.JSONL"), ["--store", store.name]];
+    await output(["get", "map", "-o", file, ...at]);
+    expect(readFileSync(file, "utf8")).toBe('["a",{"id":18446744073709551616}]\n[1,[2]]\n[{"bigint":"1"},null]\n');
+    await output(["put", "copy", file, "--as", "map", ...at]);
+    expect([...store.peek<SharedMap>("copy")!]).toEqual(entries);
+    expect((await run(["get", "dates", "-o", file, ...at])).err).toContain("warning: line 2 has the closest JSON");
+    await output(["put", "list", file, "--as", "list", ...at]);
+    expect([...store.peek<SharedList>("list")!]).toEqual([
+      ["a", 1],
+      ["b", "1970-01-01T00:00:00.000Z"],
+    ]);
+  });
+
   test("--key decodes one entry, and writes it in any format", async () => {
     await loadArrow();
     using folder = temporaryFolder("entry");
@@ -87,6 +169,7 @@ describe("get", () => {
     const get = (key: string, ...options: string[]) =>
       output(["get", "map", "--key", key, "--store", store.name, ...options]);
     expect(await get("record")).toBe('{"id":18446744073709551616}\n');
+    expect(await get("record", "--key", "id")).toBe("18446744073709551616\n");
     expect(await get("17")).toBe("text");
     expect(await get("table", "--json")).toBe('[{"id":1}]\n');
     expect(await get("instance", "--json")).toBe('{"class":"Unknown","value":{"x":1}}\n');

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import type { PlasmidError } from "../../src/base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { isCollection } from "../../src/forms/collections.ts";
-import { entryOf } from "../../src/forms/entry.ts";
+import { entryAt, entryOf } from "../../src/forms/entry.ts";
 import { isJson } from "../../src/forms/is-json.ts";
 import { collectionJson, toJson } from "../../src/forms/to-json.ts";
 import fc from "../support/fast-check.ts";
@@ -42,6 +42,20 @@ describe("a key given as text", () => {
     for (const set of [new Set(keys), SharedSet.from(keys)]) expect(lookUp(set, text)).toBe(key !== NO_KEY || key);
   });
 
+  test("is a BigInt first if it is a large integer, as in JSON", () => {
+    const map = SharedMap.from<Key, string>([
+      [1e16, "number"],
+      [10n ** 16n, "BigInt"],
+    ]);
+    expect(["10000000000000000", "1e16"].map(text => entryOf(map, text))).toEqual(["BigInt", "number"]);
+  });
+
+  test("can be one step of a path", () => {
+    const map = SharedMap.from({ a: { b: [SharedMap.from([[1, "deep"]])] }, b: "top" });
+    expect(entryAt(map, ["a", "b", "0", "1"])).toBe("deep");
+    expect(() => entryAt(map, ["a", "c"])).toThrow('in ["a"]: the object has no property "c"');
+  });
+
   test("is an index of a list", () => {
     for (const list of [["a", "b"], SharedList.from(["a", "b"])]) {
       expect(["0", "1", "-1", "-2"].map(text => lookUp(list, text))).toEqual(["a", "b", "b", "a"]);
@@ -73,9 +87,7 @@ test("the JSON of a collection is that of a Map, Set or Array", () => {
         expect(isJson(shared)).toBe(isJson(ordinary));
         for (const options of [{}, { indent: 2 }, { lines: true }])
           expect(toJson(shared, options)).toBe(toJson(ordinary, options));
-        if (!isCollection(shared)) continue;
-        for (const lines of [false, true])
-          expect([...collectionJson(shared, lines)].join("")).toBe(toJson(ordinary, { lines }));
+        if (isCollection(shared)) expect([...collectionJson(shared)].join("")).toBe(toJson(ordinary));
       }
     }),
   );

@@ -72,9 +72,9 @@ describe("over HTTP", () => {
   });
 
   test("the error also identifies the format of a body with an unknown media type", async () => {
-    expect(await errorOf(await put("application/x-ndjson", "{}\n{}\n"))).toMatchObject({
+    expect(await errorOf(await put("application/x-unknown", "{}\n{}\n"))).toMatchObject({
       code: "ERR_PLASMID_TYPE",
-      message: expect.stringMatching(/it is JSON Lines.*send it as application\/json: python/),
+      message: expect.stringMatching(/it is JSON Lines.*send it as application\/x-ndjson/),
     });
   });
 

@@ -1,6 +1,8 @@
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { tableFromArrays } from "@uwdata/flechette";
 import { decode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { loadArrow, toArrow } from "../../src/forms/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { fromNpy } from "../../src/tensor/index.ts";
 import { damaged, MARK } from "../forms/damaged-collection.ts";
@@ -17,7 +19,7 @@ const preview = async (name: string) =>
   JSON.parse(await (await server.fetch(`/v1/stores/main/preview?name=${name}`)).text()).value;
 
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await TestServer.start({ "max-body": "2MiB" });
   store = Store.open("main", { directory: server.directory });
   const entries = Array.from(
     { length: 5000 },
@@ -46,6 +48,72 @@ test("?key returns one entry, and decodes no other", async () => {
   put("text", "x".repeat(200_000));
   expect(await failure(await get("/text?key=bytes"))).toEqual([400, "ERR_PLASMID_INVALID"]);
   expect(store.objects().find(({ name }) => name === "catalog")!.leases).toBe(0);
+});
+
+test("several ?key are a path, with an ETag of its own", async () => {
+  const [price, note] = [await get("/catalog?key=sku-17&key=price"), await get("/catalog?key=sku-17&key=note")];
+  expect([await price.text(), await note.text()]).toEqual(["17", "null"]);
+  expect(price.headers.get("etag")).not.toBe(note.headers.get("etag"));
+});
+
+test("a 406 for a map lists JSON", async () => {
+  const response = await get("/catalog", { accept: "text/csv" });
+  expect([response.status, await response.text()]).toEqual([
+    406,
+    expect.stringContaining("application/json, application/x-plasmid"),
+  ]);
+});
+
+describe("a PUT of records", () => {
+  const send = (query: string, body: string | Uint8Array, type = "application/x-ndjson", more = {}) =>
+    server.fetch(`/v1/stores/main/objects/built?replace&pin=name&${query}`, {
+      method: "PUT",
+      body,
+      headers: { "content-type": type, ...more },
+    });
+  const built = () => [...store.peek<Iterable<unknown>>("built")!];
+  const LINES = '{"id":1279631239892172800}\n{"id":1}\n';
+  const RECORDS = [{ id: 1279631239892172800n }, { id: 1 }];
+  const ENTRIES = RECORDS.map(record => [record.id, record]);
+
+  test("builds a collection, or else an array", async () => {
+    await loadArrow();
+    const table = toArrow(tableFromArrays({ id: BigInt64Array.of(1279631239892172800n, 1n) }));
+    for (const [expected, ...request] of [
+      [ENTRIES, "key=id", LINES],
+      [ENTRIES.toReversed(), "key=id&sorted", Bun.gzipSync(LINES), "application/jsonl", { "content-encoding": "gzip" }],
+      [ENTRIES, "key=id&path=features", `{"features":[${LINES.replace("\n", ",")}]}`, "application/geo+json"],
+      [ENTRIES, "key=id", table, "application/vnd.apache.arrow.stream"],
+      [["a", 1], "as=set", '"a"\n1'],
+      [RECORDS, "", LINES],
+    ] as [unknown[], ...Parameters<typeof send>][]) {
+      expect((await send(...request)).status).toBe(201);
+      expect(built()).toEqual(expected);
+    }
+    expect(await (await send("key=id", LINES + LINES)).json()).toMatchObject({
+      warning: expect.stringContaining("2 of 4"),
+    });
+  });
+
+  test("replaces nothing if it is empty, invalid, too large, or meant for one entry", async () => {
+    put("built", ["old"]);
+    for (const [status, message, ...request] of [
+      [400, "add ?allow-empty", "key=id", ""],
+      [400, "add ?allow-empty", "", " \n"],
+      [400, "line 3, column 7", "key=id", `${LINES}{"id":`],
+      [400, "gzip: it is cut off", "key=id", Bun.gzipSync(LINES).subarray(0, -1)],
+      [400, "send OUT.jsonl as application/x-ndjson", "key=id", "id,a\n1,2\n"],
+      [400, "cannot change one entry", "key=id", '{"id":1}', "application/json"],
+      [400, "expected map, set, list", "as=tree", LINES],
+      [413, "expands to more than 2.0 MiB", "key=id", Bun.gzipSync(" ".repeat(2 ** 22))],
+    ] as [number, string, ...Parameters<typeof send>][]) {
+      const response = await send(...request);
+      expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(message)]);
+    }
+    expect(built()).toEqual(["old"]);
+    await send("key=id&allow-empty", "");
+    expect(built()).toEqual([]);
+  });
 });
 
 test("a damaged entry is a decode error", async () => {

@@ -222,3 +222,15 @@ function checkRange(start: number, end: number, length: number): void {
 function outOfRange(): InvalidArgumentError {
   return new InvalidArgumentError("the table is damaged: a cell points outside of its column");
 }
+
+/** Renames repeated names (`id`, `id_1`, `id_2`), because JSON parsers keep only one value per key. */
+export function uniqueNames(names: readonly string[]): string[] {
+  const taken = new Set(names);
+  const suffixes = new Map<string, number>();
+  return names.map(name => {
+    let suffix = suffixes.get(name) ?? 0;
+    if (suffix > 0) while (taken.has(`${name}_${suffix}`)) suffix++;
+    suffixes.set(name, suffix + 1);
+    return suffix === 0 ? name : `${name}_${suffix}`;
+  });
+}

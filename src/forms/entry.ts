@@ -1,9 +1,23 @@
-/** Looks up one entry of a value by a key that was given as text, on a command line or in a URL. */
+/** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const INTEGER = /^-?(?:0|[1-9]\d*)$/;
+
+/** Follows a path of keys into nested values. @throws as `entryOf` */
+export function entryAt(value: unknown, keys: readonly string[]): unknown {
+  for (const [i, key] of keys.entries()) {
+    try {
+      value = entryOf(value, key);
+    } catch (error) {
+      if (i > 0 && error instanceof PlasmidError)
+        error.message = `in ${JSON.stringify(keys.slice(0, i))}: ${error.message}`;
+      throw error;
+    }
+  }
+  return value;
+}
 
 /**
  * Returns a map's value, a list's element or an object's property, or true for a member of a set.
@@ -44,9 +58,10 @@ function keysSpelled(text: string): Key[] {
   const number = Number(text);
   const isPrinted = String(number) === text;
   if (!INTEGER.test(text)) return isPrinted || NUMBER.test(text) ? [text, number] : [text];
-  // A large integer must not find the neighbor that it rounds to.
+  if (Number.isSafeInteger(number)) return [text, number, BigInt(text)];
+  // As in JSON, a large integer is a BigInt. It also finds the double that equals it or prints as it.
   const isExact = Number.isFinite(number) && BigInt(number) === BigInt(text);
-  return isPrinted || isExact ? [text, number, BigInt(text)] : [text, BigInt(text)];
+  return isPrinted || isExact ? [text, BigInt(text), number] : [text, BigInt(text)];
 }
 
 function noKey(message: string): PlasmidError {

@@ -14,6 +14,8 @@ interface FileFormat {
   readonly readAs?: OwnFormat;
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
+  /** A command that converts the file to JSON Lines, if that needs fewer packages than `command`. */
+  readonly toJsonLines?: string;
 }
 
 /** The number of leading bytes that identify a format. */
@@ -39,6 +41,7 @@ const compressed = (program: string) => ({
   command: `${program} -dc < FILE > OUT`,
 });
 
+const GZIP = compressed("gzip");
 const UNZIP = "python -m zipfile -e FILE DIRECTORY";
 
 /** Binary formats by signature, which is matched against a file's first bytes as Latin-1. The first match wins. */
@@ -74,7 +77,7 @@ const BINARY_FORMATS: readonly (readonly [signature: string | RegExp, format: Fi
   ["PK\x03\x04", { name: "a ZIP archive", command: UNZIP }],
   [/^.{257}ustar/s, { name: "a tar archive", command: "tar -xf FILE" }],
   [/^\0?(?:[ -~\s]\0){4}/, { name: "probably UTF-16 without a byte-order mark: save it as UTF-8" }],
-  ["\x1f\x8b", compressed("gzip")],
+  ["\x1f\x8b", GZIP],
   ["\x28\xb5\x2f\xfd", compressed("zstd")],
   ["BZh", compressed("bzip2")],
   ["\xfd7zXZ\0", compressed("xz")],
@@ -91,12 +94,6 @@ const JSON_LINES: FileFormat = {
   readAs: "jsonLines",
 };
 
-/** A shell command that converts JSON Lines to a JSON array. It uses Python because old jq rounds large integers. */
-export const JSON_LINES_TO_JSON = python(
-  'json; json.dump([json.loads(line) for line in open(sys.argv[1], "rb") if line.strip()], sys.stdout)',
-  "FILE > OUT.json",
-);
-
 /**
  * Identifies the format of a file that could not be read, and explains how to import it. Returns undefined if no other
  * format is recognized.
@@ -111,7 +108,39 @@ export function explainFormat(
   howToRead: (format: OwnFormat) => string,
 ): string | undefined {
   const format = formatOf(bytes, given);
-  if (format === undefined) return undefined;
+  return format && adviceFor(format, given, howToRead);
+}
+
+/** How a command or request reads other input. */
+export interface RecordAdvice {
+  /** Returns the instruction to read a format as a value. */
+  howToRead(format: OwnFormat): string;
+  /** Returns the instruction to run a command that converts FILE to `output`, and to read the records from that. */
+  howToConvert(command: string, output: "OUT.jsonl" | "OUT.arrow"): string;
+}
+
+/** Like `explainFormat`, for the start of a file from which a collection was to be built. */
+export function explainRecords(head: Uint8Array, wasCompressed: boolean, advice: RecordAdvice): string | undefined {
+  const format = formatOf(head, "jsonLines");
+  if (format === undefined || format.readAs === "json") return undefined;
+  const { name, readAs, command, toJsonLines } = format;
+  if (wasCompressed && command !== undefined) return `it is ${name}, ${GZIP.name}. Unpack it first: ${GZIP.command}`;
+  if (toJsonLines !== undefined) return `it is ${name}. ${advice.howToConvert(toJsonLines, "OUT.jsonl")}`;
+  if (readAs === "arrow" && command !== undefined) return `it is ${name}. ${advice.howToConvert(command, "OUT.arrow")}`;
+  return adviceFor(format, "jsonLines", advice.howToRead);
+}
+
+/** Whether a file starts as an Arrow file or stream does. */
+export function isArrow(head: Uint8Array): boolean {
+  const format = binaryFormatOf(head.subarray(0, 8));
+  return format?.readAs === "arrow" && format.command === undefined;
+}
+
+function adviceFor(
+  format: FileFormat,
+  given: OwnFormat | undefined,
+  howToRead: (format: OwnFormat) => string,
+): string | undefined {
   const { name, readAs, command } = format;
   if (readAs === undefined)
     return command === undefined ? `it is ${name}` : `it is ${name}. Unpack it first: ${command}`;
@@ -181,5 +210,10 @@ function csvFormatOf(head: string, encoding: string): FileFormat | undefined {
   const readOptions = encoding === "utf-8" ? "" : 'm.ReadOptions(encoding="utf-16"), ';
   const parseOptions = `m.ParseOptions(delimiter=${JSON.stringify(best.delimiter)}, newlines_in_values=True)`;
   const read = `m.read_csv(sys.argv[1], ${readOptions}parse_options=${parseOptions})`;
-  return { name: `probably ${best.name}`, ...viaArrow("pyarrow.csv", read) };
+  // Every field stays a string, because guessing types would turn the key 007 into 7.
+  const codec = encoding !== "utf-8" ? "utf-16" : head.includes("\ufffd") ? "cp1252" : "utf-8-sig";
+  const file = `open(sys.argv[1], encoding="${codec}", newline="")`;
+  const rows = `csv.DictReader(${file}, delimiter=${JSON.stringify(best.delimiter)})`;
+  const toJsonLines = `python3 -c 'import sys, csv, json; sys.stdout.writelines(json.dumps(row) + "\\n" for row in ${rows} if any(row.values()))' FILE > OUT.jsonl`;
+  return { name: `probably ${best.name}`, ...viaArrow("pyarrow.csv", read), toJsonLines };
 }

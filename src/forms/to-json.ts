@@ -3,9 +3,10 @@ import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
-import { type Cell, Group, rowsOf } from "./cells.ts";
+import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import type { Collection } from "./collections.ts";
 import { isJson } from "./is-json.ts";
+import { keyToJson } from "./json-keys.ts";
 import { opaqueParts } from "./opaque-parts.ts";
 import { int64Json, Scalar } from "./scalars.ts";
 import { isTemporal } from "./value-text.ts";
@@ -35,8 +36,8 @@ export function toJson(value: unknown, options: JsonOptions = {}): string {
   return new Writer(options).value(value) ?? "null";
 }
 
-/** Yields the text of `toJson(collection, { lines })` entry by entry, so that its length is not limited. */
-export function* collectionJson(collection: Collection, lines: boolean): Generator<string> {
+/** Yields the text of `toJson(collection)` entry by entry, so that its length is not limited. */
+export function* collectionJson(collection: Collection): Generator<string> {
   let separator = "";
   if (collection instanceof SharedMap && hasDistinctNames(collection)) {
     yield "{";
@@ -48,12 +49,34 @@ export function* collectionJson(collection: Collection, lines: boolean): Generat
     yield "}";
     return;
   }
-  if (!lines) yield "[";
+  yield "[";
   for (const member of collection) {
     yield separator + toJson(member);
-    separator = lines ? "\n" : ",";
+    separator = ",";
   }
-  if (!lines) yield "]";
+  yield "]";
+}
+
+/**
+ * Yields a line of JSON for each `[key, value]` pair of a map, or each member of a set or list, which `readCollection`
+ * reads back. Calls `onInexact` with the index of each line that would read back as another value.
+ */
+export function* collectionLines(
+  collection: Collection | Map<unknown, unknown> | Set<unknown>,
+  onInexact: (index: number) => void,
+): Generator<string> {
+  let index = 0;
+  const jsonOf = (value: unknown) => {
+    if (isJson(value)) return writeJson(value);
+    onInexact(index);
+    return toJson(value);
+  };
+  const isMap = collection instanceof SharedMap || collection instanceof Map;
+  for (const member of collection) {
+    if (isMap) yield `${jsonOf([keyToJson((member as unknown[])[0]), (member as unknown[])[1]])}\n`;
+    else yield `${jsonOf(collection instanceof SharedList ? member : keyToJson(member))}\n`;
+    index++;
+  }
 }
 
 function hasDistinctNames(map: SharedMap): boolean {
@@ -228,16 +251,4 @@ function isPlain(value: unknown): boolean {
 
 function elementJson(element: number | bigint): string {
   return typeof element === "bigint" ? int64Json(element) : numberJson(element);
-}
-
-/** Renames repeated names (`id`, `id_1`, `id_2`), because JSON parsers keep only one value per key. */
-function uniqueNames(names: readonly string[]): string[] {
-  const taken = new Set(names);
-  const suffixes = new Map<string, number>();
-  return names.map(name => {
-    let suffix = suffixes.get(name) ?? 0;
-    if (suffix > 0) while (taken.has(`${name}_${suffix}`)) suffix++;
-    suffixes.set(name, suffix + 1);
-    return suffix === 0 ? name : `${name}_${suffix}`;
-  });
 }

@@ -2,10 +2,10 @@ import { NotSealedError } from "../../base/errors.ts";
 import { cacheNameOf, storeNameOf as storeOfCache } from "../../cache/entries.ts";
 import { DecodeError, encodeAsync } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../forms/arrow.ts";
-import { type Collection, isCollection } from "../../forms/collections.ts";
-import { entryOf } from "../../forms/entry.ts";
+import { isCollection } from "../../forms/collections.ts";
+import { entryAt } from "../../forms/entry.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
-import { collectionJson, type JsonOptions, toJson } from "../../forms/to-json.ts";
+import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../forms/to-json.ts";
 import { writeJson } from "../../forms/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
@@ -26,7 +26,7 @@ import { decodeObject } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printable, printableLines } from "../shared/output.ts";
+import { print, printable, printableLines, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
 import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
@@ -40,10 +40,13 @@ const KINDS = {
 } as const;
 type Kind = keyof typeof KINDS;
 
+/** Characters of JSON that are encoded and written together. */
+const BATCH_LENGTH = 65_536;
+
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
   cache?: string;
   namespace?: string[];
-  key?: string;
+  key?: string[];
   output?: string;
   depth: number;
 }
@@ -58,10 +61,13 @@ export const get = command("get", {
     "value, and does not need its classes. --key selects one entry: of a map or plain object by its key, or of a " +
     "list or array by its index. For a set it prints true. A missing key gives exit code 1. Of a SharedMap, " +
     "SharedSet or SharedList, only the selected or printed entries are decoded. For a cache, NAME is a key. " +
+    "A .jsonl file has a line for each element, or for each [key, value] pair of a map, and put --as reads it back. " +
     "A terminal shows only the beginning of a long array; --json prints all of it.",
   examples: [
     "plasmid get config --store main",
     "plasmid get catalog --key sku-17 --store main",
+    "plasmid get catalog --key sku-17 --key name --store main",
+    "plasmid get catalog -o catalog.jsonl --store main",
     "plasmid get /users --cache pages",
     "plasmid get features --json --store main | jq .",
     "plasmid get features -o features.npy --store main",
@@ -73,7 +79,11 @@ export const get = command("get", {
   .argument("<name>")
   .option("--cache <NAME>", "read a key of this cache, instead of an object of --store")
   .option("--namespace <NAME>", "the key's namespace in the cache; repeat it for nested namespaces", collect)
-  .option("--key <KEY>", "get only this entry; 17 finds the string, or else the number or BigInt")
+  .option(
+    "--key <KEY>",
+    "get only this entry; repeat it for nested entries. 17 finds the string, or else the number or BigInt",
+    collect,
+  )
   .option("-o, --output <FILE>", "write to this file")
   .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
@@ -87,7 +97,7 @@ get.action(async (name: string, options: Options) => {
   await lease.use(async message => {
     const stored = await decodeObject(message as EncodedValue);
     const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, directory);
-    const value = options.key === undefined ? whole : entryOf(whole, options.key);
+    const value = entryAt(whole, options.key ?? []);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
       print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
       return;
@@ -141,17 +151,30 @@ function asJson(write: () => string): string {
 }
 
 /** Converts a collection while it is written, so that neither its entries nor its JSON are in memory together. */
-function* streamedJson(collection: Collection, lines: boolean): Generator<Uint8Array> {
-  let isEmpty = true;
+function* streamedJson(texts: Iterable<string>, end = "\n"): Generator<Uint8Array> {
+  let batch = "";
   try {
-    for (const text of collectionJson(collection, lines)) {
-      isEmpty = false;
-      yield Buffer.from(printableLines(text));
+    for (const text of texts) {
+      batch += text;
+      if (batch.length < BATCH_LENGTH) continue;
+      yield Buffer.from(printableLines(batch));
+      batch = "";
     }
   } catch (error) {
     throw jsonFailure(error);
   }
-  if (!isEmpty) yield Buffer.from("\n");
+  yield Buffer.from(printableLines(batch + end));
+}
+
+function* streamedLines(collection: Parameters<typeof collectionLines>[0]): Generator<Uint8Array> {
+  let [count, first] = [0, 0];
+  const lines = collectionLines(collection, index => {
+    if (count++ === 0) first = index + 1;
+  });
+  yield* streamedJson(lines, "");
+  if (count === 0) return;
+  const which = count === 1 ? `line ${first} has` : `line ${first} and ${count - 1} more have`;
+  report(`warning: ${which} the closest JSON for a value that JSON lacks, such as a Date: --encoded keeps it exactly`);
 }
 
 function jsonFailure(error: unknown): Error {
@@ -165,8 +188,10 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   // For a .feather file, write Arrow's file format, because Feather readers do not accept the stream format.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";
   const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
+  if (kind === "jsonLines" && (isCollection(value) || value instanceof Map || value instanceof Set))
+    return streamedLines(value);
   if (kind === "json" || kind === "jsonLines") {
-    if (isCollection(value)) return streamedJson(value, kind === "jsonLines");
+    if (isCollection(value)) return streamedJson(collectionJson(value));
     const text = nearestJson(value, { lines: kind === "jsonLines" });
     return Buffer.from(text === "" ? "" : `${text}\n`);
   }
@@ -175,7 +200,7 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   const isWanted = ({ name }: Form) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
   const form = FORMS.find(form => isWanted(form) && form.fits(source));
-  if (form?.name === "json" && isCollection(value)) return streamedJson(value, false);
+  if (form?.name === "json" && isCollection(value)) return streamedJson(collectionJson(value));
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // Async, because the value may contain Blobs.
   if (form?.name === "encoded") return encodeAsync(value, { format: 1 });

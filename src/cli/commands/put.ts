@@ -1,18 +1,30 @@
 import { fstatSync } from "node:fs";
 import { Option } from "commander";
-import { StoreNotFoundError } from "../../base/errors.ts";
+import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
 import { loadArrow } from "../../forms/arrow.ts";
+import {
+  CHUNK_BYTES,
+  type Chunks,
+  chunksIn,
+  GzipError,
+  isGzip,
+  limited,
+  openInput,
+  readAll,
+} from "../../forms/chunks.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS } from "../../forms/forms.ts";
 import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../forms/json-parser.ts";
+import { RecordError } from "../../forms/json-records.ts";
 import { parseJsonLines } from "../../forms/parse-json.ts";
+import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../forms/read-collection.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
-import { command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION, UsageError } from "../shared/command.ts";
-import { optionOf, readingFile, useCommandFor } from "../shared/files.ts";
+import { type CollectionFlags, collectionRequestOf } from "../shared/collection-request.ts";
+import { collect, command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
+import { inputName, optionOf, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { readKeyedRecords } from "../shared/keyed-records.ts";
 import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
@@ -29,9 +41,8 @@ const KINDS = {
 } as const;
 type Kind = keyof typeof KINDS;
 
-interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
-  key?: string;
-  sorted?: true;
+interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>>, CollectionFlags {
+  allowEmpty?: true;
   replace?: true;
   pin?: true;
   pinName?: true;
@@ -45,14 +56,18 @@ export const put = command("put", {
     "Stores the bytes of a file, or the value it contains, under a name. Without FILE, or with -, reads " +
     "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. Without " +
     "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
-    `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold ` +
-    `become BigInts of up to ${MAX_JSON_DIGITS} digits. For other formats, such as Parquet, CSV or gzip, the ` +
-    "error message suggests a conversion command. With --key, the input is JSON Lines or a JSON array of objects, " +
-    "and is streamed into a SharedMap of these records. Each record needs a string or number in the field; of " +
-    "records with the same key, the last is kept. If no field has exactly that name, a.b means the field b of a.",
+    `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers beyond 2^53 - 1 become BigInts of ` +
+    `up to ${MAX_JSON_DIGITS} digits. A value or collection may be compressed with gzip. For other formats, such as ` +
+    "Parquet or CSV, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
+    "concatenated JSON values, a JSON array or an Arrow table, and its records are streamed into a collection. With " +
+    "--key, each record needs a string or number in the field; of records with the same key, the last is kept. If no " +
+    "field has exactly that name, a.b means the field b of a. Empty input, as from a program that failed, replaces " +
+    "nothing.",
   examples: [
     "plasmid put photo photo.jpg --store main --create --pin",
     "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
+    "plasmid put places places.geojson --path features --key id --store main",
+    "plasmid put copy catalog.jsonl --as map --store main",
     "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
   ],
 })
@@ -62,18 +77,22 @@ export const put = command("put", {
   .argument("[file]");
 for (const [kind, about] of Object.entries(KINDS)) put.addOption(new Option(optionOf(kind as Kind), about));
 put
-  .option("--key <FIELD>", "the file has JSON records: put a SharedMap of them, keyed by this field")
-  .option("--sorted", "with --key: order the map by key, for range and prefix queries")
+  .option("--key <FIELD>", "the file has records: put a SharedMap of them, keyed by this field", collect)
+  .addOption(
+    new Option("--as <KIND>", "put a SharedMap of [key, value] pairs, a SharedSet or a SharedList").choices(
+      COLLECTION_KINDS,
+    ),
+  )
+  .option("--path <PATH>", "with --key or --as: the records are in this array, such as data or result.items", collect)
+  .option("--sorted", "order the map or set by key, for range and prefix queries")
   .option("--replace", "rebind the name if it is already taken")
+  .option("--allow-empty", "with --replace: rebind the name even if the input is empty")
   .option("--pin", "keep the object until it is unpinned or removed")
   .option("--pin-name", "keep the object as long as the name is bound to it")
   .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
     const kind = formatOption(KINDS, options);
-    const { key, sorted = false } = options;
-    if (sorted && key === undefined) throw new UsageError("--sorted needs --key FIELD");
-    if (key !== undefined && kind !== undefined && kind !== "json" && kind !== "jsonLines")
-      throw new UsageError(`--key reads JSON Lines or a JSON array, so it cannot be combined with ${optionOf(kind)}`);
+    const request = collectionRequestOf(name, file, kind, options);
     const { store, isNew } = openTarget(options);
     using _ = store;
     const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
@@ -82,23 +101,40 @@ put
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
         using _ = showProgress(name, () => ({ bytes: reader.position, of }));
-        if (key !== undefined) {
-          const records = await readKeyedRecords(reader, inputName(file), key, sorted);
-          await store.putAsync(records.map, putOptions);
-          warning = records.warning;
-        } else if (kind === undefined) await putBytes(store, reader, of, putOptions);
-        else await store.putAsync(await parse(kind, await readAll(reader), file), putOptions);
+        if (request === undefined && kind === undefined && of !== undefined && of < MAX_VIEW_BYTES)
+          return await putBytes(store, reader, of, putOptions);
+        const read =
+          request === undefined
+            ? await readValue(kind, reader, file)
+            : await readCollection(await openInput(chunksOf(reader)), request);
+        warning = read.warning;
+        // An empty file is valid as bytes or text, and unlike an empty pipe it is often meant.
+        const isEmptyFile = request === undefined && kind !== "jsonLines" && fstatSync(fd).isFile();
+        const isSuspect = read.isBlank && options.replace && !options.allowEmpty;
+        if (isSuspect && isEmptyFile) warning = `${inputName(file)} is empty`;
+        if (isSuspect && !isEmptyFile) await putEmpty(store, read.value, putOptions, file);
+        else await store.putAsync(read.value, putOptions);
       }),
     );
     await putting.catch(error => {
       if (isNew) destroyUnused(store, options);
-      throw error;
+      if (error instanceof GzipError) throw new Failure(`${inputName(file)} is not valid gzip: ${error.message}`);
+      throw error instanceof RecordError ? new Failure(error.message, { cause: error }) : error;
     });
     if (warning !== undefined) report(`warning: ${warning}`);
   });
 
-function inputName(file: string): string {
-  return file === "-" ? "the standard input" : file;
+/** Puts the value of an empty input, unless that would replace an object. */
+async function putEmpty(store: Store, value: unknown, options: PutOptions, file: string): Promise<void> {
+  try {
+    await store.putAsync(value, { ...options, replace: false });
+  } catch (error) {
+    if (!(error instanceof NameTakenError)) throw error;
+    const name = JSON.stringify(options.name);
+    throw new Failure(
+      `${inputName(file)} is empty, so ${name} was not replaced: if that is intended, add --allow-empty`,
+    );
+  }
 }
 
 function openTarget(options: Options): { store: Store; isNew: boolean } {
@@ -127,16 +163,7 @@ function sizeOf(fd: number): number | undefined {
   return info.isFile() && info.size > 0 ? info.size : undefined;
 }
 
-async function putBytes(
-  store: Store,
-  reader: ByteReader,
-  size: number | undefined,
-  options: PutOptions,
-): Promise<void> {
-  if (size === undefined || size >= MAX_VIEW_BYTES) {
-    await store.putAsync(await readAll(reader), options);
-    return;
-  }
+async function putBytes(store: Store, reader: ByteReader, size: number, options: PutOptions): Promise<void> {
   // Read the file directly into the object's memory, without an intermediate buffer.
   using draft = await store.internals.drafts.allocateBytes(size, options);
   const length = await reader.fill(draft.view);
@@ -145,10 +172,25 @@ async function putBytes(
   draft.seal();
 }
 
-async function readAll(reader: ByteReader): Promise<Uint8Array> {
-  const bytes = await reader.take(MAX_VIEW_BYTES);
-  if (bytes.length === MAX_VIEW_BYTES) throw new Failure("the input must be smaller than 4 GiB");
-  return bytes;
+async function* chunksOf(reader: ByteReader): Chunks {
+  // Don't read again after a short chunk: a terminal would wait for a second Ctrl-D.
+  for (let length = CHUNK_BYTES; length === CHUNK_BYTES; ) {
+    const chunk = await reader.take(CHUNK_BYTES);
+    length = chunk.length;
+    yield chunk;
+  }
+}
+
+/** Reads the whole input, as bytes or as a value of this kind. */
+async function readValue(kind: Kind | undefined, reader: ByteReader, file: string): Promise<ReadValue> {
+  const tooLarge = () => new Failure("the input must be smaller than 4 GiB");
+  let bytes = await reader.take(MAX_VIEW_BYTES);
+  if (bytes.length === MAX_VIEW_BYTES) throw tooLarge();
+  if (kind === undefined) return { value: bytes, isBlank: bytes.length === 0 };
+  if (isGzip(bytes))
+    bytes = await readAll(limited((await openInput(chunksIn(bytes))).chunks, MAX_VIEW_BYTES - 1, tooLarge));
+  const value = await parse(kind, bytes, file);
+  return { value, isBlank: (kind === "text" || kind === "jsonLines") && (value as string | unknown[]).length === 0 };
 }
 
 async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unknown> {

@@ -79,6 +79,10 @@ async function writeAndFlush<T>(fd: number, work: (writer: ByteWriter) => Promis
   return result;
 }
 
+export function inputName(file: string): string {
+  return file === "-" ? "the standard input" : file;
+}
+
 /** Returns the command-line flag that makes `plasmid put` read `format`. */
 export function optionOf(format: Exclude<OwnFormat, "save">): string {
   return format === "jsonLines" ? "--json-lines" : `--${format}`;

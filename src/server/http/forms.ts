@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError, EncodeError } from "../../codec/index.ts";
 import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
-import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
+import { explainFormat, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
 import { encodedForm, FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
@@ -13,6 +13,8 @@ import { essenceOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
 export const OCTETS = "application/octet-stream";
+export const JSON_TYPE = "application/json";
+export const JSON_LINES = "application/x-ndjson";
 export const NPY = "application/x-npy";
 export const ARROW = "application/vnd.apache.arrow.stream";
 export const ARROW_FILE = "application/vnd.apache.arrow.file";
@@ -38,12 +40,17 @@ const FORMAT_2_OFFERS = OFFERS.map(offer => (offer.name === "encoded" ? encodedF
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
+export const BODY_TYPES: readonly string[] = [...FORM_TYPES, JSON_LINES];
+
+/** JSON Lines has no registered media type, so clients use several. */
+const JSON_LINES_TYPES = /^(?:application|text)\/(?:x-)?(?:ndjson|jsonl|json-?lines|json-seq)$/;
+
 /** Decodes a request body. @throws HttpError if the media type is unsupported or the body doesn't match it */
 export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
   const type = typeOf(request);
   const form = FORMS.find(form => form.type === type);
   if (form === undefined) {
-    const message = `unsupported media type ${type}: send ${FORM_TYPES.join(", ")}`;
+    const message = `unsupported media type ${type}: send ${BODY_TYPES.join(", ")}`;
     const explanation = explainFormat(body, undefined, howToSend);
     throw new HttpError(415, "ERR_PLASMID_TYPE", explanation ? `${message}. As for the body, ${explanation}` : message);
   }
@@ -62,23 +69,27 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
     return read();
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    const given = type.startsWith("application/vnd.apache.arrow.")
-      ? "arrow"
-      : FORMS.find(form => form.type === type)?.name;
-    const reason = reasonOf(error, explainFormat(body, given as OwnFormat, howToSend));
+    const reason = reasonOf(error, explainFormat(body, formatOfType(type), howToSend));
     throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${reason}`, {}, { cause: error });
   }
 }
 
-function howToSend(format: OwnFormat): string {
+export function formatOfType(type: string): OwnFormat | undefined {
+  if (type === JSON_LINES) return "jsonLines";
+  return type === ARROW_FILE ? "arrow" : (FORMS.find(form => form.type === type)?.name as OwnFormat | undefined);
+}
+
+export function howToSend(format: OwnFormat): string {
   if (format === "save") return "use plasmid load on the server's machine";
-  if (format === "jsonLines") return `convert it, then send it as application/json: ${JSON_LINES_TO_JSON}`;
+  if (format === "jsonLines") return `send it as ${JSON_LINES}`;
   return `send it as ${FORMS.find(({ name }) => name === format)!.type}`;
 }
 
 /** Returns the body's media type without parameters. Form data, which is curl's default, is treated as bytes. */
 export function typeOf({ headers }: IncomingMessage): string {
   const type = essenceOf(headers["content-type"] ?? OCTETS);
+  if (type === "application/geo+json") return JSON_TYPE;
+  if (JSON_LINES_TYPES.test(type)) return JSON_LINES;
   return type === "application/x-www-form-urlencoded" ? OCTETS : type;
 }
 
@@ -117,8 +128,10 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
   const hasJson = forms.some(({ name }) => name === "json");
   if (form === undefined) {
     const fitting = OFFERS.filter(form => form.fits(value));
-    if (hasJson && (fitting.length === 1 || isTable(value))) return approximateJson(value);
-    throw unacceptable(`the value is available as: ${fitting.map(({ type }) => type).join(", ")}`);
+    const canApproximate = fitting.length === 1 || isTable(value);
+    if (hasJson && canApproximate) return approximateJson(value);
+    const types = fitting.map(({ type }) => type);
+    throw unacceptable(`the value is available as: ${(canApproximate ? [JSON_TYPE, ...types] : types).join(", ")}`);
   }
   const type = form.name === "text" ? TEXT : form.type;
   try {
@@ -148,7 +161,7 @@ const MAX_TABLE_CHARACTERS = 2 ** 27;
 function approximateJson(value: unknown): Body {
   const maxLength = isTable(value) ? MAX_TABLE_CHARACTERS : undefined;
   try {
-    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MAX_PARTS, maxLength })) };
+    return { type: JSON_TYPE, bytes: Buffer.from(toJson(value, { maxParts: MAX_PARTS, maxLength })) };
   } catch (error) {
     if (error instanceof DecodeError) throw error;
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or read it with the library`);

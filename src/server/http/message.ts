@@ -27,13 +27,13 @@ export function checkFraming({ headers, httpVersion, method }: IncomingMessage):
   }
 }
 
-/** @throws HttpError unless the body is the whole, unencoded content of one media type */
-export function checkContent({ headers, rawHeaders }: IncomingMessage): void {
+/** @throws HttpError unless the body is the whole content of one media type, without an encoding other than `coding` */
+export function checkContent({ headers, rawHeaders }: IncomingMessage, coding?: "gzip"): void {
   if (headers["content-range"] !== undefined) throw badRequest("an object is put as a whole, without Content-Range");
   const encoding = headers["content-encoding"];
-  if (encoding !== undefined && codingsOf(encoding).length > 0) {
+  if (encoding !== undefined && codingsOf(encoding).length > 0 && codingsOf(encoding).join() !== coding) {
     const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
-    throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": "identity" });
+    throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": coding ?? "identity" });
   }
   // Check `rawHeaders` for conflicting Content-Type headers, because `headers` holds only the first.
   for (let i = 0; i < rawHeaders.length; i += 2) {

@@ -21,20 +21,25 @@ export function formTag(ref: ObjectRef, form: Offer["name"]): string {
 /** Formats whose bytes depend only on the value. If a release changes a format's output, remove it from this set. */
 const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", "npy"]);
 
+/** Whether JSON may contain a double such as 1e+16, which release 0.3 wrote without an exponent. */
+function hasLargeDouble({ form, bytes }: Body): boolean {
+  return form === "json" && Buffer.prototype.includes.call(bytes, "e+");
+}
+
 /**
  * Returns the ETag of a response body. If the format's bytes can differ between releases or nodes, the tag ends with a
  * hash of the body. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes. The tag of
- * one entry also has a hash of its `key`.
+ * one entry also has a hash of its `keys`.
  */
 export function etagOf(
   ref: ObjectRef,
   body: Body,
   buffers: readonly ArrayBufferLike[],
-  key: string | null = null,
+  keys: readonly string[] = [],
 ): string {
-  const entry = key === null ? "" : `-key${Bun.hash(key).toString(16)}`;
+  const entry = keys.length === 0 ? "" : `-key${keys.map(key => Bun.hash(key).toString(16)).join(".")}`;
   const prefix = `${idText(ref)}${entry}-${body.form ?? "nearest"}`;
-  if (body.form !== undefined && FIXED_FORMS.has(body.form)) return `"${prefix}"`;
+  if (body.form !== undefined && FIXED_FORMS.has(body.form) && !hasLargeDouble(body)) return `"${prefix}"`;
   const stored = new Set(buffers);
   let hash = 0n;
   for (const piece of body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes)

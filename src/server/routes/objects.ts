@@ -10,7 +10,7 @@ import {
   stillBoundTo,
 } from "../../store/write/put-condition.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
-import { FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
+import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
@@ -20,6 +20,7 @@ import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
+import { hasRecords, putRecords } from "./put-records.ts";
 import { sendObject } from "./send-object.ts";
 import { PAGING, sendListing } from "./send-report.ts";
 
@@ -37,7 +38,7 @@ function targetOf({ path, query }: ServerCall): string {
 /** Like `targetOf`, for a request that modifies. Ignoring `?key` would free or replace all entries instead of one. */
 function wholeTargetOf(call: ServerCall): string {
   if (!call.query.has("key")) return targetOf(call);
-  throw badRequest("only GET and HEAD accept ?key: objects are immutable, so replace or free the whole object");
+  throw badRequest("?key cannot change one entry: objects are immutable, so replace or free the whole object");
 }
 
 /**
@@ -93,9 +94,10 @@ function read(call: ServerCall): Promise<void> | undefined {
 
 async function write(call: ServerCall): Promise<void> {
   const { request, response, context, query } = call;
-  checkContent(request);
+  const isRecords = hasRecords(call);
+  checkContent(request, isRecords ? "gzip" : undefined);
   const store = context.stores.get(call.path.store!);
-  const name = wholeTargetOf(call);
+  const name = targetOf(call);
   const onlyNew = isCreateOnly(request);
   const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
   const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
@@ -120,8 +122,10 @@ async function write(call: ServerCall): Promise<void> {
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
   if (hasCondition) check(store.internals.refs.lookUp(name));
   let ref: ObjectRef;
+  let warning: string | undefined;
   try {
-    ref = await putBody(call, store, options);
+    if (isRecords) ({ ref, warning } = await putRecords(call, store, options));
+    else ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
     if (hasCondition && error instanceof NameTakenError) check(store.internals.refs.lookUp(name));
@@ -131,8 +135,8 @@ async function write(call: ServerCall): Promise<void> {
   const location = `${call.context.settings.basePath}/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
   // Drop the server's own ref, so that the object is evictable unless it is pinned.
   store.internals.server.release([ref]);
-  const form = OFFERS.find(({ type }) => type === typeOf(request))!;
-  sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });
+  const form = OFFERS.find(({ type }) => type === typeOf(request))?.name ?? "json";
+  sendJson(response, 201, { ref: ref.toString(), name, warning }, { location, etag: formTag(ref, form) });
 }
 
 function remove(call: ServerCall): void {
@@ -193,16 +197,16 @@ const WAIT = { name: "wait", about: "how long to wait for the object, such as 5s
 const KEY = {
   name: "key",
   about:
-    "return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. 17 finds the string, or else the number or BigInt",
+    "return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. Repeat it for nested entries. 17 finds the string, or else the number or BigInt",
 } as const;
 
 const PUT = {
   method: "PUT",
   about:
-    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store.",
+    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key` or `as`, the records of JSON Lines, JSON or Arrow become a collection.",
   access: "write",
   headers: CONDITIONS,
-  accepts: FORM_TYPES,
+  accepts: BODY_TYPES,
   answers: {
     201: "created; Location holds the object's path",
     409: "the name is taken",
@@ -220,6 +224,11 @@ const PUT = {
 const FLAGS = [
   { name: "replace", about: "rebind the name if it is taken; If-Match implies it", type: "boolean" },
   { name: "pin", about: "true: keep the object until it is unpinned or freed; name: as long as it has the name" },
+  { name: "key", about: "build a SharedMap of the body's records, keyed by this field" },
+  { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
+  { name: "path", about: "with key or as: the records are in this array, such as data or result.items" },
+  { name: "sorted", about: "order the map or set by key", type: "boolean" },
+  { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },
 ] as const;
 
 const ACTIONS: Readonly<Record<string, Action>> = {

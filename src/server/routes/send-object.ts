@@ -1,5 +1,5 @@
 import type { Release } from "../../base/budget.ts";
-import { entryOf } from "../../forms/entry.ts";
+import { entryAt } from "../../forms/entry.ts";
 import { bytesIn } from "../../forms/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Lease } from "../../store/read/lease.ts";
@@ -42,9 +42,7 @@ export function sendObject(
   };
   let body: Body | Promise<Body>;
   try {
-    const { value } = leased.lease;
-    const key = call.query.get("key");
-    body = bodyOf(key === null ? value : entryOf(value, key), call.request.headers.accept);
+    body = bodyOf(entryAt(leased.lease.value, call.query.getAll("key")), call.request.headers.accept);
   } catch (error) {
     return fail(error);
   }
@@ -59,7 +57,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
   const { bodies } = call.context;
   let hasViews = false;
   try {
-    const etag = etagOf(ref, body, lease.buffers, call.query.get("key"));
+    const etag = etagOf(ref, body, lease.buffers, call.query.getAll("key"));
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
     if (bytesIn(pieces) > SMALL_BODY_BYTES) bodies.cacheTag(keyOf(call, store, ref), etag);
     if (sendNotModified(call, ref, etag)) return undefined;
@@ -108,7 +106,7 @@ function leaseOf(store: Store, text: string): Leased {
 
 /** Returns the key under which a response body is shared. Responses with the same key have the same body. */
 function keyOf({ request, query }: ServerCall, store: Store, ref: ObjectRef): string {
-  return `${store.name}/${idText(ref)}/${JSON.stringify(query.get("key"))}/${request.headers.accept ?? "*/*"}`;
+  return `${store.name}/${idText(ref)}/${JSON.stringify(query.getAll("key"))}/${request.headers.accept ?? "*/*"}`;
 }
 
 /** Sends 304 if the client's copy is current, and returns whether it did. @throws HttpError if If-Match fails */

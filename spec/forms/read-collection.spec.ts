@@ -1,0 +1,114 @@
+import { expect, test } from "bun:test";
+import * as arrow from "@uwdata/flechette";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { loadArrow, toArrow } from "../../src/forms/arrow.ts";
+import { chunksIn, openInput } from "../../src/forms/chunks.ts";
+import { type CollectionRequest, pathOf, readCollection } from "../../src/forms/read-collection.ts";
+import { collectionLines } from "../../src/forms/to-json.ts";
+import fc from "../support/fast-check.ts";
+
+async function read(input: string | Uint8Array, request: Partial<CollectionRequest> = { key: "k" }) {
+  const { value, ...rest } = await readCollection(await openInput(chunksIn(Buffer.from(input))), {
+    as: "map",
+    key: undefined,
+    path: undefined,
+    sorted: false,
+    format: undefined,
+    source: "input",
+    option: (name, value = "") => `--${name} ${value}`,
+    howToRead: format => `use ${format}`,
+    howToConvert: (_, output) => `convert to ${output}`,
+    ...request,
+  });
+  return { members: [...(value as Iterable<unknown>)], ...rest };
+}
+
+const gzip = (input: string | Uint8Array<ArrayBuffer>) => Bun.gzipSync(input);
+const entriesOf = (...keys: Key[]) => keys.map(k => [k, { k }]);
+
+test("the JSON Lines of a collection read back as an equal one", async () => {
+  const key = fc.oneof(fc.string(), fc.double(), fc.bigInt(), fc.constantFrom(1, 1n, "1", 1e16, 10n ** 16n, NaN));
+  const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.constantFrom([], [[1, 2]], { bigint: "1" }, 10n ** 16n));
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(key, value), { maxLength: 3 }), async entries => {
+      for (const [as, collection] of [
+        ["map", SharedMap.from(entries)],
+        ["set", SharedSet.from(entries.map(([key]) => key))],
+        ["list", SharedList.from(entries.map(([, value]) => value))],
+      ] as const) {
+        const text = [...collectionLines(collection, () => expect.unreachable())].join("");
+        const { members } = await read(text, { as, format: as === "list" ? "jsonLines" : undefined });
+        expect(members).toEqual([...collection]);
+      }
+    }),
+  );
+});
+
+test("an array holds the members, unless it is a pair or a line of a list", async () => {
+  expect((await read('["a",{"k":"a"}]\n[1,{"k":1}]\n')).members).toEqual(entriesOf("a", 1));
+  expect((await read('[ ["a",1], [2,3] ]', {})).members).toEqual([
+    ["a", 1],
+    [2, 3],
+  ]);
+  expect((await read("[1,2]", { as: "list" })).members).toEqual([1, 2]);
+  await expect(read("[1,2]\n[3]", { as: "list" })).rejects.toThrow("one element, use jsonLines");
+});
+
+test("consecutive 64-bit ids all become BigInts", async () => {
+  const ids = [1279631239892172799n, 1279631239892172800n, 1279631239892172801n];
+  expect((await read(ids.map(id => `{"k":${id}}\n`).join(""))).members).toEqual(entriesOf(...ids));
+});
+
+test("only input without any value is blank", async () => {
+  for (const input of ["", " \r\n", "\ufeff", Buffer.of(0xff, 0xfe), gzip("")])
+    expect((await read(input)).isBlank).toBe(true);
+  expect((await read("[]")).isBlank).toBe(false);
+  expect((await read('{"a":[]}', { key: "k", path: "a" })).isBlank).toBe(false);
+});
+
+test("all members of a gzip file are read, and any damage is reported", async () => {
+  const [first, second, padding] = [gzip('{"k":1}\n{"k"'), gzip(":2}\n"), new Uint8Array(2 ** 19)];
+  const whole = Buffer.concat([first, second]);
+  expect((await read(Buffer.concat([whole, padding]))).members).toEqual(entriesOf(1, 2));
+  for (let length = 2; length < whole.length; length++) await expect(read(whole.subarray(0, length))).rejects.toThrow();
+  await expect(read(whole.with(-5, whole.at(-5)! ^ 1))).rejects.toThrow("it is damaged");
+  await expect(read(Buffer.concat([whole, padding, whole]))).rejects.toThrow("it is damaged");
+});
+
+test("the rows of a table become records, with exact values", async () => {
+  await loadArrow();
+  const types = { k: arrow.int64(), price: arrow.decimal(10, 2), at: arrow.timestamp(), bytes: arrow.binary() };
+  const columns = { k: [1n, 2n ** 60n], price: [2.5, null], at: [0, null], bytes: [Uint8Array.of(7), null] };
+  const table = arrow.tableFromArrays({ ...columns, nested: [{ tags: ["a"] }, null] }, { types });
+  for (const bytes of [toArrow(table), gzip(toArrow(table, "file").slice())])
+    expect((await read(bytes)).members).toEqual([
+      [1, { k: 1, price: "2.50", at: "1970-01-01T00:00:00.000", bytes: Uint8Array.of(7), nested: { tags: ["a"] } }],
+      [2n ** 60n, { k: 2n ** 60n, price: null, at: null, bytes: null, nested: null }],
+    ]);
+  await expect(read(toArrow(table), { key: "price" })).rejects.toThrow('input, index 1: the field "price" is null');
+  await expect(read(toArrow(table).subarray(0, -20))).rejects.toThrow("input is not valid Arrow");
+});
+
+test.each<[string | Uint8Array, string]>([
+  ['{"a":{"rows":[{"k":1}]}}', "add --path a.rows"],
+  ['["a",1]', "use --as map instead of --key"],
+  ['"k","v"\n1,2\n', "probably CSV. convert to OUT.jsonl"],
+  [gzip("k,v\n1,2\n"), "probably CSV, compressed with gzip. Unpack it first"],
+  ["PAR1\x15\x04\0PAR1", "a Parquet file. convert to OUT.arrow"],
+])("other input gets advice (%#)", async (input, advice) => {
+  await expect(read(input)).rejects.toThrow(advice);
+});
+
+test("a single record that seems to hold the real ones causes a warning", async () => {
+  expect((await read('{"k":"page","data":[{"k":1}]}')).warning).toContain("add --path data");
+});
+
+test("a path can be written as for jq", () => {
+  expect([[".a[0].b[]"], ["$.a"], ["a", "b"], ["."]].map(pathOf)).toEqual(["a.0.b", "a", "a.b", undefined]);
+});
+
+test("reading pauses whenever the caller asks for it, even without records", async () => {
+  let pauses = 0;
+  await read(`{"k":1}${" ".repeat(2 ** 20)}`, { key: "k", pause: async () => void pauses++ });
+  expect(pauses).toBeGreaterThan(16);
+});

@@ -1,0 +1,74 @@
+/** The options with which `plasmid put` builds a collection. */
+import { basename } from "node:path";
+import type { OwnFormat } from "../../forms/file-formats.ts";
+import { type CollectionRequest, pathOf, requestProblem } from "../../forms/read-collection.ts";
+import { UsageError } from "./command.ts";
+import { inputName, optionOf, useCommandFor } from "./files.ts";
+import { report } from "./output.ts";
+
+export interface CollectionFlags {
+  key?: string[];
+  as?: CollectionRequest["as"];
+  path?: string[];
+  sorted?: true;
+}
+
+/** The flags that a suggested command repeats, by their names in Commander. */
+const REPEATED = ["key", "as", "sorted", "store", "directory", "create", "replace", "pin", "pinName"];
+
+/** Returns undefined if the flags ask for no collection. @throws UsageError if they don't go together */
+export function collectionRequestOf(
+  name: string,
+  file: string,
+  kind: Exclude<OwnFormat, "save"> | undefined,
+  flags: CollectionFlags,
+): CollectionRequest | undefined {
+  const { key: keys = [], as = "map", path = [], sorted = false } = flags;
+  const key = keys.at(-1);
+  if (key === undefined && flags.as === undefined) {
+    if (sorted || path.length > 0)
+      throw new UsageError(`--${sorted ? "sorted" : "path"} needs --key FIELD or --as KIND`);
+    return undefined;
+  }
+  if (kind === "text" || kind === "npy" || kind === "encoded")
+    throw new UsageError(`--key and --as read JSON or Arrow, so they cannot be combined with ${optionOf(kind)}`);
+  if (keys.length > 1)
+    report(`warning: only the last --key is used; for a nested field, use --key ${quoted(keys.join("."))}`);
+  const request: CollectionRequest = {
+    as,
+    key,
+    path: pathOf(path),
+    sorted,
+    format: kind ?? (/\.(?:jsonl|ndjson|jsonlines)(?:\.gz)?$/i.test(file) ? "jsonLines" : undefined),
+    source: inputName(file),
+    option: (name, value) => (value === undefined ? `--${name}` : `--${name} ${quoted(value)}`),
+    howToRead: format =>
+      format === "jsonLines" ? "add --json-lines" : `${useCommandFor(format)}, without --key or --as`,
+    howToConvert(command, placeholder) {
+      const [input, output] =
+        file === "-" ? ["FILE", placeholder] : [file, placeholder.replace("OUT", () => basename(file))].map(quotedFile);
+      const convert = command.replace(/ FILE\b(.*) OUT\.\w+$/, (_, between) => ` ${input}${between} ${output}`);
+      const put = ["plasmid put", quoted(name), output, ...repeatedFlags({ ...flags, key })].join(" ");
+      return `${file === "-" ? "Save it as FILE, convert" : "Convert"} it and put the result: ${convert} && ${put}`;
+    },
+  };
+  const problem = requestProblem(request);
+  if (problem !== undefined) throw new UsageError(problem);
+  return request;
+}
+
+function repeatedFlags(flags: Record<string, unknown>): string[] {
+  return REPEATED.filter(name => flags[name] !== undefined).map(name => {
+    const flag = `--${name.replace(/[A-Z]/, letter => `-${letter.toLowerCase()}`)}`;
+    return flags[name] === true ? flag : `${flag} ${quoted(String(flags[name]))}`;
+  });
+}
+
+function quotedFile(file: string): string {
+  return quoted(file.startsWith("-") ? `./${file}` : file);
+}
+
+/** Quotes a word for the shell, if necessary. */
+function quoted(word: string): string {
+  return /^[\w./:@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

@@ -1,0 +1,130 @@
+import { showValue } from "../base/arguments.ts";
+import { isKey, type Key } from "../collections/keys.ts";
+import { isPlainObject } from "./entry.ts";
+import { keyFromJson } from "./json-keys.ts";
+import { type InputRecord, listFields, placeOf, RecordError } from "./json-records.ts";
+
+/** Only this many keys stay in the heap, to name an example of a duplicate. */
+const MAX_REMEMBERED_KEYS = 10_000;
+/** How many levels of a record are searched for an array, to suggest its path. */
+const MAX_SUGGESTED_DEPTH = 3;
+
+export interface MemberOptions {
+  readonly as: "map" | "set" | "list";
+  /** The field that holds each record's key. Without it, the records of a map are `[key, value]` pairs. */
+  readonly key: string | undefined;
+  /** Where the array of records is in a JSON value. */
+  readonly path: string | undefined;
+  /** Spells an option as the user would, such as `--as map`. */
+  option(name: string, value?: string): string;
+}
+
+/** Turns records into what a collection is built from: the entries of a map, or the members of a set or list. */
+export class Members {
+  count = 0;
+  readonly #options: MemberOptions;
+  readonly #keys = new Set<Key>();
+  #duplicate = "";
+  /** Advice for the case that the first record is the only one, and holds the real ones. */
+  #pathAdvice: string | undefined;
+
+  constructor(options: MemberOptions) {
+    this.#options = options;
+  }
+
+  /** @throws RecordError if the record has no usable key */
+  of(record: InputRecord): unknown {
+    const { as, key: field } = this.#options;
+    const { value, index } = record;
+    if (this.count++ === 0 && index === undefined && field !== undefined)
+      this.#pathAdvice = this.#suggestPath(value, field);
+    if (as === "list") return value;
+    if (as === "set")
+      return (
+        keyFromJson(value) ?? fail(record, `the record is ${showValue(value)}, but a set holds strings and numbers`)
+      );
+    const entry = field === undefined ? this.#pair(record) : this.#keyed(record, field);
+    if (this.#duplicate === "") {
+      const key = entry[0];
+      if (this.#keys.has(key)) this.#duplicate = `, such as ${showValue(key)} at ${placeOf(record)}`;
+      else if (this.#keys.size < MAX_REMEMBERED_KEYS) this.#keys.add(key);
+    }
+    return entry;
+  }
+
+  /** Returns a warning if there were more records than `distinct` keys, or the only record seems to hold the real ones. */
+  warning(distinct: number): string | undefined {
+    if (this.count === 1 && this.#pathAdvice !== undefined) return `the map has one entry. ${this.#pathAdvice}`;
+    const count = this.count - distinct;
+    if (count === 0) return undefined;
+    const verb = count === 1 ? "has" : "have";
+    return `${count} of ${this.count} records ${verb} a duplicate key${this.#duplicate}; the last record of each key is kept`;
+  }
+
+  #pair(record: InputRecord): [Key, unknown] {
+    const { value } = record;
+    const key = isPair(value) ? keyFromJson(value[0]) : undefined;
+    if (key !== undefined) return [key, (value as unknown[])[1]];
+    const advice = isPlainObject(value)
+      ? `: name the field with its key, as in ${this.#options.option("key", "id")}`
+      : "";
+    return fail(
+      record,
+      `the record is ${showValue(value)}, not a [key, value] pair with a string or number as key${advice}`,
+    );
+  }
+
+  #keyed(record: InputRecord, field: string): [Key, unknown] {
+    const { value } = record;
+    const key = fieldOf(value, field);
+    if (isKey(key)) return [key, value];
+    // A map that was built by this field and then written as JSON Lines.
+    if (isPair(value) && isKey(value[0]) && value[0] === fieldOf(value[1], field)) return [value[0], value[1]];
+    const name = JSON.stringify(field);
+    if (key !== undefined)
+      fail(record, `the field ${name} is ${showValue(key)}, but a key must be a string or a number`);
+    if (isPlainObject(value)) {
+      const advice = this.count === 1 && this.#pathAdvice !== undefined ? `. ${this.#pathAdvice}` : "";
+      fail(record, `the record has no field ${name}${listFields(Object.keys(value))}${advice}`);
+    }
+    const { option } = this.#options;
+    const advice = Array.isArray(value)
+      ? `. For [key, value] pairs, use ${option("as", "map")} instead of ${option("key")}`
+      : "";
+    return fail(record, `the record is ${showValue(value)}, not an object with the field ${name}${advice}`);
+  }
+
+  /** Looks for an array of objects in a record. If the record has the key itself, they must have it too. */
+  #suggestPath(record: unknown, field: string): string | undefined {
+    const isRecord = (value: unknown) => isKey(fieldOf(value, field));
+    const path = pathOfArray(record, isRecord) ?? (isRecord(record) ? undefined : pathOfArray(record, isPlainObject));
+    return path && `If the records are in ${JSON.stringify(path)}, add ${this.#options.option("path", path)}`;
+  }
+}
+
+function isPair(value: unknown): value is [unknown, unknown] {
+  return Array.isArray(value) && value.length === 2;
+}
+
+function fail(record: InputRecord, problem: string): never {
+  throw new RecordError(`${placeOf(record)}: ${problem}`);
+}
+
+/** Reads the field of exactly this name. If there is none, dots in the name lead into nested objects. */
+function fieldOf(value: unknown, field: string): unknown {
+  if (!isPlainObject(value)) return undefined;
+  if (Object.hasOwn(value, field)) return value[field];
+  const parent = Object.keys(value).find(name => field.startsWith(`${name}.`));
+  return parent === undefined ? undefined : fieldOf(value[parent], field.slice(parent.length + 1));
+}
+
+/** Returns the path of the first array whose first element matches. */
+function pathOfArray(value: unknown, matches: (element: unknown) => boolean, depth = 0): string | undefined {
+  if (!isPlainObject(value) || depth === MAX_SUGGESTED_DEPTH) return undefined;
+  for (const [name, member] of Object.entries(value)) {
+    if (Array.isArray(member) && matches(member[0])) return name;
+    const path = pathOfArray(member, matches, depth + 1);
+    if (path !== undefined) return `${name}.${path}`;
+  }
+  return undefined;
+}

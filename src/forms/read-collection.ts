@@ -1,0 +1,123 @@
+/** Builds a collection from a file of records, for `plasmid put` and for PUT requests. */
+import { decodeTextStream } from "../base/text-file.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { loadArrow, openArrow } from "./arrow.ts";
+import { type Input, readAll } from "./chunks.ts";
+import { explainRecords, isArrow, type RecordAdvice, reasonOf } from "./file-formats.ts";
+import { type InputRecord, JsonRecordReader, RecordError } from "./json-records.ts";
+import { type MemberOptions, Members } from "./members.ts";
+import { tableRecords } from "./table-records.ts";
+
+export const COLLECTION_KINDS = ["map", "set", "list"] as const;
+
+export interface CollectionRequest extends MemberOptions, RecordAdvice {
+  readonly sorted: boolean;
+  /** What the input is said to be, by an option, a file's extension or a media type. Arrow is also recognized. */
+  readonly format: "json" | "jsonLines" | "arrow" | undefined;
+  /** Names the input in messages. */
+  readonly source: string;
+  /** Called with the size of each part of a table as it is expanded. Throws to set a limit. */
+  onExpand?(bytes: number): void;
+  /** Called after each record and each chunk. If it returns a promise, reading waits for it. */
+  pause?(isChunkEnd: boolean): Promise<void> | undefined;
+}
+
+export interface ReadValue {
+  readonly value: unknown;
+  /** Whether the input has no content at all, not even `[]`, as when the program that should write it has failed. */
+  readonly isBlank: boolean;
+  /** Whether the input is one JSON value, which was taken as the only record. */
+  readonly isOneValue?: boolean;
+  readonly warning?: string;
+}
+
+/** Returns what is wrong with a combination of options, if anything. */
+export function requestProblem({ as, key, sorted, option }: MemberOptions & { sorted: boolean }): string | undefined {
+  if (key !== undefined && as !== "map")
+    return `${option("key")} builds a map, so it does not go with ${option("as", as)}`;
+  return sorted && as === "list" ? `${option("sorted")} needs a map or a set: a list keeps its order` : undefined;
+}
+
+/** Also accepts a path as jq writes it, such as `.results[0].rows[]`. Returns undefined for the top level. */
+export function pathOf(steps: readonly string[]): string | undefined {
+  const path = steps
+    .join(".")
+    .replace(/\[(\d+)\]/g, ".$1")
+    .replace(/\[\]$/, "")
+    .replace(/^\$?\.+/, "");
+  return path === "" ? undefined : path;
+}
+
+/** @throws RecordError with a complete message if the input is invalid; any error of the input's chunks */
+export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
+  const { as, path, sorted, source, pause } = request;
+  const isTable = request.format === "arrow" || isArrow(input.head);
+  const reader = new JsonRecordReader({ path, holdsRecords: first => holdsRecords(request, first) });
+  const members = new Members(request);
+  async function* stream<Member>(): AsyncGenerator<Member> {
+    try {
+      for await (const records of isTable ? [await readTable(input, request)] : readJson(input, reader)) {
+        for (const record of records) {
+          yield members.of(record) as Member;
+          const paused = pause?.(false);
+          if (paused !== undefined) await paused;
+        }
+        await pause?.(true);
+      }
+    } catch (error) {
+      const isSyntax = error instanceof SyntaxError || error instanceof TypeError;
+      if (!isSyntax && !(error instanceof RecordError)) throw error;
+      // The first cell of a CSV file can be valid JSON.
+      const explanation =
+        isArrow(input.head) || members.count > 1 ? undefined : explainRecords(input.head, input.isCompressed, request);
+      const problem = isSyntax || explanation !== undefined ? ` is not valid ${isTable ? "Arrow" : "JSON"}:` : ",";
+      throw new RecordError(`${source}${problem} ${reasonOf(error, explanation)}`, { cause: error });
+    }
+  }
+  const build = {
+    map: () => SharedMap.fromAsync(stream<[Key, unknown]>(), { sorted }),
+    set: () => SharedSet.fromAsync(stream<Key>(), { sorted }),
+    list: () => SharedList.fromAsync(stream()),
+  };
+  const collection = await build[as]();
+  if (as === "list" && path === undefined && reader.arrays > 0 && reader.values > 1)
+    throw new RecordError(
+      `${source} has an array among several values: to make each value one element, ${request.howToRead("jsonLines")}`,
+    );
+  const warning = members.warning(collection instanceof SharedMap ? collection.size : members.count);
+  return {
+    value: collection,
+    isBlank: !isTable && reader.values === 0,
+    isOneValue: reader.values === 1 && reader.arrays === 0,
+    warning: members.count === 0 ? `${source} has no records` : warning,
+  };
+}
+
+/** Whether a top-level array holds the members, or is one itself, such as a line of a map's JSON Lines. */
+function holdsRecords({ as, key, format }: CollectionRequest, first: string): boolean {
+  if (as === "map") return key === undefined ? first === "[" || first === "]" : !/["\d-]/.test(first);
+  return as === "set" || format !== "jsonLines";
+}
+
+async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGenerator<Iterable<InputRecord>> {
+  for await (const text of decodeTextStream(chunks)) yield reader.read(text);
+  yield reader.read("", true);
+}
+
+async function readTable({ chunks }: Input, request: CollectionRequest): Promise<Iterable<InputRecord>> {
+  const { path, option, onExpand = () => {} } = request;
+  if (path !== undefined) throw new RecordError(`an Arrow table, needs no path: omit ${option("path")}`);
+  const bytes = await readAll(chunks);
+  await loadArrow();
+  const { convertedBytes = 0, read } = asSyntax(() => openArrow(bytes));
+  onExpand(convertedBytes);
+  return tableRecords(asSyntax(read), onExpand);
+}
+
+function asSyntax<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (cause) {
+    throw new SyntaxError((cause as Error).message, { cause });
+  }
+}

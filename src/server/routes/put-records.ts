@@ -1,0 +1,138 @@
+import { NameTakenError } from "../../base/errors.ts";
+import { formatBytes } from "../../base/size-text.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../forms/chunks.ts";
+import { RecordError } from "../../forms/json-records.ts";
+import { parseJsonLines } from "../../forms/parse-json.ts";
+import {
+  COLLECTION_KINDS,
+  type CollectionRequest,
+  pathOf,
+  type ReadValue,
+  readCollection,
+  requestProblem,
+} from "../../forms/read-collection.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { ConditionalPutOptions } from "../../store/write/put-condition.ts";
+import type { ServerCall } from "../context.ts";
+import { ARROW_FILE, asBodyOf, formatOfType, howToSend, JSON_LINES, typeOf } from "../http/forms.ts";
+import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
+import { flag } from "../http/query.ts";
+import { TIME_SLICE_MS } from "../timeouts.ts";
+import { disconnectSignal } from "./call.ts";
+import { withWholeBody } from "./read-body.ts";
+
+const RECORDS_PER_CLOCK_READ = 16;
+/** A table's rows may take this many times `max-body`, since a table stores repeated values once. */
+const MAX_TABLE_EXPANSION = 4;
+
+/** Whether a PUT has JSON Lines, or asks for a collection. */
+export function hasRecords({ request, query }: ServerCall): boolean {
+  return query.has("key") || query.has("as") || typeOf(request) === JSON_LINES;
+}
+
+/** Stores the records of a body as a collection, or JSON Lines as an array. @throws HttpError */
+export function putRecords(
+  call: ServerCall,
+  store: Store,
+  options: ConditionalPutOptions,
+): Promise<{ ref: ObjectRef; warning: string | undefined }> {
+  const { maxBody } = call.context.settings;
+  const request = collectionRequestOf(call);
+  const allowsEmpty = flag(call.query, "allow-empty");
+  return withWholeBody(call, async (body, resize) => {
+    // What these expand to is unknown, so the body's own size is too little to reserve.
+    if (isGzip(body) || request?.format === "arrow") await resize(maxBody);
+    const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
+    // This is how a client would try to change one entry, and it must not replace all of them.
+    if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
+    const isRefused = isBlank && options.replace && !allowsEmpty;
+    try {
+      return { ref: await store.putAsync(value, isRefused ? { ...options, replace: false } : options), warning };
+    } catch (error) {
+      if (!(isRefused && error instanceof NameTakenError)) throw error;
+      throw badBody("the body is empty, so the object was not replaced: if that is intended, add ?allow-empty");
+    }
+  });
+}
+
+async function readRecords(
+  call: ServerCall,
+  body: Uint8Array,
+  request: CollectionRequest | undefined,
+): Promise<ReadValue> {
+  const { maxBody } = call.context.settings;
+  try {
+    const opened = await openInput(chunksIn(body));
+    const input: Input = { ...opened, chunks: limited(opened.chunks, maxBody, () => tooLarge(maxBody)) };
+    if (request !== undefined) return await readCollection(input, request);
+    const bytes = input.isCompressed ? await readAll(input.chunks) : body;
+    const value = asBodyOf(JSON_LINES, bytes, () => parseJsonLines(bytes));
+    return { value, isBlank: value.length === 0 };
+  } catch (error) {
+    if (error instanceof GzipError) throw badBody(`the body is not valid gzip: ${error.message}`);
+    throw error instanceof RecordError ? badBody(error.message) : error;
+  }
+}
+
+/** Returns undefined if the query asks for no collection. @throws HttpError */
+function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
+  const { query } = call;
+  const [key, secondKey] = query.getAll("key");
+  const sorted = flag(query, "sorted");
+  if (key === undefined && !query.has("as")) {
+    if (sorted || query.has("path")) throw badRequest(`?${sorted ? "sorted" : "path"} needs ?key=FIELD or ?as=KIND`);
+    return undefined;
+  }
+  const as = COLLECTION_KINDS.find(kind => kind === (query.get("as") ?? "map"));
+  if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
+  if (secondKey !== undefined) throw badRequest("a PUT takes one ?key: for a nested field, use ?key=a.b");
+  const format = formatOfType(typeOf(call.request));
+  if (format !== "json" && format !== "jsonLines" && format !== "arrow") throw notOneEntry();
+  const maxExpanded = MAX_TABLE_EXPANSION * call.context.settings.maxBody;
+  let expanded = 0;
+  const slice = new TimeSlice(TIME_SLICE_MS, RECORDS_PER_CLOCK_READ);
+  const disconnected = disconnectSignal(call);
+  const request: CollectionRequest = {
+    as,
+    key,
+    path: pathOf(query.getAll("path")),
+    sorted,
+    format,
+    source: "the body",
+    option: (name, value) => (value === undefined ? `?${name}` : `?${name}=${encodeURIComponent(value)}`),
+    howToRead: format => (format === "jsonLines" ? howToSend(format) : `${howToSend(format)}, without ?key or ?as`),
+    howToConvert: (command, output) =>
+      `Convert it, then send ${output} as ${output === "OUT.arrow" ? ARROW_FILE : JSON_LINES}: ${command}`,
+    onExpand(bytes) {
+      expanded += bytes;
+      if (expanded > maxExpanded) throw tooLarge(maxExpanded);
+    },
+    pause(isChunkEnd) {
+      if (!slice.isOver(isChunkEnd ? RECORDS_PER_CLOCK_READ : 1)) return undefined;
+      // No one reads this error: the client has gone, or the server has closed its connection to stop.
+      if (disconnected.aborted) throw stoppingError();
+      return slice.yield();
+    },
+  };
+  const problem = requestProblem(request);
+  if (problem !== undefined) throw badRequest(problem);
+  return request;
+}
+
+function notOneEntry(warning?: string): HttpError {
+  const needed = `a JSON array, Arrow, or JSON Lines sent as ${JSON_LINES}`;
+  return badRequest(
+    `objects are immutable, so a PUT cannot change one entry. With ?key or ?as it builds a whole collection, from ${needed}${warning === undefined ? "" : `; ${warning}`}`,
+  );
+}
+
+function badBody(message: string): HttpError {
+  return new HttpError(400, "ERR_PLASMID_BODY", message);
+}
+
+function tooLarge(limit: number): HttpError {
+  const message = `the body expands to more than ${formatBytes(limit)}: see --max-body, or use plasmid put`;
+  return new HttpError(413, "ERR_PLASMID_BODY", message);
+}
