@@ -50,8 +50,8 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 	int32_t r = pm_oversize_draft(client, at->slot, item, view, &at->count);
 	if (r == 0)
 		return 0;
-	pm_token_released(client, token);
-	pm_run_or_postpone(client, pm_drain_all, NULL, 0);
+	if (pm_run_or_postpone(client, pm_token_release, &token, sizeof token) < 0)
+		pm_token_released(client, token);
 	return r;
 }
 

@@ -283,5 +283,8 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 
 PLASMID_API int32_t plasmid_finish_releases(plasmid_store *store) {
 	int32_t r = drain(store, true);
-	return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(store->client, pm_drain_all, NULL, 0) : r < 0 ? r : 0;
+	if (r != PLASMID_E_LOCK_TIMEOUT)
+		return r < 0 ? r : 0;
+	pm_notifier_wake(store->client); /* the tokens are queued already */
+	return PLASMID_POSTPONED;
 }

@@ -477,7 +477,8 @@ PLASMID_API int32_t plasmid_discard(plasmid_store *store, uint32_t slot, uint32_
  * did any work, else 0. Other calls also do a bounded amount of this work. */
 PLASMID_API int32_t plasmid_drain(plasmid_store *store);
 
-/* Like plasmid_drain, but a release. For a caller that has just disposed of a buffer and needs no space itself. */
+/* Like plasmid_drain, for a caller that has just disposed of a buffer and needs no space itself. If the lock is stuck,
+ * returns PLASMID_POSTPONED, and the work is done as soon as the lock is free. */
 PLASMID_API int32_t plasmid_finish_releases(plasmid_store *store);
 
 /* ---- spilling ----------------------------------------------------------------------------------- */

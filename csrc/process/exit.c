@@ -7,7 +7,7 @@
 #include "segment/release_queue.h"
 #include "segment/registry.h"
 
-/* Maximum wait for the registry mutex or a store's lock, so that exit never hangs. */
+/* Maximum wait for the registry mutex or a store's lock, if nothing is lost by giving up. */
 #define EXIT_TIMEOUT_MS 500u
 
 static bool exiting;
@@ -18,7 +18,7 @@ static void close_client(pm_client *client) {
 	if (pm_load(&client->refused) != 0 || pm_lock_held_here(client))
 		return;
 	/* Being reaped releases everything, but it would redeliver a message whose acknowledgement is still postponed. */
-	if (pm_has_postponed(client) && pm_lock_within(client, EXIT_TIMEOUT_MS * 1000000ull) == 0)
+	if (pm_has_postponed(client) && pm_lock(client) == 0)
 		pm_unlock(client);
 	if (pm_load(&client->stores.count) != 0)
 		pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);

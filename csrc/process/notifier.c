@@ -117,6 +117,7 @@ static bool drain(pm_client *client) {
 	do {
 		if (pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0 && !pm_has_postponed(client))
 			return true;
+		pm_timeout_unread = false; /* nobody reads this thread's errors, and it would spin if it did not wait */
 		int32_t r = pm_lock_within(client, LOCK_WAIT_NS);
 		if (r != 0)
 			return r != PLASMID_E_LOCK_TIMEOUT;

@@ -16,8 +16,7 @@ bool pm_release_queue_push(pm_client *client, pm_release_function *release, cons
 	if (entry == NULL)
 		return false;
 	entry->release = release;
-	if (bytes != 0)
-		memcpy(entry->arguments, arguments, bytes);
+	memcpy(entry->arguments, arguments, bytes);
 	pm_postponed *last = pm_load_relaxed(&client->postponed.pushed);
 	do
 		entry->next = last;

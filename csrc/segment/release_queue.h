@@ -6,7 +6,8 @@
 
 #include "segment/client.h"
 
-/* Runs under the lock, possibly on another thread, so it must not release the lock or write to the exchange. */
+/* Runs under the lock, possibly on another thread, so it must not release the lock or write to the exchange. Nor may it
+ * drain released tokens, because the releases behind it may need them. */
 typedef int32_t pm_release_function(pm_client *client, const void *arguments);
 
 /* Queues a release with a copy of its arguments. Takes no lock. Returns false if out of memory. */

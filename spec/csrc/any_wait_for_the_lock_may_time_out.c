@@ -266,6 +266,9 @@ static int32_t settle_three(uint32_t receiver) {
 	CHECK(TRY(plasmid_channel_receive(store, own_channel, receiver, 3, 0)) == 3);
 	for (uint32_t i = 0; i < 3; i++)
 		rows[i] = ((const plasmid_message *)(plasmid_exchange_of(store)->data + i * (sizeof(plasmid_message) + 8)))->row;
+	/* These must not take the channel's token away from the releases behind them. */
+	WELL(plasmid_finish_releases(store));
+	WELL(plasmid_finish_releases(store));
 	WELL(plasmid_channel_limit_lease(store, own_channel, receiver, rows[0], 1e9));
 	WELL(plasmid_channel_settle(store, own_channel, receiver, rows[0], 0));
 	WELL(plasmid_channel_retry_after(store, own_channel, receiver, rows[1], 0));

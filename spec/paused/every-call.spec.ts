@@ -264,8 +264,11 @@ describe("channels", () => {
       async run(call) {
         await using jobs = await call(() => channel.leased());
         await call(() => channel.send(new Uint8Array(100_000)));
-        const job = (await call(() => jobs.next())).value!;
-        expect(await call(() => job.done())).toBe(true);
+        const first = (await call(() => jobs.next())).value!;
+        expect(await call(() => first.retry())).toBe(true);
+        const second = (await call(() => jobs.next())).value!;
+        expect(() => second.value).not.toThrow();
+        expect(await call(() => second.done())).toBe(true);
       },
       check() {
         expect([channel.receivers, channel.length]).toEqual([0, 0]);

@@ -14,7 +14,7 @@ const PAUSE_MS = 3 * lockTimeoutMs;
 
 /** A pause before one of these is the same as a pause before the next call. */
 const LOCK_FREE =
-  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_timeout|is_bound|(collect|wake_|un|write_)\w*|events|woken|lookup_done|group_of|tokens|share)$/;
+  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_timeout|is_bound|(collect|wake_|write_)\w*|unwatch|events|woken|lookup_done|group_of|tokens|share)$/;
 /** These give up long before the timeout. */
 const BRIEF = /^plasmid_(claim_holds|claim_awaited|await_resident)$/;
 
@@ -34,9 +34,9 @@ export class StuckLock {
     return this.#isStuck;
   }
 
-  /** Whether any process holds the lock. */
-  get isHeld(): boolean {
-    return Atomics.load(this.#word, 0) !== 0;
+  /** The client id of the lock's owner, or 0. */
+  get owner(): number {
+    return Atomics.load(this.#word, 0) & 0x7fffffff;
   }
 
   pause(): void {

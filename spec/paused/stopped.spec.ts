@@ -5,7 +5,6 @@ import { Channel } from "../../src/channel/index.ts";
 import { AbortedError, LockTimeoutError, type Store } from "../../src/index.ts";
 import { Lock, listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
-import { startLockHolder } from "../store/lock-holder.ts";
 import { startProcess } from "../store/process.ts";
 import { until } from "../support/until.ts";
 import { patiently, StuckLock } from "./injector.ts";
@@ -15,19 +14,26 @@ cleanUpAfterEach();
 /** Far longer than a test may take, so a call that waits for the lock fails the test. */
 const NEVER = { lockTimeoutMs: "1h" } as const;
 
-/** Returns a function that resumes the neighbour. */
+/** Stops a process that loops over `check`, at a moment when it holds the lock. Returns a function that resumes it. */
 async function stopNeighbour(store: Store): Promise<() => void> {
   const lock = new StuckLock(store);
+  const child = startProcess(
+    ({ plasmid, say }, name, directory) => {
+      const store = plasmid.Store.open(name, { directory, mustExist: true });
+      say(store.internals.structures.clientId());
+      for (;;) store.check();
+    },
+    store.name,
+    directory,
+  );
+  const id = await child.json<number>();
+  const isStopped = () => readFileSync(`/proc/${child.pid}/status`, "utf8").includes("State:\tT");
   for (;;) {
-    const child = startLockHolder(store, 100);
-    await child.line();
-    child.send("go");
-    await child.line();
-    await child.blocked();
     child.signal("SIGSTOP");
-    await until(() => readFileSync(`/proc/${child.pid}/status`, "utf8").includes("State:\tT"));
-    if (lock.isHeld) return () => child.signal("SIGCONT");
+    await until(isStopped);
+    if (lock.owner === id) return () => child.signal("SIGCONT");
     child.signal("SIGCONT");
+    await Bun.sleep(1);
   }
 }
 
@@ -78,7 +84,7 @@ test("putAsync leaves the event loop free, and keeps the order of its calls", as
   const puts = ["first", "second"].map(value => store.putAsync(value, { ...options, timeoutMs: "1h" }));
   resume();
   const lock = new StuckLock(store);
-  while (lock.isHeld);
+  while (lock.owner !== 0);
   puts.push(store.putAsync("third", { ...options, timeoutMs: "1h" }));
   const refs = await Promise.all(puts);
   expect([refs.map(ref => store.peek(ref)), store.peek("n")]).toEqual([["first", "second", "third"], "third"]);
@@ -109,4 +115,49 @@ test("pending waits neither block nor fail, and can be aborted", async () => {
   await Channel.open(store, "c").send("message");
   const [values, acquired, { value: job }] = await waits;
   expect([values, acquired.held, job!.value]).toEqual([[0, 1, 2], true, "message"]);
+});
+
+test("closing a channel returns at once beside a subscription, and a job that is done stays done", async () => {
+  const store = freshStore(NEVER);
+  await using events = store.subscribe();
+  const [jobs, own] = [0, 1].map(() => Channel.open<number>(store, "jobs"));
+  await jobs!.sendMany([1, 2]);
+  const job = (await own!.leased().next()).value!;
+  const refs = [store.put("a"), store.put("b")];
+  const resume = await stopNeighbour(store);
+  for (const ref of refs) ref[Symbol.dispose]();
+  expect(job.done()).toBe(true);
+  own!.close();
+  resume();
+  expect([jobs!.length, jobs!.receivers]).toEqual([1, 0]);
+  store.put("last", { name: "last" });
+  for await (const event of events) if ("name" in event && event.name === "last") break;
+});
+
+test("a process that exits during a short pause still acknowledges its job", async () => {
+  const store = freshStore(NEVER);
+  const jobs = Channel.open<number>(store, "jobs");
+  await jobs.send(1);
+  const worker = startProcess(
+    async ({ plasmid, say, hear }, name, directory, path) => {
+      const { Channel } = await import(path);
+      const store = plasmid.Store.open(name, { directory, mustExist: true, lockTimeoutMs: "1h" });
+      const { value: job } = await Channel.open(store, "jobs").leased().next();
+      say("working");
+      await hear();
+      say(job.done());
+      process.exit(0);
+    },
+    store.name,
+    directory,
+    require.resolve("../../src/channel/index.ts"),
+  );
+  await worker.line();
+  const resume = await stopNeighbour(store);
+  worker.send("go");
+  expect(await worker.json<boolean>()).toBe(true);
+  // Longer than the waits at exit that may be given up.
+  await Bun.sleep(700);
+  resume();
+  expect([await worker.exited, jobs.length]).toEqual([0, 0]);
 });

@@ -353,8 +353,10 @@ export class Entries {
       try {
         if (!this.store.closed) step();
       } catch (error) {
-        // The cache was destroyed meanwhile, so there is nothing to free. The application's next call reports it.
-        if (!(error instanceof StoreError)) throw error;
+        const { lock } = this.store.internals;
+        if (lock.catches(error)) lock.run(() => this.sweep(prefix, level));
+        // If the cache was destroyed meanwhile, there is nothing to free. The application's next call reports it.
+        else if (!(error instanceof StoreError)) throw error;
       }
     };
     attempt();

@@ -122,8 +122,9 @@ export class ChannelCalls {
     return this.#core.plasmid_channel_reject(this.#at, this.token, receiver, row, target?.token ?? 0);
   }
 
+  /** @throws LockTimeoutError if the channel will only end later, because a process that exits first never ends it. */
   end(): void {
-    this.check(this.#core.plasmid_channel_end(this.#at, this.token));
+    if (this.check(this.#core.plasmid_channel_end(this.#at, this.token)) === POSTPONED) this.state();
   }
 
   state(): { dropped: number; length: number; receivers: number; delayed: number } {

@@ -1,5 +1,5 @@
 import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../base/clock.ts";
-import { FreedError, ObjectLostError } from "../base/errors.ts";
+import { FreedError, LockTimeoutError, ObjectLostError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
@@ -340,6 +340,10 @@ export class Inbox {
       if (message.original !== undefined)
         Object.assign(message, { value: message.original.decode(), error: undefined });
     } catch (error) {
+      if (error instanceof LockTimeoutError) {
+        this.#retries.unshift(message);
+        throw error;
+      }
       Object.assign(message, { value: undefined, error });
     }
     return this.#beginLease(message);

@@ -286,7 +286,6 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 			if (pm_has_postponed(client))
 				pm_release_queue_run(client);
 			ahead = prefetch_first(client);
-			continue;
 		}
 		if (ahead != 0) {
 			prefetch_end(client, ahead);
@@ -300,9 +299,8 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 	return done;
 }
 
-int32_t pm_drain_all(pm_client *client, const void *unused) {
-	(void)unused;
-	pm_drain_released(client, UINT32_MAX);
+int32_t pm_token_release(pm_client *client, const void *token) {
+	end_released(client, *(const uint32_t *)token);
 	return 0;
 }
 

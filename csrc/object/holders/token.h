@@ -63,8 +63,8 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
 
-/* Drains all released tokens. It has the type pm_release_function, so that it can be postponed. */
-int32_t pm_drain_all(pm_client *client, const void *unused);
+/* Does for one token what draining does, given a pointer to its number. It is a pm_release_function. */
+int32_t pm_token_release(pm_client *client, const void *token);
 
 /* For the lane, which ends released tokens itself: pm_released_first returns the next one, or 0, and
  * pm_released_recycle_first recycles that token after it has ended. */

@@ -157,7 +157,8 @@ static bool drain_one(plasmid_store *store, bool *done) {
 	*done = token == 0;
 	if (*done)
 		return true;
-	if (!pm_lane_end_token(store, token))
+	/* A release that another thread has just postponed may need the token. */
+	if (pm_has_postponed(store->client) || !pm_lane_end_token(store, token))
 		return false;
 	pm_released_recycle_first(store->client);
 	return true;

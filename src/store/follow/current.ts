@@ -1,4 +1,4 @@
-import { FreedError, ObjectLostError } from "../../base/errors.ts";
+import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
@@ -70,7 +70,11 @@ export class Current<T = unknown> implements Listener {
       versions.stop?.();
       onDropped();
     });
-    this.onWake();
+    try {
+      this.#refresh();
+    } catch {
+      // The first read of the value throws the error.
+    }
   }
 
   /**
@@ -112,8 +116,9 @@ export class Current<T = unknown> implements Listener {
   onWake(): void {
     try {
       this.#refresh();
-    } catch {
-      // The next read of the value throws the error.
+    } catch (error) {
+      // The next read of the value throws any other error.
+      if (error instanceof LockTimeoutError) throw error;
     }
   }
 

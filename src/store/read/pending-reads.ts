@@ -184,7 +184,7 @@ export class PendingReads {
       await this.#waits.until(
         poll,
         options,
-        () => this.#timedOut(pending[0]!.target),
+        () => this.#timedOut((pending[0] ?? reads[next]!).target),
         () => pending.length + namesAhead.size,
         interest,
       );

@@ -51,8 +51,17 @@ export class LockGate {
 
   /** Runs `work` as a server would: its calls fail as soon as they find the lock stuck, instead of blocking. */
   briefly<T>(work: () => T): T {
+    return this.#waiting(1, work);
+  }
+
+  /** Suspends `briefly` for work that is not repeated after a LockTimeoutError. */
+  patiently<T>(work: () => T): T {
+    return this.#waiting(0, work);
+  }
+
+  #waiting<T>(briefly: 0 | 1, work: () => T): T {
     const { core } = this.#segment;
-    const before = core.plasmid_wait_briefly(1);
+    const before = core.plasmid_wait_briefly(briefly);
     try {
       return work();
     } finally {

@@ -1,5 +1,5 @@
 import { coalesced, now } from "../../base/clock.ts";
-import { SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
+import { LockTimeoutError, SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { Code, Shortage } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
@@ -123,7 +123,12 @@ export class SpaceReclaimer {
    * Like `reclaim`, but waits asynchronously for up to `timeoutMs`. Only this thread's first waiter collects garbage.
    * Later waiters just retry, and only if they need less than everyone ahead of them.
    */
-  async reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
+  reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
+    // The poll of another wait may be calling this.
+    return this.#waits.lock.patiently(() => this.#reclaimAsync(attempt, bytes, options));
+  }
+
+  async #reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     const { core, at } = this.#segment;
     const needed = this.#spaceNeeded(bytes, bytes);
     const begin = now();
@@ -187,7 +192,7 @@ export class SpaceReclaimer {
     try {
       return await wait(OVERFLOW_DELAY_MS);
     } catch (error) {
-      if (!isFull(error) && !(error instanceof SpillError)) throw error;
+      if (!(isFull(error) || error instanceof SpillError || error instanceof LockTimeoutError)) throw error;
     }
     const code = attempt(true);
     const isRefused = SpaceReclaimer.isOutOfSpace(code) || code === Code.SPILL;

@@ -133,7 +133,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   /** @internal */
   onWake(): void {
     this.#watched = false;
-    this.#fill();
+    this.#segment.checkLock(this.#fill());
   }
 
   /** @internal */
@@ -147,8 +147,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   #poll(): boolean {
-    // A stopped process holds the lock. The pending `next` rejects, and the caller may retry.
-    if (this.#left === 0 && this.#fill() === Code.LOCK_TIMEOUT) throw this.#segment.failure(Code.LOCK_TIMEOUT);
+    if (this.#left === 0) this.#segment.checkLock(this.#fill());
     return this.#left > 0 || this.#ended;
   }
 

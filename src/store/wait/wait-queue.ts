@@ -35,6 +35,7 @@ interface PendingWait {
 
 /** Receives every wake-up, whether or not a wait is pending. The queue holds it weakly. */
 export interface Listener {
+  /** @throws LockTimeoutError, in order to be called again when the lock is free */
   onWake(): void;
   /** Called when the store is closed or destroyed, or with an error if this thread can no longer be woken. */
   onEnd(error?: PlasmidError): void;
@@ -83,7 +84,7 @@ export class WaitQueue implements WakeHandler {
     return new Promise((resolve, reject) => {
       const timeoutMs = timeoutOf(options);
       const signal = checkSignal(options, this.#store);
-      if (this.lock.isServer ? this.#isOver(poll) : poll()) {
+      if (this.lock.isServer ? this.#outlasting(poll) : poll()) {
         this.#wakeLoop.rest();
         resolve();
         return;
@@ -127,17 +128,16 @@ export class WaitQueue implements WakeHandler {
   }
 
   poll(groups = ALL_GROUPS): void {
-    if (this.lock.error !== undefined) this.lock.run(this.#pollAll);
-    else for (const listener of [...this.#listeners]) listener.deref()?.onWake();
-    this.lock.briefly(() => this.#pollPending(groups));
+    this.lock.briefly(() => this.#poll(groups));
   }
 
-  #pollPending(groups: number): void {
+  #poll(groups: number): void {
+    for (const listener of [...this.#listeners]) this.#outlasting(() => listener.deref()?.onWake());
     let count = 0;
     for (const pending of this.#pending) {
       if (groups !== ALL_GROUPS && (pending.interest.groups & groups) === 0) continue;
       try {
-        if (this.#isOver(pending.poll)) pending.finish();
+        if (this.#outlasting(pending.poll)) pending.finish();
         else count += pending.count();
       } catch (error) {
         pending.finish(error);
@@ -147,7 +147,7 @@ export class WaitQueue implements WakeHandler {
   }
 
   // A poll that finds the lock stuck may not have requested a wake-up, so it is repeated afterwards.
-  #isOver(poll: () => boolean): boolean {
+  #outlasting<T>(poll: () => T): T | false {
     try {
       return poll();
     } catch (error) {
