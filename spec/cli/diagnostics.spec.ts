@@ -57,7 +57,8 @@ test("errors show neither a password nor a token", async () => {
 test("put, load and inspect name a file's real format", async () => {
   const { name } = freshStore();
   const gzip = "it is compressed with gzip. Unpack it first: gzip -dc";
-  expect((await run(["put", "x", "--arrow", "--store", name], Bun.gzipSync("{}"))).err).toContain(gzip);
+  const put = await run(["put", "x", "--arrow", "--store", name], Bun.gzipSync("{}"));
+  expect(put.err).toContain("is not valid Arrow: it is JSON: use --json");
   expect((await run(["inspect", "-"], Bun.gzipSync("{}"))).err).toContain(gzip);
   expect((await run(["load", "-"], '{"a": 1}')).err).toContain("it is JSON: use plasmid put --json");
 });
