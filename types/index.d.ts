@@ -650,9 +650,9 @@ export declare class ObjectNotFoundError extends StoreError {
  * ```
  */
 export declare class ObjectRef<T = unknown> implements Disposable {
+  #private;
   /** The type of the object's value. The field is never set. */
   readonly value?: T;
-  #private;
   /** @internal */
   constructor(internal: never);
   /**

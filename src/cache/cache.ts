@@ -1,6 +1,7 @@
 import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
@@ -64,6 +65,8 @@ export interface CachedEntry<T> {
 export class Cache<T = unknown> implements Disposable {
   /** The name passed to `open`. */
   readonly name: string;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #entries: Entries;
   readonly #names: EntryNames;
   readonly #times: Durations;
@@ -84,6 +87,7 @@ export class Cache<T = unknown> implements Disposable {
   ) {
     if (!(entries instanceof Entries)) throwPrivateConstructor('call Cache.open("pages")');
     this.name = name;
+    this[LOCATION] = `${entries.store[LOCATION]}/${names.prefix}`;
     this.#entries = entries;
     this.#names = names;
     this.#times = times;

@@ -6,6 +6,7 @@ import {
   throwPrivateConstructor,
 } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { checkStore } from "../store/check-store.ts";
@@ -63,6 +64,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   readonly name: string;
   /** The options that the channel was created with. */
   readonly options: Readonly<Required<ChannelOptions>>;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #store: Store;
   readonly #calls: ChannelCalls;
   readonly #outbox: Outbox;
@@ -72,6 +75,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   private constructor(store: Store, name: string, calls: ChannelCalls) {
     if (!(calls instanceof ChannelCalls)) throwPrivateConstructor('call Channel.open(store, "jobs")');
     this.name = name;
+    this[LOCATION] = store[LOCATION];
     this.options = optionsOf(calls.words);
     this.#store = store;
     this.#calls = calls;

@@ -1,5 +1,6 @@
 import { checkOptions } from "../base/arguments.ts";
 import { type Backoff, backoffDelay } from "../base/backoff.ts";
+import { IDENTITY, newIdentity } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Inbox, Received } from "./inbox.ts";
 import { type DelayOptions, delayOf } from "./options.ts";
@@ -27,6 +28,8 @@ export interface Loop {
  * ```
  */
 export class Job<T = unknown> implements Disposable {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #loop: Loop;
   readonly #message: Received;
   #signal: AbortSignal | undefined;

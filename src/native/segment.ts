@@ -78,6 +78,8 @@ export class Segment {
   readonly anchor: ArrayBuffer;
   /** Name of the store, for messages. */
   readonly name: string;
+  /** The directory that the store was opened in. */
+  readonly directory: string;
   /** Address of the `plasmid_exchange` struct, through which calls pass arguments and results. */
   readonly exchangeAt: number;
   /** True on the first open of a file that was copied while the store was in use. */
@@ -85,7 +87,8 @@ export class Segment {
   #nameData!: Uint8Array;
   readonly #contextBase: number;
 
-  private constructor(name: string, core: Symbols, at: Pointer) {
+  private constructor(directory: string, name: string, core: Symbols, at: Pointer) {
+    this.directory = directory;
     this.name = name;
     this.core = core;
     this.at = at;
@@ -130,7 +133,7 @@ export class Segment {
     const out = new BigUint64Array(1);
     const code = core.plasmid_open(cString(directory), cString(name), options, out);
     if (code < 0) return code;
-    const segment = new Segment(name, core, Number(out[0]) as Pointer);
+    const segment = new Segment(directory, name, core, Number(out[0]) as Pointer);
     segment.isCopiedInUse = code === COPIED_IN_USE;
     return segment;
   }

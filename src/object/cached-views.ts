@@ -1,5 +1,4 @@
 import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
-import { CLONE_GUARD } from "./clone-guard.ts";
 import type { ObjectRef } from "./ref.ts";
 
 /** An object is cached only if its encoded value, not counting its large buffers, is at most this size. */
@@ -15,8 +14,6 @@ const TYPES_BY_PROTOTYPE = new Map(TYPED_ARRAYS.map(type => [type.prototype, typ
  * buffers hold a lease on the object, so while they are alive, the next get reuses them without a new lease.
  */
 export class CachedViews {
-  /** Keeps the warning for cloning a ref working once these views have replaced the guard in `ref.cachedViews`. */
-  readonly clone = CLONE_GUARD;
   readonly slot: number;
   readonly a: number;
   readonly b: number;

@@ -5,7 +5,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
 import type { CachedViews } from "./cached-views.ts";
-import { CLONE_GUARD, type CloneGuard } from "./clone-guard.ts";
+import { CLONE_GUARD } from "./clone-guard.ts";
 
 /** The functions of a store that its refs call. */
 export interface RefHome {
@@ -96,8 +96,8 @@ function hex(word: number): string {
 export class ObjectRef<T = unknown> implements Disposable {
   /** The type of the object's value. The field is never set. */
   declare readonly value?: T;
-  /** @internal Views from an earlier get, reused by the next. Must be the first property: see `CLONE_GUARD`. */
-  cachedViews: CachedViews | CloneGuard;
+  /** @internal */
+  readonly cloneGuard = CLONE_GUARD;
   /** @internal The object's slot in the table. Only a hint. */
   slot: number;
   /** @internal The words of the id, as signed numbers. */
@@ -108,10 +108,10 @@ export class ObjectRef<T = unknown> implements Disposable {
   readonly c: number;
   /** @internal */
   readonly d: number;
-  /** @internal Garbage collecting this buffer releases the handle. Null if this ref does not keep its object alive. */
-  handle: ArrayBuffer | null;
-  /** @internal The store to which the ref belongs. */
-  home: RefHome | null;
+  // These differ between refs to one object, so they are hidden from deep comparisons.
+  #handle: ArrayBuffer | null;
+  #home: RefHome | null;
+  #cachedViews: CachedViews | null = null;
 
   /** @internal Applications get refs from a store or from `ObjectRef.parse`. */
   constructor(
@@ -123,14 +123,43 @@ export class ObjectRef<T = unknown> implements Disposable {
     handle: ArrayBuffer | null,
     home: RefHome | null,
   ) {
-    this.cachedViews = CLONE_GUARD;
     this.slot = slot;
     this.a = a;
     this.b = b;
     this.c = c;
     this.d = d;
-    this.handle = handle;
-    this.home = home;
+    this.#handle = handle;
+    this.#home = home;
+  }
+
+  /** @internal Garbage collecting this buffer releases the handle. Null if this ref does not keep its object alive. */
+  get handle(): ArrayBuffer | null {
+    return this.#handle;
+  }
+
+  /** @internal */
+  set handle(handle: ArrayBuffer | null) {
+    this.#handle = handle;
+  }
+
+  /** @internal The store to which the ref belongs. */
+  get home(): RefHome | null {
+    return this.#home;
+  }
+
+  /** @internal */
+  set home(home: RefHome | null) {
+    this.#home = home;
+  }
+
+  /** @internal Views from an earlier get, reused by the next. */
+  get cachedViews(): CachedViews | null {
+    return this.#cachedViews;
+  }
+
+  /** @internal */
+  set cachedViews(views: CachedViews | null) {
+    this.#cachedViews = views;
   }
 
   /**

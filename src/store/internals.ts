@@ -89,8 +89,6 @@ export class StoreInternals implements RefHome {
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
-    // Hide these fields from structured clone, which would otherwise reach them through any ref that it copies.
-    for (const key of Object.keys(this)) Object.defineProperty(this, key, { enumerable: false });
   }
 
   /** See `Origins.id`. */

@@ -1,6 +1,7 @@
 import { checkOptions, showValue, throwPrivateConstructor, warnOnce } from "../base/arguments.ts";
 import type { Duration } from "../base/duration.ts";
 import type { HolderSummary } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/process-id.ts";
 import type { Size } from "../base/size.ts";
@@ -94,6 +95,8 @@ export function openMessages(name: string, options: OpenOptions): Store {
 export class Store implements Disposable {
   /** The name passed to `open`. */
   readonly name: string;
+  /** @internal */
+  readonly [LOCATION]: string;
   // These fields duplicate members of `#internals`, to save an indirection on hot paths.
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -106,6 +109,7 @@ export class Store implements Disposable {
     if (!(segment instanceof Segment)) throwPrivateConstructor('call Store.open("main")');
     const internals = new StoreInternals(this, segment, settings);
     this.name = segment.name;
+    this[LOCATION] = `${segment.directory}/${segment.name}`;
     this.#segment = segment;
     this.#refs = internals.refs;
     this.#resolver = internals.resolver;

@@ -1,5 +1,6 @@
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -18,6 +19,8 @@ const LAYOUT = { bytes: 8, isPersistent: true };
 export class Counter {
   /** The name passed to the constructor. */
   readonly name: string;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #store: Store;
   #structure!: SharedStructure;
   #number!: BigInt64Array;
@@ -26,6 +29,7 @@ export class Counter {
   constructor(store: Store, name: string) {
     this.#store = checkStore(store);
     this.name = name;
+    this[LOCATION] = store[LOCATION];
     this.#open();
   }
 

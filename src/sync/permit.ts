@@ -1,6 +1,7 @@
 import { throwPrivateConstructor } from "../base/arguments.ts";
 import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../engine/await-flow.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
@@ -28,6 +29,8 @@ export class Permit implements Disposable {
    * requests from former owners.
    */
   readonly token: number;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #queue: PermitQueue;
   readonly #claim: Claim;
   readonly #flow: Flow | undefined;
@@ -37,6 +40,7 @@ export class Permit implements Disposable {
   constructor(queue: PermitQueue, claim: Claim, flow?: Flow) {
     if (typeof claim !== "object") throwPrivateConstructor('call Lock.acquire(store, "migrate")');
     this.name = queue.name;
+    this[LOCATION] = queue.store[LOCATION];
     this.token = claim.token;
     this.#queue = queue;
     this.#claim = claim;

@@ -2,6 +2,7 @@ import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
+import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { Code } from "../native/code.ts";
 import { Limited } from "../native/layout.ts";
@@ -64,6 +65,8 @@ export class RateLimiter {
   readonly limit: number;
   /** The length of the window in milliseconds. */
   readonly windowMs: number;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #groups: number;
   readonly #store: Store;
   #structure!: SharedStructure;
@@ -77,6 +80,7 @@ export class RateLimiter {
     this.#groups = groupsOf(options.keys ?? 8192);
     this.#store = checkStore(store);
     this.name = name;
+    this[LOCATION] = store[LOCATION];
     this.#open();
   }
 

@@ -1,5 +1,6 @@
 import { checkOptionsStrict, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
@@ -40,6 +41,8 @@ export class Semaphore {
   readonly name: string;
   /** The total number of permits. */
   readonly permits: number;
+  /** @internal */
+  readonly [LOCATION]: string;
   readonly #store: Store;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
@@ -48,6 +51,7 @@ export class Semaphore {
     this.permits = checkCount(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;
+    this[LOCATION] = store[LOCATION];
     this.#queue();
   }
 

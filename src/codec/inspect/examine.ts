@@ -1,3 +1,4 @@
+import { IDENTITY } from "../../base/identity.ts";
 import type { Encoder } from "../encoder.ts";
 import { captured } from "../functions/captured.ts";
 import { Bindings, isObject } from "../functions/environment.ts";
@@ -139,7 +140,8 @@ function childrenOfRejected(value: object, encoder: Encoder, callGetters: boolea
   const children: unknown[] = [];
   try {
     for (const [key, { value: member, get, enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
-      if (key !== "prototype") children.push(key, callGetters && get && enumerable ? callGetter(value, get) : member);
+      if (key === "prototype" || key === IDENTITY) continue;
+      children.push(key, callGetters && get && enumerable ? callGetter(value, get) : member);
     }
     const own: Contents = { step: memberStep, needed: 0, children };
     const bindings = encoder.code && typeof value === "function" ? captured(value)?.bindings : undefined;

@@ -1,4 +1,5 @@
 import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
@@ -31,6 +32,8 @@ const dropped = new FinalizationRegistry<() => void>(forget => forget());
  * ```
  */
 export class Current<T = unknown> implements Listener {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
   readonly #refs: Refs;

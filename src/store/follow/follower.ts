@@ -1,5 +1,6 @@
 import { checkChoice, checkOptionsStrict } from "../../base/arguments.ts";
 import { AbortedError, FreedError, ObjectLostError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -38,6 +39,8 @@ const nothing = () => undefined;
  * ```
  */
 export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDisposable {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #versions: Versions;
   readonly #waits: WaitQueue;
   readonly #read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>;

@@ -1,5 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { isThenable } from "../../base/race.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
@@ -20,6 +21,8 @@ import type { ObjectRef } from "../../object/ref.ts";
  * ```
  */
 export class Lease<T = unknown> implements Disposable {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #segment: Segment;
   #value: T | undefined;
   #buffers: readonly ArrayBuffer[];

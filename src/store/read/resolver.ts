@@ -2,7 +2,6 @@ import { ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
-import { CLONE_GUARD } from "../../object/clone-guard.ts";
 import { refWords } from "../../object/item.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { isRefText, type ObjectRef, type RefHome, refAt } from "../../object/ref.ts";
@@ -129,8 +128,8 @@ export class Resolver {
         ? this.resolve(targetOf(target, this.#home), mode)
         : this.#resolveInPlace(peeked, target, null, mode);
     }
-    if (peeked === Code.LARGE && target.cachedViews !== CLONE_GUARD && mode < ReadMode.LEASE) {
-      const value = this.#codec.cached(target.cachedViews as CachedViews);
+    if (peeked === Code.LARGE && target.cachedViews !== null && mode < ReadMode.LEASE) {
+      const value = this.#codec.cached(target.cachedViews);
       if (value !== undefined) return { value };
     }
     return this.#resolveInPlace(peeked, target, target, mode);
@@ -244,13 +243,13 @@ export class Resolver {
   #fromCache(ref: ObjectRef | null): unknown {
     const views = this.#cache.find(this.#segment.words);
     if (views === null) return undefined;
-    if (ref !== null) cacheOnRef(ref, views);
+    if (ref !== null) ref.cachedViews = views;
     return this.#codec.cached(views);
   }
 
   #remember(views: CachedViews, ref: ObjectRef | null): void {
     this.#cache.add(views);
-    if (ref !== null) cacheOnRef(ref, views);
+    if (ref !== null) ref.cachedViews = views;
   }
 
   // Calls `onValue` with each value that the core copied out, and `miss` for all other refs.
@@ -283,9 +282,4 @@ export class Resolver {
       from += done;
     }
   }
-}
-
-/** Caches views on a ref for its next read. Uses `Reflect.set`, because assignment would throw on a frozen ref. */
-function cacheOnRef(ref: ObjectRef, views: CachedViews): void {
-  Reflect.set(ref, "cachedViews", views);
 }

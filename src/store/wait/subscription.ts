@@ -1,5 +1,6 @@
 import { checkInteger, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, type PlasmidError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
@@ -49,6 +50,8 @@ const dropped = new FinalizationRegistry<() => void>(forget => forget());
  * ```
  */
 export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDisposable, Listener {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #number: number;

@@ -1,4 +1,5 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
@@ -62,6 +63,8 @@ export interface DraftHome {
  * ```
  */
 export class Draft<V extends View | Views = View> implements Disposable {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #home: DraftHome;
   /** @internal */
   readonly token: number;

@@ -1,4 +1,5 @@
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../../base/errors.ts";
+import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -26,6 +27,8 @@ export interface StreamCell {
  * ```
  */
 export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
+  /** @internal */
+  readonly [IDENTITY] = newIdentity();
   readonly #end: ObjectRef<number>;
   /** The next cell to read. */
   #cell: ObjectRef<StreamCell | null>;
