@@ -33,18 +33,26 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
   readonly length: number;
   private constructor();
   /**
-   * Builds a list. Elements are encoded immediately, so later changes to them don't affect the list.
+   * Builds a list. Elements are encoded immediately, so later changes to them don't affect the list. As in
+   * `Array.from`, `map` converts each element first.
    *
    * @throws InvalidArgumentError if `elements` is not iterable; EncodeError if an element can't be encoded.
    * @example `const orders = SharedList.from([{ price: 3 }, { price: 4 }]);`
    */
+  static from<T, U>(elements: Iterable<T>, map: (element: T, index: number) => U, thisArg?: unknown): SharedList<U>;
   static from<T>(elements: Iterable<T>): SharedList<T>;
   /**
-   * Like `from`, for a stream. Each element is encoded as it arrives, so they are never in the heap together.
+   * Like `from`, for a stream. Each element is encoded as it arrives, so they are never in the heap together. The
+   * results of `map` are awaited.
    *
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const orders = await SharedList.fromAsync((async function* () { yield { price: 3 }; })());`
    */
+  static fromAsync<T, U>(
+    elements: Stream<T>,
+    map: (element: T, index: number) => U,
+    thisArg?: unknown,
+  ): Promise<SharedList<Awaited<U>>>;
   static fromAsync<T>(elements: Stream<T>): Promise<SharedList<T>>;
   /** The size of the list's data in bytes, which is about what it takes in a store. */
   get byteLength(): number;
@@ -81,10 +89,13 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
   values(): ArrayIterator<T>;
   [Symbol.iterator](): ArrayIterator<T>;
   /**
-   * Decodes all elements, so that `JSON.stringify` writes the list as an array.
+   * Decodes all elements, so that `JSON.stringify` writes the list as an array, in the form that `plasmid get` prints.
+   * Called directly, without the key that `JSON.stringify` passes, it is the same as `slice()`.
    *
+   * @throws TypeError if an element contains itself.
    * @example `JSON.stringify(SharedList.from([1, 2])) // "[1,2]"`
    */
+  toJSON(key: string): unknown[];
   toJSON(): T[];
 }
 
@@ -184,6 +195,7 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
   forEach(callback: (value: V, key: K, map: SharedMap<K, V>) => void, thisArg?: unknown): void;
   /**
    * Iterates over the entries whose keys are at least `from` and less than `to`. An undefined bound is open.
+   * Yields nothing if no key is of the same kind as a bound (see `floor`).
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `[...SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).range("a", "c")] // [["a", 1], ["b", 2]]`
@@ -197,19 +209,28 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    */
   withPrefix(prefix: string): MapIterator<[K, V]>;
   /**
-   * Returns the entry with the greatest key that is at most `key`, or undefined.
+   * Returns the entry with the greatest key that is at most `key`, or undefined. Only keys of the same
+   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
    */
   floor(key: K): [K, V] | undefined;
   /**
-   * Returns the entry with the least key that is at least `key`, or undefined.
+   * Returns the entry with the least key that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).ceiling("b") // ["pear", 4]`
    */
   ceiling(key: K): [K, V] | undefined;
+  /**
+   * Decodes all entries for `JSON.stringify`, which then writes what `plasmid get` prints: an object if the keys are
+   * strings, and otherwise an array of `[key, value]`.
+   *
+   * @throws TypeError if a value contains itself.
+   * @example `JSON.stringify(SharedMap.from({ apple: 3 })) // '{"apple":3}'`
+   */
+  toJSON(): object;
 }
 
 /**
@@ -280,6 +301,7 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   forEach(callback: (member: K, again: K, set: SharedSet<K>) => void, thisArg?: unknown): void;
   /**
    * Iterates over the members that are at least `from` and less than `to`. An undefined bound is open.
+   * Yields nothing if no member is of the same kind as a bound (see `floor`).
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `[...SharedSet.from([5, 2, 3], { sorted: true }).range(2, 5)] // [2, 3]`
@@ -293,14 +315,15 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    */
   withPrefix(prefix: string): SetIterator<K>;
   /**
-   * Returns the greatest member that is at most `key`, or undefined.
+   * Returns the greatest member that is at most `key`, or undefined. Only members of the same
+   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
    */
   floor(key: K): K | undefined;
   /**
-   * Returns the least member that is at least `key`, or undefined.
+   * Returns the least member that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
@@ -348,6 +371,12 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1]).isDisjointFrom(new Set([2])) // true`
    */
   isDisjointFrom(other: SetLike<unknown>): boolean;
+  /**
+   * Decodes all members, so that `JSON.stringify` writes the set as an array.
+   *
+   * @example `JSON.stringify(SharedSet.from([2, 3])) // "[2,3]"`
+   */
+  toJSON(): unknown[];
 }
 
 /** One step of a path for `getIn`: a property name, an array index, or a key of a nested map. */

@@ -58,6 +58,11 @@ def order_of(key: Key) -> tuple[int, Any]:
     return (_NUMBER, key) if key == key else (_NAN, 0)
 
 
+def is_same_kind(a: Key, b: Key) -> bool:
+    """Returns whether two keys are both strings, both NaN, or both other numbers."""
+    return order_of(a)[0] == order_of(b)[0]
+
+
 def has_prefix(key: Key, prefix: str) -> bool:
     return isinstance(key, str) and _units(key).startswith(_units(prefix))
 

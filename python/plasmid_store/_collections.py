@@ -20,7 +20,7 @@ import numpy as np
 
 from ._collection_cursor import Cursor
 from ._collection_entries import MISSING, Entries
-from ._collection_keys import Key, has_prefix, key_of, order_of
+from ._collection_keys import Key, has_prefix, is_same_kind, key_of, order_of
 from ._collection_values import ReadMessage, position_of
 from .errors import InvalidArgumentError
 
@@ -93,10 +93,17 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
         return self._entries.layout.get("sorted") is True
 
     def range(self, start: Key | None = None, stop: Key | None = None) -> Iterator[Entry]:
-        """Iterates over the entries with `start <= key < stop`. A bound of None is open."""
+        """Iterates over the entries with `start <= key < stop`. A bound of None is open.
+
+        Yields nothing if no key is of the same kind as a bound (see `floor`).
+        """
         self._check_sorted("range")
         first = 0 if start is None else self._search("range", start, operator.ge)
         end = len(self) if stop is None else self._search("range", stop, operator.ge)
+        for bound, at in ((start, first), (stop, end)):
+            # Keys of one kind are adjacent.
+            if not (bound is None or self._has_kind(at, bound) or self._has_kind(at - 1, bound)):
+                return iter(())
         return map(self._entry_at, range(first, end))
 
     def with_prefix(self, prefix: str) -> Iterator[Entry]:
@@ -111,14 +118,24 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
         return map(self._entry_at, range(first, end))
 
     def floor(self, key: Key) -> Entry | None:
-        """Returns the entry with the greatest key that is at most `key`, or None."""
+        """Returns the entry with the greatest key that is at most `key`, or None.
+
+        Only keys of the same kind count: strings, numbers, or NaN.
+        """
         position = self._search("floor", key, operator.gt) - 1
-        return self._entry_at(position) if position >= 0 else None
+        return self._entry_at(position) if self._has_kind(position, key) else None
 
     def ceiling(self, key: Key) -> Entry | None:
-        """Returns the entry with the least key that is at least `key`, or None."""
+        """Returns the entry with the least key of the same kind that is at least `key`, or None."""
         position = self._search("ceiling", key, operator.ge)
-        return self._entry_at(position) if position < len(self) else None
+        return self._entry_at(position) if self._has_kind(position, key) else None
+
+    def _has_kind(self, position: int, bound: object) -> bool:
+        """Returns whether there is a key at `position`, and it is of the bound's kind."""
+        key = key_of(bound)
+        if key is None or not 0 <= position < len(self):
+            return False
+        return is_same_kind(self._key_at(position), key)
 
     def _search(self, method: str, bound: object, compare: Callable[[Any, Any], bool]) -> int:
         """Returns the first position at which `compare(key, bound)` holds, or the length."""

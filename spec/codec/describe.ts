@@ -157,7 +157,8 @@ class Describer {
     const lock = Object.isExtensible(value) ? 0 : Object.isFrozen(value) ? 3 : Object.isSealed(value) ? 2 : 1;
     if (lock > 0) around.lock = lock;
     const extra: Description[] = [];
-    const keys = Reflect.ownKeys(value);
+    // The message has only the result of a reduce method, whatever properties the object has.
+    const keys = REDUCE in value ? [] : Reflect.ownKeys(value);
     const beside = keys.filter(key => !own(key) && key !== OPAQUE_CLASS);
     for (const key of [...beside, ...keys.filter(key => own(key) && isFixed(value, key, lock))]) {
       const { value: member, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;

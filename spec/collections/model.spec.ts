@@ -15,6 +15,10 @@ function isBefore(a: Key, b: Key): boolean {
   return Number.isNaN(b) ? !Number.isNaN(a) : a < b;
 }
 
+function kindOf(key: Key): string {
+  return typeof key === "string" ? "string" : Number.isNaN(key) ? "NaN" : "number";
+}
+
 function inOrder(all: Iterable<Key>): Key[] {
   return [...all].sort((a, b) => +isBefore(b, a) - +isBefore(a, b));
 }
@@ -52,11 +56,13 @@ describe("SharedMap", () => {
         );
         const atLeast = entries.filter(([one]) => !isBefore(one, from));
         expect([...map]).toEqual(entries);
-        expect([...map.range(from, to)]).toEqual(atLeast.filter(([one]) => isBefore(one, to)));
-        expect([...map.range(from)]).toEqual(atLeast);
-        expect([...map.range(undefined, to)]).toEqual(entries.filter(([one]) => isBefore(one, to)));
-        expect(map.ceiling(from)).toEqual(atLeast[0]);
-        expect(map.floor(from)).toEqual(entries.findLast(([one]) => !isBefore(from, one)));
+        const [hasFrom, hasTo] = [from, to].map(bound => all.map(kindOf).includes(kindOf(bound)));
+        expect([...map.range(from, to)]).toEqual(atLeast.filter(([one]) => hasFrom && hasTo && isBefore(one, to)));
+        expect([...map.range(from)]).toEqual(hasFrom ? atLeast : []);
+        expect([...map.range(undefined, to)]).toEqual(entries.filter(([one]) => hasTo && isBefore(one, to)));
+        const alike = entries.filter(([one]) => kindOf(one) === kindOf(from));
+        expect(map.ceiling(from)).toEqual(alike.find(([one]) => !isBefore(one, from)));
+        expect(map.floor(from)).toEqual(alike.findLast(([one]) => !isBefore(from, one)));
         const prefix = String(from).slice(0, 2);
         expect([...map.withPrefix(prefix)]).toEqual(
           entries.filter(([one]) => typeof one === "string" && one.startsWith(prefix)),
@@ -136,9 +142,12 @@ describe("SharedSet", () => {
         const model = inOrder(new Set(members));
         const set = copyOf(SharedSet.from(members, { sorted: true }));
         expect([set.sorted, [...set]]).toEqual([true, model]);
-        expect([...set.range(from, to)]).toEqual(model.filter(one => !isBefore(one, from) && isBefore(one, to)));
-        expect(set.ceiling(from)).toBe(model.find(one => !isBefore(one, from)));
-        expect(set.floor(from)).toBe(model.findLast(one => !isBefore(from, one)));
+        const hasKinds = [from, to].every(bound => members.map(kindOf).includes(kindOf(bound)));
+        const between = model.filter(one => !isBefore(one, from) && isBefore(one, to));
+        expect([...set.range(from, to)]).toEqual(hasKinds ? between : []);
+        const alike = model.filter(one => kindOf(one) === kindOf(from));
+        expect(set.ceiling(from)).toBe(alike.find(one => !isBefore(one, from)));
+        expect(set.floor(from)).toBe(alike.findLast(one => !isBefore(from, one)));
         expect([...set.withPrefix("a")]).toEqual(model.filter(one => typeof one === "string" && one.startsWith("a")));
       }),
       runs,
@@ -146,7 +155,27 @@ describe("SharedSet", () => {
   });
 });
 
+test("a bound of another kind than the keys finds nothing", () => {
+  const numbers = SharedSet.from<Key>([10, 20], { sorted: true });
+  for (const bound of ["15", Number.NaN]) {
+    expect([numbers.floor(bound), ...numbers.range(0, bound)]).toEqual([undefined]);
+  }
+  const strings = SharedSet.from<Key>(["10", "20"], { sorted: true });
+  expect([strings.ceiling(15), ...strings.range(15)]).toEqual([undefined]);
+  expect([numbers.floor(15n), numbers.ceiling(15n), ...numbers.range(15n)]).toEqual([10, 20, 20]);
+});
+
 describe("SharedList", () => {
+  test("converts elements as Array.from and Array.fromAsync do", async () => {
+    function label(this: string, element: number, index: number) {
+      return `${this}${element}${index}`;
+    }
+    expect(SharedList.from([5, 6], label, "x").slice()).toEqual(["x50", "x61"]);
+    const streamed = await SharedList.fromAsync([Promise.resolve(5), 6], async (element, index) => element + index);
+    expect(streamed.slice()).toEqual([5, 7]);
+    expect([[1], [2]].map(SharedList.from).map(list => list.at(0))).toEqual([1, 2]);
+  });
+
   test("has the elements, indexes and slices of an array", () => {
     const index = fc.oneof(fc.integer({ min: -25, max: 25 }), fc.double(), fc.constant(undefined));
     fc.assert(

@@ -7,6 +7,7 @@ import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts
 import { EncodeError, InvalidArgumentError, type ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, leasedCount } from "../store/fresh.ts";
+import { ALWAYS, comparisons } from "../support/comparisons.ts";
 import { layoutOf, type Product, product, products } from "./support.ts";
 import { pricesOf } from "./tasks.ts";
 
@@ -24,6 +25,26 @@ test("a collection is read in place, also inside other values, and can be put ag
   const value = await store.get(store.put({ catalogs: new Map([["en", catalog]]), set: SharedSet.from([1]) }));
   expect([leasedCount(store), value.set.has(1)]).toEqual([1, true]);
   expect([...(await store.get(store.put(value.catalogs.get("en")!)))]).toEqual([...catalog]);
+});
+
+test("a collection from a store equals the one that was put, also with refs in it", () => {
+  const store = freshStore();
+  const ref = store.put(1);
+  const local = SharedMap.from({ list: SharedList.from([1]), rows: new Float64Array(5000) });
+  expect(comparisons(store.peek(store.put(local)), local)).toEqual(ALWAYS);
+  expect(store.peek(store.put(SharedList.from([ref])))).toStrictEqual(SharedList.from([ref]));
+  expect(SharedList.from([ref])).not.toEqual(SharedList.from([store.put(1)]));
+  expect(JSON.stringify(SharedMap.from({ ref }))).toBe(JSON.stringify({ ref }));
+});
+
+test("a function or Blob is refused with advice that works", async () => {
+  const store = freshStore({ code: true });
+  const [double, blob] = [(n: number) => 2 * n, new Blob(["text"])];
+  expect(() => SharedMap.from({ a: { double } })).toThrow(/\.double: .*a ref to it, from put\(\) on a store opened/);
+  expect(() => SharedList.from([blob])).toThrow("a ref (await store.putAsync(blob))");
+  const a = { double: store.put(double), blob: await store.putAsync(blob) };
+  const read = (await store.get(store.put(SharedMap.from({ a })))).get("a")!;
+  expect([(await store.get(read.double))(2), await (await store.get(read.blob)).text()]).toEqual([4, "text"]);
 });
 
 test("current and follow deliver each version", async () => {

@@ -299,6 +299,7 @@ describe("bad input", () => {
       [() => SharedMap.from([{ sku: "a" }] as never), /key of entry 0 is undefined/],
       [() => SharedSet.from([1, {}] as never), /key of entry 1.*string, number or BigInt/],
       [() => SharedSet.from([], { sorted: "yes" as never }), /sorted is "yes"/],
+      [() => SharedSet.from([1], String as never), /not a function.*\.map\(convert\)/],
       [() => SharedMap.from({ a: 1 }).range(), /range\(\) needs a sorted SharedMap.*sorted: true/],
       [() => SharedSet.from([1], { sorted: true }).floor(null as never), /floor\(\) was given null/],
       [() => Reflect.construct(SharedMap, [[["a", 1]]]), /SharedMap\.from/],

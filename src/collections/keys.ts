@@ -17,6 +17,11 @@ export function compareKeys(a: Key, b: Key): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
+/** Whether two keys are both strings, both NaN, or both other numbers or BigInts. */
+export function isSameKind(a: Key, b: Key): boolean {
+  return rankOf(a) === rankOf(b);
+}
+
 function rankOf(key: Key): number {
   return typeof key === "string" ? 2 : Number.isNaN(key) ? 1 : 0;
 }

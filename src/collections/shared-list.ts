@@ -1,13 +1,32 @@
 import type { InspectOptions } from "node:util";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
+import { contentsProperty } from "./contents.ts";
 import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
+import { listJson } from "./json.ts";
 import { arrayIndexOf, follow, GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { Entries, WHOLE } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
-import { asyncIterable, iterable, type Stream } from "./source.ts";
+import { asyncIterable, iterable, mapperOf, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
+
+const CONTENTS = contentsProperty("SharedList", (list: SharedList) => list.slice());
+
+/**
+ * Stops code that takes anything with a `length` for an array, and would read only `undefined`. It can't be on the
+ * prototype: an indexed getter there makes JavaScriptCore switch every array in the process to slow storage.
+ */
+const NO_INDEXES: PropertyDescriptor = {
+  get() {
+    throw new InvalidArgumentError(
+      "a SharedList has no indexes",
+      {},
+      "use list.at(index), or list.slice() for an array",
+    );
+  },
+};
 
 /**
  * An immutable list that every process reads in place. A read decodes one element, or one field of it, and returns a
@@ -31,29 +50,45 @@ export class SharedList<T = unknown> implements Iterable<T> {
   private constructor(layout: Layout, options?: DecoderOptions) {
     this.#entries = new Entries("SharedList", layout, options);
     this.length = this.#entries.count;
+    Object.defineProperty(this, "contents", CONTENTS);
+    // Every loop reaches one of the two ends.
+    if (this.length > 0) Object.defineProperty(this, 0, NO_INDEXES);
+    if (this.length > 1) Object.defineProperty(this, this.length - 1, NO_INDEXES);
   }
 
   /**
-   * Builds a list. Elements are encoded immediately, so later changes to them don't affect the list.
+   * Builds a list. Elements are encoded immediately, so later changes to them don't affect the list. As in
+   * `Array.from`, `map` converts each element first.
    *
    * @throws InvalidArgumentError if `elements` is not iterable; EncodeError if an element can't be encoded.
    * @example `const orders = SharedList.from([{ price: 3 }, { price: 4 }]);`
    */
-  static from<T>(elements: Iterable<T>): SharedList<T> {
+  static from<T, U>(elements: Iterable<T>, map: (element: T, index: number) => U, thisArg?: unknown): SharedList<U>;
+  static from<T>(elements: Iterable<T>): SharedList<T>;
+  static from(elements: unknown, map?: unknown, thisArg?: unknown): SharedList {
+    const convert = mapperOf(map, thisArg);
     const builder = new Builder();
-    for (const element of iterable(elements)) builder.addElement(element);
+    for (const element of iterable(elements)) builder.addElement(convert ? convert(element) : element);
     return new SharedList(builder.finishList());
   }
 
   /**
-   * Like `from`, for a stream. Each element is encoded as it arrives, so they are never in the heap together.
+   * Like `from`, for a stream. Each element is encoded as it arrives, so they are never in the heap together. The
+   * results of `map` are awaited.
    *
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const orders = await SharedList.fromAsync((async function* () { yield { price: 3 }; })());`
    */
-  static async fromAsync<T>(elements: Stream<T>): Promise<SharedList<T>> {
+  static fromAsync<T, U>(
+    elements: Stream<T>,
+    map: (element: T, index: number) => U,
+    thisArg?: unknown,
+  ): Promise<SharedList<Awaited<U>>>;
+  static fromAsync<T>(elements: Stream<T>): Promise<SharedList<T>>;
+  static async fromAsync(elements: unknown, map?: unknown, thisArg?: unknown): Promise<SharedList> {
+    const convert = mapperOf(map, thisArg);
     const builder = new Builder();
-    for await (const element of asyncIterable(elements)) builder.addElement(element);
+    for await (const element of asyncIterable(elements)) builder.addElement(convert ? await convert(element) : element);
     return new SharedList(builder.finishList());
   }
 
@@ -116,12 +151,16 @@ export class SharedList<T = unknown> implements Iterable<T> {
   }
 
   /**
-   * Decodes all elements, so that `JSON.stringify` writes the list as an array.
+   * Decodes all elements, so that `JSON.stringify` writes the list as an array, in the form that `plasmid get` prints.
+   * Called directly, without the key that `JSON.stringify` passes, it is the same as `slice()`.
    *
+   * @throws TypeError if an element contains itself.
    * @example `JSON.stringify(SharedList.from([1, 2])) // "[1,2]"`
    */
-  toJSON(): T[] {
-    return this.slice();
+  toJSON(key: string): unknown[];
+  toJSON(): T[];
+  toJSON(key?: string): unknown[] {
+    return key === undefined ? this.slice() : listJson(this);
   }
 
   /** Converts an index as the methods of Array do. The result may be out of range. */

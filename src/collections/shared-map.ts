@@ -1,14 +1,18 @@
 import type { InspectOptions } from "node:util";
 import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
+import { canonicalOrder, contentsProperty } from "./contents.ts";
 import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
+import { mapJson } from "./json.ts";
 import type { Key } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { Entries, WHOLE } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
 import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
+
+const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
 
 /**
  * An immutable map that every process reads in place. A lookup decodes one value, or one field of it, and returns a
@@ -33,6 +37,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   private constructor(layout: Layout, options?: DecoderOptions) {
     this.#entries = new Entries("SharedMap", layout, options);
     this.size = this.#entries.count;
+    Object.defineProperty(this, "contents", CONTENTS);
   }
 
   /**
@@ -153,6 +158,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /**
    * Iterates over the entries whose keys are at least `from` and less than `to`. An undefined bound is open.
+   * Yields nothing if no key is of the same kind as a bound (see `floor`).
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `[...SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).range("a", "c")] // [["a", 1], ["b", 2]]`
@@ -172,7 +178,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   }
 
   /**
-   * Returns the entry with the greatest key that is at most `key`, or undefined.
+   * Returns the entry with the greatest key that is at most `key`, or undefined. Only keys of the same
+   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
@@ -183,14 +190,25 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   }
 
   /**
-   * Returns the entry with the least key that is at least `key`, or undefined.
+   * Returns the entry with the least key that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).ceiling("b") // ["pear", 4]`
    */
   ceiling(key: K): [K, V] | undefined {
     const position = this.#entries.ceiling(key);
-    return position < this.size ? this.#entryAt(position) : undefined;
+    return position < 0 ? undefined : this.#entryAt(position);
+  }
+
+  /**
+   * Decodes all entries for `JSON.stringify`, which then writes what `plasmid get` prints: an object if the keys are
+   * strings, and otherwise an array of `[key, value]`.
+   *
+   * @throws TypeError if a value contains itself.
+   * @example `JSON.stringify(SharedMap.from({ apple: 3 })) // '{"apple":3}'`
+   */
+  toJSON(): object {
+    return mapJson(this);
   }
 
   #entryAt(position: number): [K, V] {

@@ -1,7 +1,9 @@
 import type { InspectOptions } from "node:util";
 import { REDUCE } from "../codec/classes/serializers.ts";
+import { canonicalOrder, contentsProperty } from "./contents.ts";
 import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
+import { listJson } from "./json.ts";
 import type { Key } from "./keys.ts";
 import { Entries } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
@@ -14,6 +16,8 @@ interface SetLike<T> {
   has(value: T): boolean;
   keys(): Iterator<T>;
 }
+
+const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
 
 /**
  * An immutable set of strings, numbers or BigInts that every process reads in place. Methods that return a set, such as
@@ -35,6 +39,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   private constructor(layout: Layout) {
     this.#entries = new Entries("SharedSet", layout, undefined);
     this.size = this.#entries.count;
+    Object.defineProperty(this, "contents", CONTENTS);
   }
 
   /**
@@ -131,6 +136,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 
   /**
    * Iterates over the members that are at least `from` and less than `to`. An undefined bound is open.
+   * Yields nothing if no member is of the same kind as a bound (see `floor`).
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `[...SharedSet.from([5, 2, 3], { sorted: true }).range(2, 5)] // [2, 3]`
@@ -150,7 +156,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   }
 
   /**
-   * Returns the greatest member that is at most `key`, or undefined.
+   * Returns the greatest member that is at most `key`, or undefined. Only members of the same
+   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
@@ -161,14 +168,14 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   }
 
   /**
-   * Returns the least member that is at least `key`, or undefined.
+   * Returns the least member that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
    */
   ceiling(key: K): K | undefined {
     const position = this.#entries.ceiling(key);
-    return position < this.size ? (this.#entries.keyAt(position) as K) : undefined;
+    return position < 0 ? undefined : (this.#entries.keyAt(position) as K);
   }
 
   /**
@@ -232,6 +239,15 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    */
   isDisjointFrom(other: SetLike<unknown>): boolean {
     return !this.#common(other).some(() => true);
+  }
+
+  /**
+   * Decodes all members, so that `JSON.stringify` writes the set as an array.
+   *
+   * @example `JSON.stringify(SharedSet.from([2, 3])) // "[2,3]"`
+   */
+  toJSON(): unknown[] {
+    return listJson(this);
   }
 
   #common<U>(other: SetLike<U>): IteratorObject<K & U> {

@@ -1,4 +1,4 @@
-import { checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 
@@ -17,10 +17,28 @@ export type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
 const OPTION_NAMES = new OptionNames<CollectionOptions>("A collection", { sorted: 1 });
 
 export function isSorted(options: CollectionOptions | undefined): boolean {
+  if (typeof options === "function") {
+    const advice = "convert the source first, as in from(source.values().map(convert))";
+    throw new InvalidArgumentError("the second argument of a map or set is its options, not a function", {}, advice);
+  }
   checkOptionsStrict(options, "{ sorted: true }", OPTION_NAMES);
   const sorted = options?.sorted ?? false;
   if (typeof sorted === "boolean") return sorted;
   throw new InvalidArgumentError(`sorted is ${showValue(sorted)}`, {}, "use true or false");
+}
+
+/** Returns a function that calls `map` as `Array.from` does, or undefined if there is nothing to call. */
+export function mapperOf(map: unknown, thisArg: unknown): ((element: unknown) => unknown) | undefined {
+  let index = 0;
+  if (typeof map === "function") return element => map.call(thisArg, element, index++);
+  // `arrays.map(SharedList.from)` passes an index.
+  if (map !== undefined && map !== null && typeof map !== "number") {
+    warnOnce(
+      "list",
+      () => `The second argument of a SharedList is ${showValue(map)}, and is ignored. Pass a function.`,
+    );
+  }
+  return undefined;
 }
 
 /** Returns the argument of `from`. @throws InvalidArgumentError if it is not iterable */

@@ -124,7 +124,10 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
       const part = open[i];
       if (typeof part !== "object" || part === null) continue;
       if (earlier.has(part)) return true;
-      if (!ArrayBuffer.isView(part)) open.push(...Object.values(part).slice(0, MAX_SCANNED_PARTS));
+      if (ArrayBuffer.isView(part)) continue;
+      // Getters are not called: they may throw, or decode a whole collection.
+      for (const key of Object.keys(part).slice(0, MAX_SCANNED_PARTS))
+        open.push(Object.getOwnPropertyDescriptor(part, key)?.value);
     }
     return false;
   }

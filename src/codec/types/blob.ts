@@ -10,6 +10,8 @@ const typeOfBlob = getterOf<Blob, string>(EngineBlob.prototype, "type");
 const nameOfFile = getterOf<File, string>(EngineFile.prototype, "name");
 const timeOfFile = getterOf<File, number>(EngineFile.prototype, "lastModified");
 
+export const AWAIT_BLOB = "await encodeAsync() or putAsync(), or its bytes()";
+
 /** Supplies the bytes of Blobs, which can only be read asynchronously. Callers set one as `encoder.attachment`. */
 export abstract class BlobSource {
   /** Returns the bytes of a Blob, or a placeholder if they have not been read yet. */
@@ -32,9 +34,7 @@ export const blob: Composite<Blob> = {
   parts(value, encoder) {
     const blobs = encoder.attachment;
     if (!(blobs instanceof BlobSource))
-      throw new UnsupportedValue(
-        "its bytes can only be read asynchronously; await encodeAsync() or putAsync(), or its bytes()",
-      );
+      throw new UnsupportedValue(`its bytes can only be read asynchronously; ${AWAIT_BLOB}`);
     return [...describeBlob(value), blobs.bytesOf(value)];
   },
 

@@ -17,14 +17,14 @@ export class Items {
   readonly offsets: Uint32Array;
   readonly chunkNumbers: Uint8Array;
   readonly chunks: readonly Uint8Array[];
-  readonly views: readonly DataView[];
+  /** A view of each chunk, created when it is first opened. */
+  readonly views: (DataView | undefined)[] = [];
   readonly count: number;
 
   constructor([offsets, chunkNumbers, chunks]: f.Area) {
     this.offsets = offsets;
     this.chunkNumbers = chunkNumbers;
     this.chunks = chunks;
-    this.views = chunks.map(chunk => new DataView(chunk.buffer, chunk.byteOffset, chunk.length));
     this.count = offsets.length;
   }
 }
@@ -49,7 +49,7 @@ export class Cursor {
     const bytes = items.chunks[chunk];
     if (bytes === undefined) this.fail(`it has no chunk ${chunk}`);
     this.bytes = bytes;
-    this.view = items.views[chunk]!;
+    this.view = items.views[chunk] ?? createView(items, chunk);
     this.p = offset;
     this.end = bytes.length;
     this.end = this.readEnd();
@@ -191,6 +191,13 @@ export class Cursor {
     if (isReleased(this.bytes)) failReleased();
     throw new DecodeError(`the collection is damaged: ${what}; build it again`, this.p, "$");
   }
+}
+
+function createView({ chunks, views }: Items, chunk: number): DataView {
+  const bytes = chunks[chunk]!;
+  if (isReleased(bytes)) failReleased();
+  views[chunk] = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return views[chunk];
 }
 
 export function isReleased(view: ArrayBufferView): boolean {

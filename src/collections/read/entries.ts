@@ -6,7 +6,7 @@ import { entryStep } from "../../codec/wire/path.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import type { Layout } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
-import { compareKeys, isKey, type Key } from "../keys.ts";
+import { compareKeys, isKey, isSameKind, type Key } from "../keys.ts";
 import type { Step } from "../path.ts";
 import { failReleased, Items, KEY_BYTES } from "./cursor.ts";
 import { layoutProblem } from "./layout.ts";
@@ -105,31 +105,50 @@ export class Entries {
     return new PositionIterator(read, start, end);
   }
 
-  /** The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open. */
+  /**
+   * The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open. There are none if
+   * no key is of a bound's kind: such a bound is a parsing mistake, and would otherwise act as an open one.
+   */
   range(from: Key | undefined, to: Key | undefined): [start: number, end: number] {
     this.#checkSorted("range");
-    return [
-      from === undefined ? 0 : this.ceiling(from, "range"),
-      to === undefined ? this.count : this.ceiling(to, "range"),
-    ];
+    const start = from === undefined ? 0 : this.#rangeBound(from);
+    const end = to === undefined ? this.count : this.#rangeBound(to);
+    return start < 0 || end < 0 ? [0, 0] : [start, end];
   }
 
   /** The positions of the keys that start with `prefix`. */
   withPrefix(prefix: string): [start: number, end: number] {
     if (typeof prefix !== "string")
       throw new InvalidArgumentError(`the prefix is ${showValue(prefix)}`, {}, "pass a string");
-    const start = this.ceiling(prefix, "withPrefix");
+    const start = this.#lowerBound(prefix, "withPrefix");
     return [start, this.#search(key => typeof key === "string" && key > prefix && !key.startsWith(prefix))];
   }
 
-  /** The position of the greatest key that is at most `bound`, or -1. */
+  /** The position of the greatest key of the same kind that is at most `bound`, or -1. */
   floor(bound: Key): number {
     this.#checkBound(bound, "floor");
-    return this.#search(key => compareKeys(key, bound) > 0) - 1;
+    const position = this.#search(key => compareKeys(key, bound) > 0) - 1;
+    return this.#hasKindAt(position, bound) ? position : -1;
+  }
+
+  /** The position of the least key of the same kind that is at least `bound`, or -1. */
+  ceiling(bound: Key): number {
+    const position = this.#lowerBound(bound, "ceiling");
+    return this.#hasKindAt(position, bound) ? position : -1;
+  }
+
+  /** Like `#lowerBound`, but returns -1 if no key is of the bound's kind. Keys of one kind are adjacent. */
+  #rangeBound(bound: Key): number {
+    const position = this.#lowerBound(bound, "range");
+    return this.#hasKindAt(position, bound) || this.#hasKindAt(position - 1, bound) ? position : -1;
+  }
+
+  #hasKindAt(position: number, bound: Key): boolean {
+    return position >= 0 && position < this.count && isSameKind(this.keyAt(position), bound);
   }
 
   /** The position of the least key that is at least `bound`, or `count`. */
-  ceiling(bound: Key, method = "ceiling"): number {
+  #lowerBound(bound: Key, method: string): number {
     this.#checkBound(bound, method);
     return this.#search(key => compareKeys(key, bound) >= 0);
   }

@@ -28,7 +28,8 @@ function isArea(area: f.Area, maxCount: number): boolean {
     offsets.length <= maxCount &&
     Array.isArray(chunks) &&
     chunks.length <= f.MAX_CHUNKS &&
-    Array.from(chunks).every(types.isUint8Array)
+    // Unlike `every`, this visits holes.
+    chunks.findIndex(chunk => !types.isUint8Array(chunk)) < 0
   );
 }
 

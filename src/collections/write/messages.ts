@@ -1,4 +1,7 @@
+import { SEND_CODE } from "../../codec/classes/unsupported-reasons.ts";
 import { Encoder } from "../../codec/encoder.ts";
+import { AWAIT_BLOB } from "../../codec/types/blob.ts";
+import { EncodeError } from "../../codec/wire/errors.ts";
 import type * as f from "../format.ts";
 import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
@@ -40,7 +43,7 @@ export class Messages {
   write(value: unknown, output: ByteWriter, p: number, objects: Set<object> | null): number {
     const encoder = this.#encoder;
     encoder.memo.history = objects;
-    const message = encoder.encode(value);
+    const message = this.#encode(value);
     const buffers = encoder.buffers.splice(0);
     p = output.writeVarint(buffers.length * 2 + (encoder.hasWholeBuffers ? 1 : 0), p);
     for (const buffer of buffers) {
@@ -50,6 +53,23 @@ export class Messages {
     output.ensure(p, message.length);
     output.bytes.set(message, p);
     return p + message.length;
+  }
+
+  /** A collection is encoded before it meets a store, so the codec's advice about options and `putAsync` won't help. */
+  #encode(value: unknown): Uint8Array {
+    try {
+      return this.#encoder.encode(value);
+    } catch (error) {
+      if (!(error instanceof EncodeError)) throw error;
+      const reason = error.message.slice(`${error.path}: `.length);
+      const advised = reason
+        .replace(SEND_CODE, "give the collection a ref to it, from put() on a store opened with { code: true }")
+        .replace(
+          AWAIT_BLOB,
+          "give the collection its bytes (await blob.bytes()), or a ref (await store.putAsync(blob))",
+        );
+      throw advised === reason ? error : new EncodeError(advised, error.path);
+    }
   }
 
   /** Forgets the buffers and refs of the messages since the last `commit`. */

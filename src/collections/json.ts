@@ -1,0 +1,88 @@
+// `forms/to-json.ts` writes the same JSON as text, but is in a higher layer. spec/collections/other-tools.spec.ts checks
+// that the two agree.
+
+import * as types from "node:util/types";
+import { REDUCE } from "../codec/classes/serializers.ts";
+
+const { rawJSON, isRawJSON } = JSON as unknown as {
+  rawJSON(text: string): unknown;
+  isRawJSON(value: unknown): boolean;
+};
+
+/** A Tensor or an Arrow table. Their modules are in the same layer as this one. */
+interface Tabular {
+  readonly schema?: unknown;
+  toArray(): unknown;
+}
+
+/** Returns the JSON form of a Map or SharedMap: an object if the keys are distinct names, otherwise a list of pairs. */
+export function mapJson(map: ReadonlyMap<unknown, unknown>, ancestors = new Set<object>()): object {
+  const names = Array.from(map.keys(), nameOf);
+  if (names.includes(undefined) || new Set(names).size < names.length) return listJson(map, ancestors);
+  return Object.fromEntries(Array.from(map.values(), (value, i) => [names[i], jsonOf(value, ancestors)]));
+}
+
+/** Returns the JSON form of a list or set. */
+export function listJson(members: Iterable<unknown>, ancestors = new Set<object>()): unknown[] {
+  return Array.from(members, member => jsonOf(member, ancestors));
+}
+
+function nameOf(key: unknown): string | undefined {
+  if (typeof key === "bigint") return Number.isSafeInteger(Number(key)) ? undefined : String(key);
+  if (typeof key === "number") return undefined;
+  const json = hasToJson(key) ? key.toJSON("") : (textOf(key) ?? key);
+  return typeof json === "string" ? json : undefined;
+}
+
+/** Replaces the parts of a value that `JSON.stringify` would reject, or write without their contents. */
+function jsonOf(value: unknown, ancestors: Set<object>): unknown {
+  // Applications often give BigInt a `toJSON`, too.
+  if (typeof value === "bigint" && !hasToJson(value))
+    return Number.isSafeInteger(Number(value)) ? Number(value) : rawJSON(String(value));
+  const text = textOf(value);
+  if (text !== undefined || typeof value !== "object" || value === null) return text ?? value;
+  if (ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
+  ancestors.add(value);
+  const json = objectJson(value, ancestors);
+  ancestors.delete(value);
+  return json;
+}
+
+function objectJson(value: object, ancestors: Set<object>): unknown {
+  if (Array.isArray(value) || value instanceof Set) return listJson(value, ancestors);
+  if (value instanceof Map) return mapJson(value, ancestors);
+  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
+  if (value instanceof DataView) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)];
+  if (types.isTypedArray(value)) return Array.from<unknown, unknown>(value, elementJson);
+  if (types.isBoxedPrimitive(value)) return jsonOf(value.valueOf(), ancestors);
+  if (isTabular(value)) return value.schema ? jsonOf(value.toArray(), ancestors) : elementJson(value.toArray());
+  if (value instanceof Error) {
+    const { name, message, cause, errors } = value as AggregateError;
+    const next = ancestors.has(cause as object) ? undefined : cause;
+    return jsonOf({ name, message, ...(value as object), cause: next, errors }, ancestors);
+  }
+  if (value instanceof Date || isRawJSON(value)) return value;
+  // This covers refs and nested collections.
+  const own = hasToJson(value) ? value.toJSON("") : value;
+  if (own !== value) return jsonOf(own, ancestors);
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, jsonOf(part, ancestors)]));
+}
+
+/** Converts an element of a typed array, or nested arrays of them. */
+function elementJson(element: unknown): unknown {
+  if (Array.isArray(element)) return element.map(elementJson);
+  return typeof element === "number" || Number.isSafeInteger(Number(element)) ? Number(element) : String(element);
+}
+
+function textOf(value: unknown): string | undefined {
+  const isText = typeof value === "symbol" || typeof value === "function" || value instanceof RegExp;
+  return isText ? String(value) : undefined;
+}
+
+function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {
+  return typeof (value as { toJSON?: unknown } | null | undefined)?.toJSON === "function";
+}
+
+function isTabular(value: object): value is Tabular {
+  return REDUCE in value && "toArray" in value && ("strides" in value || "schema" in value);
+}
