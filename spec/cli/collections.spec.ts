@@ -108,18 +108,14 @@ test("empty input replaces nothing without --allow-empty", async () => {
     run(["put", "live", "--replace", "--pin-name", "--store", store.name, ...options], input);
   expect(await put("", "--key", "k")).toMatchObject({ code: 0, err: expect.stringContaining("has no records") });
   store.put("old", { name: "live", pin: true, replace: true });
-  const refused = [
-    put("", "--key", "k"),
-    put(Bun.gzipSync("\ufeff \r\n"), "--as", "list"),
-    put("\n", "--json-lines"),
-    put("", "--text"),
-    put(""),
-  ];
+  const refused = [put("", "--key", "k"), put(Bun.gzipSync("\ufeff \r\n"), "--as", "list"), put("\n", "--json-lines")];
   for (const result of await Promise.all(refused))
     expect(result).toMatchObject({ code: 1, err: expect.stringContaining('"live" was not replaced') });
   expect(store.peek<string>("live")).toBe("old");
   expect((await put("", "--key", "k", "--allow-empty")).code).toBe(0);
   expect(store.peek<SharedMap>("live")!.size).toBe(0);
+  expect(await put("", "--text")).toMatchObject({ code: 0, err: expect.stringContaining("is empty") });
+  expect(store.peek<string>("live")).toBe("");
 });
 
 describe("get", () => {

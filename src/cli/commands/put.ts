@@ -61,8 +61,8 @@ export const put = command("put", {
     "Parquet or CSV, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
     "concatenated JSON values, a JSON array or an Arrow table, and its records are streamed into a collection. With " +
     "--key, each record needs a string or number in the field; of records with the same key, the last is kept. If no " +
-    "field has exactly that name, a.b means the field b of a. Empty input, as from a program that failed, replaces " +
-    "nothing.",
+    "field has exactly that name, a.b means the field b of a. Input without a single JSON value, as from a " +
+    "program that failed, replaces nothing.",
   examples: [
     "plasmid put photo photo.jpg --store main --create --pin",
     "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
@@ -108,11 +108,11 @@ put
             ? await readValue(kind, reader, file)
             : await readCollection(await openInput(chunksOf(reader)), request);
         warning = read.warning;
-        // An empty file is valid as bytes or text, and unlike an empty pipe it is often meant.
-        const isEmptyFile = request === undefined && kind !== "jsonLines" && fstatSync(fd).isFile();
+        // Empty bytes and empty text are values, so a script may mean them.
+        const isValue = request === undefined && kind !== "jsonLines";
         const isSuspect = read.isBlank && options.replace && !options.allowEmpty;
-        if (isSuspect && isEmptyFile) warning = `${inputName(file)} is empty`;
-        if (isSuspect && !isEmptyFile) await putEmpty(store, read.value, putOptions, file);
+        if (isSuspect && isValue) warning = `${inputName(file)} is empty`;
+        if (isSuspect && !isValue) await putEmpty(store, read.value, putOptions, file);
         else await store.putAsync(read.value, putOptions);
       }),
     );
