@@ -83,7 +83,8 @@ endfunction()
 
 # These single-step a process with ptrace.
 set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
-    lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock)
+    lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock
+    a_batch_is_seen_whole_or_not_at_all)
 foreach(source IN LISTS test_sources)
   get_filename_component(name ${source} NAME_WE)
   if(name IN_LIST stepped)
@@ -119,6 +120,7 @@ target_link_options(test_the_lock_is_taken_in_turn PRIVATE -Wl,--wrap=pm_futex_w
 target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 target_link_options(test_any_wait_for_the_lock_may_time_out PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within
                     -Wl,--wrap=pm_relock_briefly -Wl,--wrap=pm_lock_queue_sleep -Wl,--wrap=clock_gettime)
+target_link_options(test_a_batch_is_seen_whole_or_not_at_all PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within)
 
 # It counts the steps of each critical section.
 target_link_options(test_many_refs_leave_the_lock_free PRIVATE -Wl,--wrap=pm_handle_add -Wl,--wrap=pm_handle_drop -Wl,--wrap=pm_lock_release

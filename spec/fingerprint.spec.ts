@@ -25,7 +25,7 @@ function structs(text: string): Map<string, string[]> {
 test("every field of every struct in a segment is in the fingerprint", () => {
   const listed = new Map(
     [...read("segment/fingerprint.c").matchAll(/#define T (\w+)\n[^;]*?\{\s*ALL,\s*([^;]*)\};/g)].map(
-      ([, name, facts]) => [name!, [...facts!.matchAll(/(?:F|BIT)\((\w+)\)/g)].map(match => match[1]!)] as const,
+      ([, name, facts]) => [name!, [...facts!.matchAll(/(?:F|BIT|ADDED)\((\w+)\)/g)].map(match => match[1]!)] as const,
     ),
   );
   const all = [...structs(read("segment/layout.h")), ...structs(read("base/heap_records.h")).entries()];

@@ -3,6 +3,7 @@
 
 #include "segment/entry.h"
 #include "base/failpoint.h"
+#include "object/lifecycle/batch.h"
 #include "object/lifecycle/create.h"
 #include "base/error.h"
 #include "object/lanes/lane.h"
@@ -25,7 +26,6 @@
 #include "object/holders/token.h"
 
 #define COPY_LOCKED_BYTES 4096u /* up to this size, copying under the lock is cheaper than unlocking for it */
-#define ITEMS_PER_SECTION 1024u /* a larger batch lets other threads take the lock in between */
 
 /* Counts a handle on the object, and writes the object's ref to *ref. The caller has already allocated the token. */
 static void add_handle(pm_client *client, uint32_t slot, plasmid_ref *ref) {
@@ -127,7 +127,7 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes) {
 
 /* Call before a batch's item number `i`, with the lock. Returns 0, or an error with *locked set to false. */
 static int32_t yield_before(pm_client *client, uint32_t i, bool *locked) {
-	int32_t r = __builtin_expect(i % ITEMS_PER_SECTION == 0 && i > 0, 0) ? pm_lock_yield(client) : 0;
+	int32_t r = __builtin_expect(i % PM_ITEMS_PER_SECTION == 0 && i > 0, 0) ? pm_lock_yield(client) : 0;
 	*locked = r == 0;
 	return r;
 }
@@ -213,16 +213,24 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Retains the objects that the drafts refer to, which may release the lock. */
-static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, bool *locked) {
+/* Does all that sealing needs of this process, so that any other can finish it: retains the objects that the drafts refer
+ * to, and adds the handles. May release the lock. */
+static int32_t prepare_all(pm_client *client, plasmid_item *items, uint32_t count, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
+		uint32_t slot = items[i].ref.slot;
 		int32_t r = yield_before(client, i, locked);
 		if (r == 0)
-			r = pm_retain_children(client, items[i].ref.slot, locked);
+			r = pm_retain_children(client, slot, locked);
 		if (r != 0 && *locked)
 			items[i].status = r;
 		if (r != 0)
 			return r;
+		pm_token_at(client, items[i].token)->kind = PM_TOKEN_UNDO;
+		add_handle(client, slot, &items[i].ref);
+		if (pm_oversize(client, pm_entry_at(client, slot)))
+			pm_oversize_finish(client, slot);
+		if (count > 1)
+			pm_batch_add(client, slot, i + 1 < count ? items[i + 1].ref.slot : 0);
 	}
 	return 0;
 }
@@ -233,36 +241,21 @@ static int32_t claim_all(pm_client *client, plasmid_item *items, uint32_t count,
 		items[i].status = pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
 		if (items[i].status != 0)
 			return items[i].status;
-	}
-	return 0;
-}
-
-static void commit(pm_client *client, plasmid_item *item, const pm_name_claim *claim) {
-	pm_token_at(client, item->token)->kind = PM_TOKEN_HANDLE;
-	add_handle(client, item->ref.slot, &item->ref);
-	if (pm_oversize(client, pm_entry_at(client, item->ref.slot)))
-		pm_oversize_finish(client, item->ref.slot);
-	pm_create_commit(client, item->ref.slot, claim);
-}
-
-/* Seals drafts whose names are reserved, or have been checked in this critical section. If `yields` is set and the lock
- * cannot be taken again, the tokens of the sealed objects are changed to remove them. */
-static int32_t commit_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool yields,
-                          bool *locked) {
-	for (uint32_t i = 0; i < count; i++) {
-		int32_t r = yields ? yield_before(client, i, locked) : 0;
-		if (r != 0) {
-			while (i-- > 0)
-				pm_token_at(client, items[i].token)->kind = PM_TOKEN_UNDO;
-			return r;
-		}
-		/* Recompute the name claim, because an earlier object of this call may just have been sealed under the same name.
-		 * This cannot fail. */
 		if (count > 1)
-			pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
-		commit(client, &items[i], claim);
+			pm_batch_claim(client, items[i].ref.slot, claim);
 	}
 	return 0;
+}
+
+/* Seals drafts whose names are reserved, or have been checked in this critical section. Returns whether the lock is still
+ * held. */
+static bool commit_all(pm_client *client, const plasmid_item *items, uint32_t count, const pm_name_claim *claim,
+                       bool divisible) {
+	if (count != 1)
+		return pm_batch_commit(client, items, count, divisible);
+	pm_token_at(client, items->token)->kind = PM_TOKEN_HANDLE;
+	pm_create_commit(client, items->ref.slot, claim);
+	return true;
 }
 
 /* Checks the structure part of a plasmid_put_if condition. Returns 0 if the given word of the shared structure has not
@@ -300,10 +293,10 @@ static int32_t check_condition(const plasmid_store *store, const plasmid_item *i
 	return store->condition.given ? pm_check_put_condition(store, name, item->name_bytes) : 0;
 }
 
-/* Returns whether a batch may be sealed in several critical sections. One that replaces names may not: a replacement
- * cannot be undone, and two such batches must not leave a mix of their objects. */
+/* Returns whether a batch may be sealed in several critical sections. One that replaces names may not, because
+ * readers would find old objects beside new ones. */
 static bool is_divisible(const plasmid_store *store, const plasmid_item *items, uint32_t count) {
-	if (count <= ITEMS_PER_SECTION || store->condition.given)
+	if (count <= PM_ITEMS_PER_SECTION || store->condition.given)
 		return false;
 	for (uint32_t i = 0; i < count; i++)
 		if (items[i].name_bytes > 0 && (items[i].flags & PLASMID_ITEM_REPLACE) != 0)
@@ -317,14 +310,14 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 	bool locked = true;
 	pm_name_claim claim;
 	if (r == 0)
-		r = link_all(client, items, count, &locked);
+		r = prepare_all(client, items, count, &locked);
 	if (r == 0 && !divisible)
 		r = claim_all(client, items, count, &claim);
 	if (r == 0)
 		r = check_condition(store, items);
 	if (r == 0)
-		r = commit_all(client, items, count, &claim, divisible, &locked);
-	if (r != 0)
+		locked = commit_all(client, items, count, &claim, divisible);
+	else
 		abort_drafts(client, items, count, &locked);
 	if (locked)
 		pm_exit_call(store);
@@ -352,7 +345,7 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	if (r != 0)
 		return r;
 	r = begin_all(store, items, count, &bytes, &locked);
-	if (r == 0 && bytes <= COPY_LOCKED_BYTES && count <= ITEMS_PER_SECTION)
+	if (r == 0 && bytes <= COPY_LOCKED_BYTES && count <= PM_ITEMS_PER_SECTION)
 		return finish(store, items, count, false, write_all(store->client, items, count));
 	if (locked)
 		pm_exit_call(store);

@@ -201,9 +201,20 @@ PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
 	return 0;
 }
 
+/* Takes the lock to find out whether a batch has replaced the object, which completes the batch if its writer has died. */
+static __attribute__((noinline, cold)) int32_t is_bound_locked(pm_client *client, const pm_entry *entry,
+                                                               uint64_t word) {
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	r = pm_word_version(pm_load(&entry->word)) == pm_word_version(word) && entry->named;
+	pm_unlock(client);
+	return r;
+}
+
 PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d) {
-	const pm_client *client = store->client;
+	pm_client *client = store->client;
 	const uint32_t id[4] = {a, b, c, d};
 	int32_t r = pm_usable(store);
 	if (r != 0 || slot == 0 || slot > client->plan.max_objects)
@@ -215,6 +226,8 @@ PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32
 	pm_fence_acquire();
 	if (!bound || pm_load_relaxed(&entry->word) != word)
 		return 0;
+	if (pm_load_relaxed(&entry->name_next) == PM_NAME_WITHDRAWN || pm_load_relaxed(&client->super->damaged) != 0)
+		return is_bound_locked(client, entry, word);
 	pm_touch(store, slot, word);
 	return 1;
 }

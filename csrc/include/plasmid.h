@@ -273,8 +273,8 @@ typedef struct plasmid_item {
  * plasmid_request_collection). */
 PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
 
-/* Creates and seals `count` objects, all or none. If they are small, the lock is taken only once.
- * A batch of over 1,024 lets other threads in regularly, except while it seals objects that replace names. */
+/* Creates and seals `count` objects, all or none, even if the process dies. If they are small, the lock is taken only
+ * once. A batch of over 1,024 lets other threads in regularly, except while it seals objects that replace names. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
 /* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
@@ -456,7 +456,7 @@ PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t 
 PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t ttl_ms);
 /* Returns 1 if the object is sealed and its name is still bound to it, else 0. Also marks the object as recently used.
- * Lock-free. */
+ * Lock-free, except during a rebuild or while a batch replaces the object. */
 PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d);
 /* Returns the time in milliseconds on a monotonic clock shared by all processes on the machine, in every time namespace. */

@@ -8,6 +8,7 @@
 #include "base/failpoint.h"
 #include "base/error.h"
 #include "object/lanes/recycle.h"
+#include "object/lifecycle/batch.h"
 #include "object/lifecycle/changes.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
@@ -28,6 +29,7 @@
  *
  *   found                                          becomes
  *   ABSENT                                         ABSENT, leases and handles cleared
+ *   CREATED, in a committed batch                  SEALED or SPILLED; see object/lifecycle/batch.h
  *   CREATED, creator alive                         CREATED; the creator may seal a reserved entry at any time
  *                                                  (object/space/reservation.h)
  *   CREATED, oversize, its file is reserved        CREATED, with the extent of its trailer
@@ -487,6 +489,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	/* Recover the event log first. It checks the last event against the state of that event's object, and the steps below
 	 * change those states. */
 	pm_events_recover(client, living);
+	pm_batches_recover(client);
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (living[i])
 			mask[i / 64] |= 1ull << (i % 64);

@@ -31,7 +31,7 @@ enum pm_token_kind {
 	PM_TOKEN_PREALLOCATION,
 	PM_TOKEN_COPY,
 	PM_TOKEN_SUBSCRIPTION,
-	PM_TOKEN_UNDO /* the handle of an object whose batch failed after it was sealed; ending it frees the object */
+	PM_TOKEN_UNDO /* the handle of a draft whose batch is not committed yet; ending it aborts the draft */
 };
 
 #define PM_TOKEN_WRITABLE 0x80u /* token flag: the draft's view is currently mapped writable */

@@ -11,6 +11,7 @@ typedef struct fact {
 /* clang-format off */
 #define F(field) {offsetof(T, field), sizeof(((T *)0)->field)}
 #define BIT(field) {0, 0} /* a bit field has no offset, so only its position in the list is hashed */
+#define ADDED(field) /* lies in what was padding when the layout was released, so it must not change the hash */
 #define ALL {0, sizeof(T)}
 
 #define T pm_plan
@@ -25,7 +26,8 @@ static const fact of_plan[] = {
 
 #define T pm_superblock
 static const fact of_superblock[] = {
-	ALL, F(plan), F(lock), F(waking), F(lanes), F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
+	ALL, F(plan), F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches)
+	F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms),
 	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),

@@ -26,7 +26,8 @@
  *   primary   of an entry: its word, id, extent (start, granules), parts (bytes, inband, buffers, references), name,
  *             pins, inline_handle, stamp, creator, linked; of a disk location: file_offset, sum, trailer, target, restorer;
  *             of a spill file: number, bytes, state, owner; of a promise: node, slot, check; the checksums of payloads; the
- *             holder bits; the client records; the marks of reserved and committed space; the tombstones; the events
+ *             holder bits; the client records; the marks of reserved and committed space; the tombstones; the events;
+ *             the position of a committed batch, and the links between its drafts
  *   derived   everything else: chains, free lists, the order of recency, containment counts, heap nodes and bins,
  *             statistics
  *
@@ -450,6 +451,14 @@ typedef struct pm_superblock {
 	uint32_t lock __attribute__((aligned(64)));
 	uint32_t waking; /* set from when an unlock wakes a thread until that thread tries to take the lock */
 	uint64_t lanes;  /* one bit per lane that may be in use or unsettled; see segment/lane_lock.h */
+	/* The slot at which the sealing of a committed batch continues, or 0; see object/lifecycle/batch.h. */
+	union {
+		struct {
+			uint32_t batch_sealing; /* of the lock's holder */
+			uint32_t batch_paused;  /* of a thread that has released the lock; may include PM_BATCH_ABANDONED */
+		};
+		uint64_t batches;
+	};
 
 	uint32_t destroyed __attribute__((aligned(64))); /* PM_DESTROYED, set once, before the file is unlinked */
 	/* total subscriptions of all clients; shares a cache line with `destroyed`, which every call reads */
@@ -558,6 +567,9 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 #define PM_WORD_PREALLOCATED 0x100u  /* set aside for a future put; any thread that holds the lock may revoke it */
 #define PM_WORD_CLAIMED 0x200u       /* a put has taken the preallocated entry and is about to seal it */
 #define PM_WORD_RESERVES_NAME 0x400u /* the draft reserves its name until it is sealed */
+#define PM_WORD_BATCHED 0x800u       /* the draft is complete, and linked to the next one of its batch */
+
+#define PM_BATCH_ABANDONED 0x80000000u /* flag in superblock.batch_paused: its thread will not continue */
 
 static inline uint32_t pm_word_state(uint64_t word) {
 	return (uint32_t)(word & 0xff);
@@ -573,6 +585,9 @@ static inline bool pm_word_preallocated(uint64_t word) {
 }
 static inline bool pm_word_reserves_name(uint64_t word) {
 	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_RESERVES_NAME) != 0;
+}
+static inline bool pm_word_batched(uint64_t word) {
+	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_BATCHED) != 0 && !pm_word_preallocated(word);
 }
 static inline uint64_t pm_word(uint32_t version, uint32_t creator, uint32_t state) {
 	return (uint64_t)version << 32 | (uint64_t)creator << 16 | state;

@@ -122,7 +122,21 @@ int32_t pm_unwound(pm_client *client) {
 	return pm_fail(PLASMID_E_CORRUPT, "a table in %s was damaged; the next call rebuilds it", client->file.path);
 }
 
-static int32_t repair_if_damaged(pm_client *client) {
+/* Returns whether a committed batch has lost its thread (object/lifecycle/batch.h). Call right after taking the lock. */
+static __attribute__((noinline, cold)) bool is_batch_abandoned(const pm_client *client) {
+	uint32_t slot = pm_load(&client->super->batch_paused);
+	if (pm_load(&client->super->batch_sealing) != 0 || slot > client->super->entries_reserved ||
+	    slot > pm_max_objects(client))
+		return true;
+	const pm_entry *entry = pm_entry_at(client, slot);
+	uint64_t word = pm_load(&entry->word);
+	return !pm_word_batched(word) ||
+	       !pm_word_alive(client, pm_lock_word(pm_word_creator(word) - 1, entry->creator_epoch));
+}
+
+static inline int32_t repair_if_damaged(pm_client *client) {
+	if (__builtin_expect(pm_load_relaxed(&client->super->batches) != 0, 0) && is_batch_abandoned(client))
+		pm_store(&client->super->damaged, 1);
 	return __builtin_expect(pm_load_relaxed(&client->super->damaged) != 0, 0) ? repair(client) : 0;
 }
 

@@ -24,6 +24,7 @@ const LIMITS = "an emulated process exceeds its time limits";
 
 const ROWS: readonly Row[] = [
   { test: "spec/csrc/death_at_every_instruction_is_recovered.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/a_batch_is_seen_whole_or_not_at_all.c", on: ALL, because: STEPS },
   { test: "spec/csrc/death_at_every_instruction_of_spilling_is_recovered.c", on: ALL, because: STEPS },
   { test: "spec/csrc/truncation_under_the_lock_ends_the_call.c", on: ALL, because: STEPS },
   { test: "spec/csrc/lock_free_calls_survive_any_interruption.c", on: ARM, because: STEPS },

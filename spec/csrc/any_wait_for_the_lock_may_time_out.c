@@ -149,6 +149,13 @@ static int32_t do_put_batch(void) {
 	}
 	TRY(plasmid_put_many(store, items, BATCH));
 	attempts_left = 0;
+	/* A committed batch succeeds although the lock is stuck. It is completed without a further call. */
+	if (is_stuck) {
+		pm_store(&client->super->lock, 0);
+		while (pm_load(&client->super->batch_paused) != 0)
+			wait_ms(1);
+		is_stuck = false;
+	}
 	for (uint32_t i = 0; i < BATCH; i++) {
 		WELL(plasmid_forget(store, items[i].token));
 		WELL(plasmid_free(store, REF(items[i].ref)));

@@ -393,6 +393,39 @@ static void do_put_many(void) {
 	                         item_of(77, "many/1", NULL, 0, 0)};
 	WELL(plasmid_put_many(store, items, 3));
 }
+/* A batch replaces two of the survivor's objects, one of them twice, and adds a name. Its values have these lengths. */
+#define BATCH_NAMES 3
+static const char *const BATCH[BATCH_NAMES] = {"cache/1", "many/0", "pinned"};
+#define BATCH_BYTES 77
+
+static void do_replace_many(void) {
+	plasmid_item items[BATCH_NAMES + 1] = {item_of(0, BATCH[0], NULL, 0, PLASMID_ITEM_REPLACE)};
+	for (int i = 0; i < BATCH_NAMES; i++)
+		items[i + 1] = item_of(BATCH_BYTES, BATCH[i], NULL, 0, PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN_NAME);
+	WELL(plasmid_put_many(store, items, BATCH_NAMES + 1));
+}
+static void die_replacing_many(void) {
+	open_store();
+	pause_here();
+	do_replace_many();
+}
+static int32_t bytes_of(const char *label) {
+	memcpy(plasmid_exchange_of(store)->name, label, strlen(label));
+	return plasmid_peek_name(store, (uint32_t)strlen(label));
+}
+static void look_for_both_or_none(void) {
+	CHECK(bytes_of("many/0") == bytes_of("many/1"));
+}
+static void look_for_all_or_none(void) {
+	int replaced = 0;
+	for (int i = 0; i < BATCH_NAMES; i++)
+		replaced += bytes_of(BATCH[i]) == BATCH_BYTES;
+	CHECK(replaced == BATCH_NAMES || (replaced == 0 && bytes_of(BATCH[0]) == 140 && bytes_of(BATCH[2]) == 200));
+}
+static void look_for_all_replaced(void) {
+	look_for_all_or_none();
+	CHECK(bytes_of(BATCH[2]) == BATCH_BYTES);
+}
 static void do_create(void) {
 	draft(500, "new", NULL, 0);
 }
@@ -1134,6 +1167,7 @@ typedef struct operation {
 	void (*look)(void);        /* additional checks after the death */
 } operation;
 
+#define UNTIL_COMMITTED UINT32_MAX /* for `changes`: it dies as soon as it has committed a batch */
 #define LANE .max_objects = 8192, .mib = 4, .look = look_for_own
 
 static const operation OPERATIONS[] = {
@@ -1144,7 +1178,18 @@ static const operation OPERATIONS[] = {
 		{.what = "put, moves a name's pin", .prepare = begin_name_pinned, .act = do_replace_pinned},
 		{.what = "put, ends a name's pin", .prepare = begin_name_pinned, .act = do_replace_unpinned},
 		{.what = "put, contains", .prepare = begin, .act = do_put_container},
-		{.what = "put, many", .prepare = begin, .act = do_put_many},
+		{.what = "put, many", .prepare = begin, .act = do_put_many, .look = look_for_both_or_none},
+		{.what = "put, many, replaces",
+     .prepare = begin,
+     .act = do_replace_many,
+     .told = true,
+     .look = look_for_all_or_none},
+		{.what = "recover, a batch",
+     .act = do_open,
+     .dead = die_replacing_many,
+     .changes = UNTIL_COMMITTED,
+     .told = true,
+     .look = look_for_all_replaced},
 		{.what = "put, takes over", .prepare = begin_full, .act = do_put_small},
 		{.what = "create", .prepare = begin, .act = do_create},
 		{.what = "create, splits", .prepare = begin_ragged, .act = do_create},
@@ -1551,7 +1596,7 @@ static pid_t bring_near_death(const operation *what) {
 	pid_t pid = start_child(what->dead, true);
 	CHECK(view_segment(name, &view));
 	changed(&view, &last);
-	for (uint32_t left = what->changes; left > 0;) {
+	for (uint32_t left = what->changes; left > 0 && view.super->batch_sealing == 0;) {
 		CHECK(step(pid));
 		if (changed(&view, &last) && (view.super->lock != 0 || view.super->lanes != 0))
 			left--;

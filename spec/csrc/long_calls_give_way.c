@@ -1,5 +1,5 @@
 /* A large batch and the check of a large store release the lock regularly. Both stay correct whatever happens in between: another thread's
- * changes, a rebuild, or a failure to take the lock again. */
+ * changes, a rebuild, a death, or a failure to take the lock again. */
 #include <pthread.h>
 
 #include "api/store.h"
@@ -66,17 +66,68 @@ static void damage(void) {
 	pm_store(&store->client->super->damaged, 1);
 }
 
-static void a_batch_is_put_whole_or_not_at_all(void) {
-	for (uint32_t gap = 1;; gap++) {
+static void free_batch(void) {
+	for (uint32_t i = 0; i < BATCH; i++)
+		WELL(plasmid_free(store, REF(items[i].ref)));
+	forget_batch();
+}
+
+static uint32_t fatal_gap;
+
+static void die(void) {
+	if (gaps == fatal_gap)
+		_exit(0);
+}
+
+static bool is_found(uint32_t number) {
+	return plasmid_find(store, (uint32_t)sprintf((char *)plasmid_exchange_of(store)->name, "n%u", number)) == 0;
+}
+
+/* The writer dies while it does not hold the lock, so no waiter for the lock notices. */
+static void a_death_in_a_gap_leaves_all_or_none(const char *name, uint32_t all_gaps) {
+	for (fatal_gap = 2; fatal_gap <= all_gaps; fatal_gap++) {
+		int status;
+		pid_t pid = fork_beside_threads();
+		if (pid == 0) {
+			WELL(plasmid_open(DIRECTORY, name, &(plasmid_options){.capacity = 0}, &store));
+			in_gap = die;
+			put_batch(store, BATCH, 0, PLASMID_ITEM_PIN);
+			_exit(1);
+		}
+		CHECK(waitpid(pid, &status, 0) == pid && status == 0);
+		bool is_committed = fatal_gap > all_gaps - BATCH / 1024;
+		CHECK(is_found(0) == is_committed && is_found(BATCH - 1) == is_committed);
+		WELL(plasmid_reap(store));
+		CHECK(named_objects() == (is_committed ? BATCH : 0));
+		for (uint32_t i = 0; i < BATCH && is_found(i); i++)
+			WELL(plasmid_free(store, REF(plasmid_exchange_of(store)->ref)));
+		expect_empty();
+	}
+}
+
+static void a_batch_is_put_whole_or_not_at_all(const char *name) {
+	uint32_t all_gaps = 0;
+	/* The first batch has more gaps, because the store grows. */
+	for (int i = 0; i < 2; i++) {
+		WELL(put_batch(store, BATCH, 0, 0));
+		all_gaps = gaps;
+		free_batch();
+	}
+	CHECK(all_gaps >= 3 * (BATCH / 1024));
+	for (uint32_t gap = 1; gap <= all_gaps; gap++) {
 		failing_gap = gap;
 		int32_t r = put_batch(store, BATCH, 0, PLASMID_ITEM_PIN);
 		failing_gap = 0;
-		if (r == 0)
-			break;
-		CHECK(r == PLASMID_E_LOCK_TIMEOUT);
+		CHECK(r == (gap > all_gaps - BATCH / 1024 ? 0 : PLASMID_E_LOCK_TIMEOUT));
+		if (r == 0) {
+			/* It was committed, so even a read that needs no lock otherwise completes it. */
+			CHECK(plasmid_peek(other, REF(items[BATCH - 1].ref)) == 4 && named_objects() == BATCH);
+			free_batch();
+		}
 		expect_empty();
 	}
-	CHECK(gaps >= 3 * (BATCH / 1024) && named_objects() == BATCH);
+	a_death_in_a_gap_leaves_all_or_none(name, all_gaps);
+	WELL(put_batch(store, BATCH, 0, PLASMID_ITEM_PIN));
 	forget_batch();
 	in_gap = damage;
 	WELL(put_batch(store, BATCH, BATCH, 0));
@@ -164,7 +215,7 @@ int main(void) {
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
 	WELL(plasmid_open(DIRECTORY, name, &options, &other));
 	stop_housekeeping(store);
-	a_batch_is_put_whole_or_not_at_all();
+	a_batch_is_put_whole_or_not_at_all(name);
 	names_are_replaced_in_one_section();
 	a_check_gives_way();
 	WELL(plasmid_close(other));

@@ -154,8 +154,8 @@ void pm_token_end(pm_client *client, uint32_t token) {
 		drop_handle(client, slot);
 		break;
 	case PM_TOKEN_UNDO:
-		if (pm_state_sealed(pm_state_of(pm_entry_at(client, slot))))
-			pm_retire(client, slot, PLASMID_FREED);
+		if (pm_state_of(pm_entry_at(client, slot)) == PLASMID_CREATED)
+			pm_retire(client, slot, PLASMID_GONE);
 		drop_handle(client, slot);
 		break;
 	case PM_TOKEN_GROUP:

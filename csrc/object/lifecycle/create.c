@@ -169,6 +169,9 @@ static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t byte
 	uint32_t creator = pm_word_creator(pm_load(&entry->word)) - 1;
 	if (creator == client->slot || pm_client_alive(client, creator, entry->creator_epoch))
 		return slot;
+	/* The draft's batch may be committed, if its creator has died since this thread took the lock. */
+	if (pm_word_batched(pm_load(&entry->word)) && pm_load(&client->super->batch_paused) != 0)
+		return slot;
 	pm_retire(client, slot, PLASMID_GONE);
 	return 0;
 }
@@ -414,12 +417,12 @@ int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, p
 	return (flags & PLASMID_ITEM_REPLACE) == 0 ? 0 : may_replace(client, name, entry->name_bytes, claim);
 }
 
-static void publish(const pm_client *client, pm_entry *entry) {
+static void set_sealed(const pm_client *client, pm_entry *entry, uint32_t creator) {
 	uint32_t state = pm_oversize(client, entry) ? PLASMID_SPILLED : PLASMID_SEALED;
-	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), client->slot + 1, state));
+	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), creator, state));
 }
 
-void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
+static inline __attribute__((always_inline)) void publish(pm_client *client, uint32_t slot, uint32_t creator) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(entry->linked == entry->references);
 	if (entry->name_bytes > 0)
@@ -427,8 +430,18 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 	entry->stamp = pm_recency_tick(client);
 	PM_FAILPOINT("seal:filled");
 	pm_event_add(client, PLASMID_KIND_SEAL, slot);
-	PM_ORDERED(pm_store_relaxed(&entry->check, pm_entry_checksum(entry)), publish(client, entry));
+	PM_ORDERED(pm_store_relaxed(&entry->check, pm_entry_checksum(entry)), set_sealed(client, entry, creator));
 	PM_FAILPOINT("seal:published");
+}
+
+void pm_create_publish(pm_client *client, uint32_t slot) {
+	publish(client, slot, pm_word_creator(pm_load(&pm_entry_at(client, slot)->word)));
+	client->super->sealed_total++;
+}
+
+void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
+	pm_entry *entry = pm_entry_at(client, slot);
+	publish(client, slot, client->slot + 1);
 	if (pm_oversize(client, entry)) {
 		client->spill->spilled++;
 		client->spill->spilled_bytes += entry->bytes;

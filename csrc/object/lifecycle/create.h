@@ -69,4 +69,7 @@ int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, p
 /* Seals the draft. Must follow pm_create_may_commit in the same critical section, with no other commit in between. */
 void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim);
 
+/* Seals any client's draft in the primary data only. For recovery, which then binds the names. */
+void pm_create_publish(pm_client *client, uint32_t slot);
+
 #endif

@@ -80,7 +80,10 @@ int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], p
 				return missing;
 		}
 		uint32_t state = pm_word_state(snapshot->word);
-		if (snapshot->good || state != PLASMID_SEALED)
+		/* Taking the lock also completes an abandoned batch. */
+		bool abandoned =
+				pm_word_batched(snapshot->word) && (pm_load(&client->super->batch_paused) & PM_BATCH_ABANDONED) != 0;
+		if (!abandoned && (snapshot->good || state != PLASMID_SEALED))
 			return pm_state_code(state);
 		int32_t r = handle_damage(client, slot);
 		if (r != 0)
@@ -123,7 +126,9 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
 		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
 		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
 		uint32_t found = pm_index_find_name_optimistic(client, name, bytes, hash);
-		if (readable && found == slot && pm_snapshot_valid(client, snapshot))
+		/* During a rebuild, the index may hold an object that a batch has replaced. */
+		if (readable && found == slot && pm_snapshot_valid(client, snapshot) &&
+		    pm_load_relaxed(&client->super->damaged) == 0)
 			return pm_state_code(pm_word_state(snapshot->word));
 		slot = found;
 	}

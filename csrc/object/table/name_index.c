@@ -121,6 +121,11 @@ void pm_index_remove_name(pm_client *client, uint32_t slot) {
 	client->super->names--;
 }
 
+void pm_index_withdraw_name(pm_client *client, uint32_t slot) {
+	pm_index_remove_name(client, slot);
+	pm_store_relaxed(&pm_entry_at(client, slot)->name_next, PM_NAME_WITHDRAWN);
+}
+
 void pm_index_count_names(pm_client *client, uint32_t added) {
 	pm_superblock *super = client->super;
 	if (added == 0)

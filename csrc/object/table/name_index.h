@@ -23,6 +23,11 @@ uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t byt
 void pm_index_add_name(pm_client *client, uint32_t slot, uint32_t hash);
 void pm_index_remove_name(pm_client *client, uint32_t slot);
 
+/* Removes a name that a batch is about to replace, and sets the entry's `name_next` to PM_NAME_WITHDRAWN. Lock-free readers
+ * must then take the lock to learn which object has the name. A rebuild undoes this. */
+#define PM_NAME_WITHDRAWN UINT32_MAX
+void pm_index_withdraw_name(pm_client *client, uint32_t slot);
+
 /* Adds the number of names that lanes have bound, modulo 2^32, and grows the index accordingly. */
 void pm_index_count_names(pm_client *client, uint32_t added);
 
