@@ -9,6 +9,7 @@
 #include "object/lifecycle/promise.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
+#include "spill/directory_identity.h"
 #include "spill/evict_to_disk.h"
 
 PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
@@ -39,6 +40,10 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 }
 
 PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage) {
+	/* Freeing disk space cannot help a process that does not find the spill directory. */
+	if (shortage == PLASMID_SHORT_OF_DISK && pm_usable(store) == 0 && store->client->spill != NULL &&
+	    pm_identity_check_any(store->client) != 0)
+		return 0;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;

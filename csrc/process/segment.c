@@ -26,6 +26,7 @@
 #include "segment/mapping_table.h"
 #include "segment/waiters.h"
 #include "spill/directories.h"
+#include "spill/directory_identity.h"
 #include "spill/orphan_directories.h"
 
 #define LOCK_TIMEOUT_MS 5000u
@@ -100,6 +101,7 @@ static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 }
 
 void pm_segment_close(pm_client *client) {
+	pm_identity_close(client);
 	pm_mappings_close(client);
 	pm_map_for_write_close(client);
 	unmap(client);
@@ -205,14 +207,15 @@ static int link_file(int dir_fd, const pm_client *client, const char *temporary)
 
 void pm_segment_clean_spill(pm_client *client, bool recreate) {
 	pm_store_directory at;
-	if (client->spill == NULL || !pm_store_directory_try_lock(client, 0, &at))
+	if (client->spill == NULL)
 		return;
-	if (pm_store_is_linked(client, at.dir_fd)) {
+	bool is_locked = pm_store_directory_try_lock(client, 0, &at);
+	bool is_linked = is_locked && pm_store_is_linked(client, at.dir_fd);
+	if (is_linked)
 		pm_directories_remove_stale(client);
-		if (recreate)
-			pm_directories_recreate(client);
-	}
-	pm_store_directory_unlock(&at);
+	pm_identity_open(client, recreate && is_linked);
+	if (is_locked)
+		pm_store_directory_unlock(&at);
 }
 
 /* Creates a new store's spill directories. Locks the directory of the store's file meanwhile, because another process
@@ -227,10 +230,12 @@ static int32_t create_spill_directories(pm_client *client) {
 	if (pm_store_is_linked(client, at.dir_fd)) {
 		r = pm_directories_create(client);
 		client->spill_settings.path_hash = client->spill->path_hash;
-		if (r == 0)
+		if (r == 0) {
 			pm_directories_attach(client, true);
-		else
+			pm_identity_record(client);
+		} else {
 			pm_file_remove(at.dir_fd, pm_store_file_name(client));
+		}
 	}
 	pm_store_directory_unlock(&at);
 	return r;

@@ -1,5 +1,9 @@
 #include "recovery/truncation.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "segment/capacity.h"
 #include "segment/chunk_map.h"
 #include "segment/copy_on_write.h"
@@ -98,11 +102,24 @@ bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
 	return map_truncated(client, pm_align(info.bytes, pm_page_bytes()), pm_plan_tables_end(&client->plan));
 }
 
-/* Returns whether the path no longer refers to the store's file. Always false for a relative path, because the working
- * directory may have changed. */
+/* Returns whether the deepest existing part of the store's path is on the store's file system. */
+static bool is_mounted(const pm_client *client) {
+	char path[PATH_MAX + 2];
+	pm_file_info info;
+	snprintf(path, PATH_MAX, "%s", client->file.path);
+	for (char *slash; (slash = strrchr(path, '/')) != NULL; *slash = 0) {
+		memcpy(slash, "/.", 3); /* follows a symbolic link */
+		if (pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) == 0)
+			return info.id.device == client->file.device;
+	}
+	return false;
+}
+
+/* Returns whether the store's file has been renamed. A mount or unmount does not count, because other processes may still
+ * find the file at its path. Always false for a relative path, because the working directory may have changed. */
 static bool was_moved(const pm_client *client) {
 	return client->file.path[0] == '/' &&
-	       pm_file_is_at(pm_client_file_id(client), PM_WORKING_DIRECTORY, client->file.path) == 0;
+	       pm_file_is_at(pm_client_file_id(client), PM_WORKING_DIRECTORY, client->file.path) == 0 && is_mounted(client);
 }
 
 void pm_truncation_check(pm_client *client) {

@@ -261,6 +261,7 @@ typedef struct pm_client {
 
 	pm_client_shortage shortage;
 	void *spill_attached[PM_SPILL_DIRECTORIES]; /* marks each spill directory as in use; see spill/orphan_directories.h */
+	uint64_t spill_held[PM_SPILL_DIRECTORIES];  /* the open spill directories; see spill/directory_identity.h */
 	pm_client_file file;
 
 	/* this process's identity and state as a client */

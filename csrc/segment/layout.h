@@ -15,7 +15,7 @@
  *                    them reserves; see object/table/payload_sum.h
  *   tombstones_at    pm_lane_tombstones, one per lane, which the lane's first free reserves; see object/table/tombstones.h
  *   spill_at         pm_spill, pm_spill_file[PM_SPILL_FILES], pm_disk_location[max_objects + 1]: only in stores that
- *                    spill; see object/table/spill_location.h
+ *                    spill; see object/table/spill_location.h. spill/directory_identity.c uses the rest of pm_spill's page
  *   heap_at          the payload, at a multiple of 64 KiB; it grows at the end of the file
  *
  * The plan has the offset of each table. A store that was converted from an older layout keeps its heap in place,

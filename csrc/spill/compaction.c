@@ -13,6 +13,7 @@
 #include "base/checksum.h"
 #include "spill/file_table.h"
 #include "spill/directories.h"
+#include "spill/directory_identity.h"
 #include "spill/file_writer.h"
 
 #define SCAN_BATCH 1024u /* slots scanned before the lock is released and reacquired */
@@ -218,7 +219,7 @@ static int32_t copy_all(const pm_client *client, pm_file_writer *writer, relocat
 	return r;
 }
 
-static int32_t write_target(const pm_client *client, uint32_t target, relocation *moves, uint32_t count, uint64_t end) {
+static int32_t write_target(pm_client *client, uint32_t target, relocation *moves, uint32_t count, uint64_t end) {
 	pm_file_writer writer;
 	int32_t r = pm_file_writer_begin(client, target, &writer);
 	if (r != 0)
@@ -269,7 +270,7 @@ static int32_t begin_target(pm_client *client, uint64_t bytes) {
 }
 
 static void rewrite(pm_client *client, relocation *moves, uint32_t count, uint64_t end) {
-	int32_t target = begin_target(client, end);
+	int32_t target = pm_identity_check_any(client) == 0 ? begin_target(client, end) : 0;
 	if (target <= 0)
 		return;
 	if (write_target(client, (uint32_t)target, moves, count, end) == 0)

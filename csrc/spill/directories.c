@@ -227,29 +227,26 @@ int32_t pm_directories_create(const pm_client *client) {
 	return 0;
 }
 
-void pm_directories_recreate(const pm_client *client) {
+int pm_directories_recreate(const pm_client *client, uint32_t index) {
 	char path[PM_SPILL_PATH_MAX];
-	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
-		pm_directories_store_path(client, i, path);
-		int fd = pm_file_exists(path) || pm_file_make_directory(client->spill_settings.directories[i]) != 0
-		             ? -1
-		             : pm_file_directory(path, true);
-		if (fd >= 0)
-			pm_fd_close(fd);
-	}
-}
-
-int pm_directories_create_file(const pm_client *client, const char *path) {
-	const int flags = PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_CREATE | PM_OPEN_EXCLUSIVE;
-	int fd = pm_file_open(PM_WORKING_DIRECTORY, path, flags);
-	if (fd >= 0 || errno != ENOENT || pm_load(&client->super->destroyed) == PM_DESTROYED)
-		return fd;
-	pm_directories_recreate(client);
-	/* If another process has just destroyed the store, we may have recreated directories that it removed. Remove them
-	 * again. */
+	pm_directories_store_path(client, index, path);
+	errno = ENOENT;
+	if (pm_load(&client->super->destroyed) == PM_DESTROYED ||
+	    pm_file_make_directory(client->spill_settings.directories[index]) != 0)
+		return -1;
+	int fd = pm_file_directory(path, true);
+	if (fd < 0)
+		return -1;
+	pm_fd_close(fd);
+	/* If another process has just destroyed the store, we may have recreated a directory that it removed. */
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
 		pm_directories_remove(client);
-	return pm_file_open(PM_WORKING_DIRECTORY, path, flags);
+	return 0;
+}
+
+int pm_directories_create_file(const char *path) {
+	return pm_file_open(PM_WORKING_DIRECTORY, path,
+	                    PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_CREATE | PM_OPEN_EXCLUSIVE);
 }
 
 void pm_directories_remove(const pm_client *client) {

@@ -22,14 +22,13 @@ uint32_t pm_directories_checksum(const pm_spill *spill);
  * without spill directories match any store. */
 int32_t pm_directories_match(const pm_client *client, const plasmid_options *options);
 
-/* Recreates any of the store's spill subdirectories that are missing. Does not recreate the `.store` file that marks a
- * subdirectory as in use: processes that are already attached would not lock the new file, so it would wrongly show the
- * subdirectory as unused. */
-void pm_directories_recreate(const pm_client *client);
+/* Creates the subdirectory in spill directory `index` if it is missing. Returns 0, or -1 with errno. Does not recreate the
+ * `.store` file that marks a subdirectory as in use: processes that are already attached would not lock the new file, so it
+ * would wrongly show the subdirectory as unused. */
+int pm_directories_recreate(const pm_client *client, uint32_t index);
 
-/* Creates a spill file at `path`, recreating the store's subdirectory if it was removed. Returns the descriptor, or -1
- * with errno. */
-int pm_directories_create_file(const pm_client *client, const char *path);
+/* Creates a spill file at `path`. Returns the descriptor, or -1 with errno. */
+int pm_directories_create_file(const char *path);
 
 /* Creates the store's spill subdirectories, and removes those of earlier stores with the same name. Errors: SPILL. */
 int32_t pm_directories_create(const pm_client *client);

@@ -1,13 +1,12 @@
 #include "spill/directory_owners.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "platform/bytelock.h"
 #include "platform/file.h"
-
-#define MAX_PREFIX_BYTES 32u
 
 static int open_file(const char *directory, int flags) {
 	char path[PATH_MAX];
@@ -34,23 +33,32 @@ void pm_directory_detach(void *attached) {
 		pm_bytelock_release(attached);
 }
 
+bool pm_directory_is_original(const char *directory) {
+	int fd = open_file(directory, 0);
+	if (fd >= 0)
+		pm_fd_close(fd);
+	return fd >= 0;
+}
+
 bool pm_directory_in_use(const char *directory) {
 	int fd = open_file(directory, 0);
 	if (fd < 0)
-		return false;
+		return errno != ENOENT;
 	bool any = pm_bytelock_held(fd, 0, 1) != 0;
 	pm_fd_close(fd);
 	return any;
 }
 
-int pm_directory_lock_exclusive(const char *directory, const char *text) {
-	char prefix[MAX_PREFIX_BYTES];
-	size_t length = strlen(text);
+int pm_directory_lock_exclusive(const char *directory, char *text, size_t capacity) {
+	pm_file_info info;
 	int fd = open_file(directory, 0);
 	if (fd < 0)
 		return -1;
-	if (pm_bytelock_take(fd, 0) == 0 && pm_file_read(fd, prefix, length, 0) == 0 && memcmp(prefix, text, length) == 0)
+	if (pm_bytelock_take(fd, 0) == 0 && pm_file_stat(fd, &info) == 0 && info.bytes < capacity &&
+	    pm_file_read(fd, text, info.bytes, 0) == 0) {
+		text[info.bytes] = 0;
 		return fd;
+	}
 	pm_fd_close(fd);
 	return -1;
 }

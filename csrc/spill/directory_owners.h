@@ -7,6 +7,7 @@
 #define PM_SPILL_DIRECTORY_OWNERS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Marks the directory as in use by taking a shared lock on its `.store` file. Returns a handle that holds the lock
  * until pm_directory_detach or process exit. If `text` is not NULL, creates the file with that content. Returns NULL if
@@ -14,12 +15,15 @@
 void *pm_directory_attach(const char *directory, const char *text);
 void pm_directory_detach(void *attached);
 
-/* Returns whether any process uses the directory. Returns false if there is no `.store` file, as with stores from older
- * versions. */
+/* Returns whether the directory has a `.store` file, which one that was recreated does not. */
+bool pm_directory_is_original(const char *directory);
+
+/* Returns whether any process uses the directory, or that cannot be determined. Returns false if there is no `.store`
+ * file, as with stores from older versions. */
 bool pm_directory_in_use(const char *directory);
 
-/* Locks the directory exclusively, provided that no process uses it and its `.store` file starts with `text`. Returns a
+/* Locks the directory exclusively, provided that no process uses it, and reads its `.store` file into `text`. Returns a
  * descriptor that the caller must close, or -1. */
-int pm_directory_lock_exclusive(const char *directory, const char *text);
+int pm_directory_lock_exclusive(const char *directory, char *text, size_t capacity);
 
 #endif

@@ -23,6 +23,7 @@
 #include "object/space/space.h"
 #include "spill/file_table.h"
 #include "spill/compaction.h"
+#include "spill/directory_identity.h"
 #include "spill/victims.h"
 #include "spill/file_writer.h"
 
@@ -291,7 +292,11 @@ static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t cou
 
 /* Writes the spill file, trying each spill directory in turn until a write succeeds. */
 static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t count, uint64_t bytes) {
-	int32_t r = PLASMID_E_SPILL;
+	/* Check first, so as not to take over the row of a file that this process cannot overwrite or remove. */
+	int32_t r = pm_identity_check_any(client);
+	if (r != 0)
+		return r;
+	r = PLASMID_E_SPILL;
 	for (uint32_t i = 0; i < client->plan.spill_directories && r == PLASMID_E_SPILL; i++)
 		r = write_out(client, victims, count, bytes);
 	return r;

@@ -1,6 +1,7 @@
 #include "spill/file_table.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/failpoint.h"
 #include "base/error.h"
@@ -10,6 +11,7 @@
 #include "platform/atomic.h"
 #include "platform/file.h"
 #include "spill/directories.h"
+#include "spill/directory_identity.h"
 
 #define SWEEP_BATCH 64u     /* files handled before the lock is released and reacquired */
 #define RESERVE_DIVISOR 16u /* 1/16 of the disk limit is reserved for compaction */
@@ -141,9 +143,9 @@ static void remove_one(const pm_client *client, const pm_spill_file *file) {
 	}
 }
 
-/* Removes up to SWEEP_BATCH files that are no longer needed, starting at table row *from. Returns the number removed,
- * or LOCK_TIMEOUT. */
-static int32_t sweep_batch(pm_client *client, uint32_t *from) {
+/* Removes up to SWEEP_BATCH files that are no longer needed, starting at table row *from. Leaves the files in
+ * the directories of the bit mask `hidden` to other processes. Returns the number removed, or LOCK_TIMEOUT. */
+static int32_t sweep_batch(pm_client *client, uint32_t *from, uint32_t hidden) {
 	pm_spill_file rows[SWEEP_BATCH];
 	uint32_t indexes[SWEEP_BATCH], count = 0;
 	int32_t r = pm_lock(client);
@@ -151,7 +153,9 @@ static int32_t sweep_batch(pm_client *client, uint32_t *from) {
 		return r;
 	for (; *from < PM_SPILL_FILES && count < SWEEP_BATCH; ++*from) {
 		pm_spill_file *file = &client->spill_files[*from];
-		if (!is_dead(client, file))
+		/* An incomplete file is most likely this process's own failure to create one. */
+		if (!is_dead(client, file) ||
+		    (file->state != PM_FILE_WRITING && (hidden >> pm_directories_index(client, file->number) & 1) != 0))
 			continue;
 		pm_store(&file->state, PM_FILE_DYING);
 		PM_FAILPOINT("compact:dying");
@@ -180,8 +184,11 @@ static int32_t sweep_batch(pm_client *client, uint32_t *from) {
 
 int32_t pm_file_table_remove_dead(pm_client *client) {
 	int32_t sum = 0;
+	uint32_t hidden = 0;
+	for (uint32_t i = 0; i < client->plan.spill_directories; i++)
+		hidden |= (uint32_t)pm_identity_is_hidden(client, i) << i;
 	for (uint32_t from = 1; from < PM_SPILL_FILES;) {
-		int32_t r = sweep_batch(client, &from);
+		int32_t r = sweep_batch(client, &from, hidden);
 		if (r < 0)
 			return r;
 		sum += r;
@@ -189,8 +196,23 @@ int32_t pm_file_table_remove_dead(pm_client *client) {
 	return sum;
 }
 
+static uint64_t number_of(const pm_client *client, uint64_t file_offset) {
+	return pm_load_relaxed(&client->spill_files[pm_file_offset_file(file_offset) % PM_SPILL_FILES].number);
+}
+
+int32_t pm_file_table_damaged(pm_client *client, uint64_t file_offset, const char *damage) {
+	return pm_identity_file_error(client, number_of(client, file_offset), damage);
+}
+
+int32_t pm_file_table_failed(pm_client *client, uint64_t file_offset, const char *path) {
+	if (errno == 0)
+		return pm_file_table_damaged(client, file_offset, "which has been truncated");
+	if (errno == ENOENT || errno == ELOOP)
+		return pm_file_table_damaged(client, file_offset, errno == ENOENT ? NULL : "which is now a symbolic link");
+	return pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
+}
+
 int pm_file_table_open(const pm_client *client, uint64_t file_offset, char *path) {
-	const pm_spill_file *file = &client->spill_files[pm_file_offset_file(file_offset) % PM_SPILL_FILES];
-	pm_directories_file_path(client, pm_load_relaxed(&file->number), false, path);
+	pm_directories_file_path(client, number_of(client, file_offset), false, path);
 	return pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_NOFOLLOW);
 }

@@ -56,4 +56,11 @@ int32_t pm_file_table_remove_dead(pm_client *client);
  * what it reads. */
 int pm_file_table_open(const pm_client *client, uint64_t file_offset, char *path);
 
+/* Returns the error for a file whose contents are wrong: LOST, or SPILL if this process may have read another directory
+ * than the store's (spill/directory_identity.h). `damage` continues a sentence that ends with the file's path. */
+int32_t pm_file_table_damaged(pm_client *client, uint64_t file_offset, const char *damage);
+
+/* Returns the error for a file that could not be opened or read. errno has the cause, or is 0 if the file is too short. */
+int32_t pm_file_table_failed(pm_client *client, uint64_t file_offset, const char *path);
+
 #endif

@@ -10,6 +10,7 @@
 #include "platform/atomic.h"
 #include "platform/file.h"
 #include "spill/directories.h"
+#include "spill/directory_identity.h"
 
 #define BUFFER_BYTES (1u << 20)
 
@@ -17,10 +18,13 @@ static int32_t failed(const pm_client *client, const pm_file_writer *writer, con
 	return pm_directories_failed(client, writer->number, what);
 }
 
-int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_writer *writer) {
+int32_t pm_file_writer_begin(pm_client *client, uint32_t file, pm_file_writer *writer) {
 	const pm_spill_file *row = &client->spill_files[file];
 	char path[PM_SPILL_PATH_MAX], dead[PM_SPILL_PATH_MAX];
 	*writer = (pm_file_writer){.number = row->number};
+	int32_t r = pm_identity_check(client, pm_directories_index(client, writer->number));
+	if (r != 0)
+		return r;
 	pm_directories_file_path(client, writer->number, true, path);
 	pm_directories_file_path(client, writer->number, false, dead);
 	writer->buffer = malloc(BUFFER_BYTES);
@@ -30,7 +34,7 @@ int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_wri
 	bool reused = pm_file_rename(dead, path) == 0;
 	PM_FAILPOINT("spill:again");
 	writer->fd = reused ? pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW)
-	                    : pm_directories_create_file(client, path);
+	                    : pm_directories_create_file(path);
 	if (writer->fd < 0) {
 		free(writer->buffer);
 		writer->buffer = NULL; /* prevents a double free in pm_file_writer_abort */

@@ -19,7 +19,7 @@ typedef struct pm_file_writer {
 
 /* Opens the spill file for row `file` of the file table, creating it or overwriting an unused one. On error (SPILL,
  * NO_MEMORY), nothing is left open. */
-int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_writer *writer);
+int32_t pm_file_writer_begin(pm_client *client, uint32_t file, pm_file_writer *writer);
 
 /* Writes bytes at offset `at`, which must not precede the end of the previous write. Errors: SPILL. */
 int32_t pm_file_writer_put(const pm_client *client, pm_file_writer *writer, uint64_t at, const uint8_t *from,

@@ -1,9 +1,12 @@
 #include "spill/orphan_directories.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "platform/bytelock.h"
 #include "platform/directory.h"
 #include "platform/file.h"
 #include "spill/directories.h"
@@ -40,6 +43,20 @@ static bool is_spill_subdirectory(const char *name) {
 	return end[0] == '.' && strspn(end + 1, digits) == 8 && end[9] == '-' && strspn(end + 10, digits) == 16;
 }
 
+/* Returns whether the store in `file` owns the subdirectory and may have clients. Those that cannot see the subdirectory do
+ * not mark it as in use. */
+static bool has_clients(const char *file, const char *subdirectory) {
+	pm_plan plan;
+	int fd = pm_file_open(PM_WORKING_DIRECTORY, file, PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
+	if (fd < 0)
+		return errno != ENOENT && errno != ENOTDIR;
+	bool any = pm_file_read(fd, &plan, sizeof plan, 0) == 0 &&
+	           plan.generation == strtoull(strrchr(subdirectory, '-') + 1, NULL, 16) &&
+	           pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) != 0;
+	pm_fd_close(fd);
+	return any;
+}
+
 /* Removes the subdirectory if its store is gone. Holds an exclusive lock meanwhile, so that a process that is just
  * opening the store cannot start using the subdirectory. That process finds the store abandoned and creates a new
  * one. */
@@ -48,12 +65,18 @@ static bool remove_orphan(const char *path) {
 	if (pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) != 0 || info.type != PM_TYPE_DIRECTORY ||
 	    info.user != pm_user_id())
 		return false;
-	int lock = pm_directory_lock_exclusive(path, LAST_CLOSE);
+	char text[PATH_MAX];
+	int lock = pm_directory_lock_exclusive(path, text, sizeof text);
 	if (lock < 0)
 		return false;
-	pm_directories_remove_at(path);
+	char *end = strrchr(text, '\n');
+	if (end != NULL)
+		*end = 0;
+	bool is_gone = strncmp(text, LAST_CLOSE, strlen(LAST_CLOSE)) == 0 && !has_clients(text + strlen(LAST_CLOSE), path);
+	if (is_gone)
+		pm_directories_remove_at(path);
 	pm_fd_close(lock);
-	return true;
+	return is_gone;
 }
 
 uint32_t pm_orphan_directories_remove(const char *directory, uint32_t max_entries) {

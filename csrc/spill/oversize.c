@@ -16,6 +16,7 @@
 #include "platform/memory.h"
 #include "spill/file_table.h"
 #include "spill/directories.h"
+#include "spill/directory_identity.h"
 #include "spill/file_format.h"
 #include "spill/payload_writer.h"
 #include "object/holders/token.h"
@@ -81,16 +82,20 @@ static int open_file(const pm_client *client, uint32_t slot, bool temporary) {
 }
 
 /* Creates the object's file under its temporary name and with its final length, and reserves all of its disk space. */
-static int32_t create_file(const pm_client *client, uint32_t slot, int *fd) {
+static int32_t create_file(pm_client *client, uint32_t slot, int *fd) {
 	const pm_spill_file *file = file_of(client, slot);
 	const pm_spill_header header = {
 			.magic = PM_SPILL_FILE_MAGIC, .bytes = file->number, .generation = client->plan.generation};
+	*fd = -1;
+	int32_t r = pm_identity_check(client, pm_directories_index(client, file->number));
+	if (r != 0)
+		return r;
 	/* A file that is no longer needed may still exist under this number, so remove it first. */
 	char path[PM_SPILL_PATH_MAX];
 	pm_directories_file_path(client, file->number, false, path);
 	pm_file_remove(PM_WORKING_DIRECTORY, path);
 	pm_directories_file_path(client, file->number, true, path);
-	*fd = pm_directories_create_file(client, path);
+	*fd = pm_directories_create_file(path);
 	if (*fd < 0)
 		return failed(client, slot, "creating");
 	PM_FAILPOINT("oversize:made");
@@ -217,30 +222,26 @@ typedef struct expected {
 	uint32_t id[4];
 } expected;
 
-static int32_t lost(const char *path, const char *reason) {
-	return pm_fail(PLASMID_E_LOST, "the object was written to %s, %s", path, reason);
-}
-
-static int32_t verify_file(const pm_client *client, int fd, const char *path, const expected *want) {
+static int32_t verify_file(pm_client *client, int fd, const char *path, const expected *want) {
 	pm_spill_header header;
 	uint64_t sum, at = pm_file_offset_bytes(want->file_offset);
 	errno = 0;
 	if (pm_file_read(fd, &header, sizeof header, at - sizeof header) != 0 ||
 	    pm_payload_checksum(fd, at, want->bytes, &sum) != 0)
-		return errno == 0 ? lost(path, "which has been truncated")
-		                  : pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
+		return pm_file_table_failed(client, want->file_offset, path);
 	if (header.magic != PM_SPILL_OBJECT_MAGIC || header.bytes != want->bytes ||
 	    header.generation != client->plan.generation || memcmp(header.id, want->id, sizeof want->id) != 0)
-		return lost(path, "which now holds different data at its offset");
-	return sum == want->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
+		return pm_file_table_damaged(client, want->file_offset, "which now holds different data at its offset");
+	if (sum != want->sum)
+		return pm_file_table_damaged(client, want->file_offset, "whose contents have changed (checksum mismatch)");
+	return 0;
 }
 
-static int32_t map_file(const pm_client *client, const expected *want, void **at) {
+static int32_t map_file(pm_client *client, const expected *want, void **at) {
 	char path[PM_SPILL_PATH_MAX];
 	int fd = pm_file_table_open(client, want->file_offset, path);
 	if (fd < 0)
-		return errno == ENOENT || errno == ELOOP ? lost(path, "which no longer exists")
-		                                         : pm_fail(PLASMID_E_SPILL, "opening %s: %s", path, strerror(errno));
+		return pm_file_table_failed(client, want->file_offset, path);
 	int32_t r = verify_file(client, fd, path, want);
 	if (r == 0) {
 		*at = pm_memory_map(fd, pm_file_offset_bytes(want->file_offset), pm_align(want->bytes, PM_PAGE), PM_ACCESS_READ,

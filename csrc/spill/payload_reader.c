@@ -37,18 +37,6 @@ static bool header_matches(const pm_client *client, const pm_payload_reader *rea
 	       header->generation == client->plan.generation && memcmp(header->id, reader->id, sizeof header->id) == 0;
 }
 
-static int32_t lost(const char *path, const char *reason) {
-	return pm_fail(PLASMID_E_LOST, "the object was spilled to %s, %s", path, reason);
-}
-
-/* Builds the error for a failed read. `short_file` means that the file ended too early; otherwise errno has the
- * cause. */
-static int32_t failed(const char *path, bool short_file) {
-	if (short_file || errno == ENOENT || errno == ELOOP)
-		return lost(path, short_file ? "which has been truncated" : "which no longer exists");
-	return pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
-}
-
 /* A payload that several threads read. */
 typedef struct parallel_read {
 	pm_client *client;
@@ -87,23 +75,26 @@ static int32_t read_payload(pm_client *client, const pm_payload_reader *reader, 
 	uint64_t from = pm_file_offset_bytes(reader->file_offset);
 	errno = 0;
 	if (pm_file_read(fd, &header, sizeof header, from - sizeof header) != 0)
-		return failed(path, errno == 0);
+		return pm_file_table_failed(client, reader->file_offset, path);
 	if (!header_matches(client, reader, &header))
-		return lost(path, "which now holds different data at its offset");
+		return pm_file_table_damaged(client, reader->file_offset, "which now holds different data at its offset");
 	parallel_read job = {.client = client, .reader = reader, .fd = fd};
 	pm_checksum_begin(&job.sum);
 	pm_parallel(0, reader->bytes, SLICE_BYTES, read_slice, &job);
-	errno = job.failure;
+	errno = job.failure == TRUNCATED ? 0 : job.failure;
 	if (job.failure != 0)
-		return failed(path, job.failure == TRUNCATED);
-	return pm_checksum_end(&job.sum) == reader->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
+		return pm_file_table_failed(client, reader->file_offset, path);
+	if (pm_checksum_end(&job.sum) != reader->sum)
+		return pm_file_table_damaged(client, reader->file_offset, "whose contents have changed (checksum mismatch)");
+	return 0;
 }
 
 int32_t pm_payload_read(pm_client *client, pm_payload_reader *reader) {
 	char path[PM_SPILL_PATH_MAX];
 	for (;;) {
 		int fd = pm_file_table_open(client, reader->file_offset, path);
-		int32_t r = fd < 0 ? failed(path, false) : read_payload(client, reader, fd, path);
+		int32_t r =
+				fd < 0 ? pm_file_table_failed(client, reader->file_offset, path) : read_payload(client, reader, fd, path);
 		if (fd >= 0)
 			pm_fd_close(fd);
 		uint64_t now = pm_load(&client->locations[reader->slot].file_offset);

@@ -15,7 +15,8 @@ typedef struct pm_payload_reader {
 pm_payload_reader pm_payload_reader_of(const pm_client *client, uint32_t slot, uint8_t *to);
 
 /* Reads the payload and verifies its header and checksum. Runs without the lock, so the object may move to another file
- * or be freed meanwhile. Errors: LOST (the file is missing or damaged), SPILL (a system call failed). */
+ * or be freed meanwhile. Errors: LOST (the file is missing or damaged), SPILL (a system call failed, or this process
+ * cannot see the directory). */
 int32_t pm_payload_read(pm_client *client, pm_payload_reader *reader);
 
 #endif

@@ -15,10 +15,10 @@ static int32_t check_result(pm_client *client, const pm_payload_reader *reader, 
 	int32_t located = pm_locate_sealed(client, reader->slot, reader->id, &found);
 	if (located != 0)
 		return pm_fail(located, "the object is not in the store any more");
+	if (r != 0 && pm_load(&pm_entry_at(client, found)->word) != reader->word)
+		return PLASMID_E_SPILLED; /* another thread restored the object and its file may be gone; the caller retries */
 	if (r != PLASMID_E_LOST)
 		return r;
-	if (pm_load(&pm_entry_at(client, found)->word) != reader->word)
-		return PLASMID_E_SPILLED; /* another thread restored the object and its file may be gone; the caller retries */
 	/* Before declaring the object lost, check that we read the right file. If the file table row is corrupt, pm_file_of
 	 * does not return, and the call that acquired the lock reports the corruption. */
 	pm_file_of(client, client->locations[found].file_offset);
