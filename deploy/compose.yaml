@@ -7,6 +7,7 @@
 # The stores are in the host's /dev/shm, so they survive a restart or an upgrade of the containers. (Docker empties a tmpfs
 # volume when its last container stops.) To free their memory, remove /dev/shm/plasmid-first and /dev/shm/plasmid-second.
 # An application shares a node's store if it has the same user, /dev/shm mount and PLASMID_DIRECTORY.
+# To spill, also mount one directory of the host at the same path in the node and in its applications.
 x-environment: &environment
   PLASMID_CAPACITY: 1GiB
   PLASMID_CLUSTER: redis://directory/0

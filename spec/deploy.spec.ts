@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { YAML } from "bun";
+import { Glob, YAML } from "bun";
 import { DCLinter } from "dclint";
 import { validate } from "dockerfile-utils";
 import { program } from "../src/cli/program.ts";
@@ -30,6 +30,18 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd finds no problems in
 
 test("the unit file leaves the workers to the server", () => {
   expect(textOf("plasmid.service").split("\n")).toContainValues(["KillMode=mixed", "OOMPolicy=continue"]);
+});
+
+test("the examples spill to a directory that the unit file shares with applications", () => {
+  const shared = `/var/lib/${/^StateDirectory=(.+)$/m.exec(textOf("plasmid.service"))![1]}/`;
+  const root = join(import.meta.dir, "..");
+  const examples = [...new Glob("{deploy,docs}/**/*").scanSync(root)].flatMap(file => {
+    const text = readFileSync(join(root, file), "utf8");
+    const found = text.matchAll(/(?:--spill[ =]|\bspill = \["|PLASMID_SPILL(?:=|: |\s+value: )"?)(\/[\w/.-]+)/g);
+    return [...found].map(([, path]) => ({ file, path: path! }));
+  });
+  expect(examples.map(({ file }) => file)).toContainValues(["deploy/node.toml", "docs/reference/configuration.md"]);
+  expect(examples.filter(({ path }) => !path.startsWith(shared))).toEqual([]);
 });
 
 test("the Dockerfile, the unit file and the StatefulSet use existing commands and options", async () => {

@@ -3,6 +3,7 @@
 #   kubectl create secret generic app-plasmid --from-literal=tokens="read $(openssl rand -hex 32)"
 #   kubectl apply -f deploy/kubernetes/sidecar.yaml
 # Prometheus scrapes /metrics on the port "plasmid", with that token as its bearer token.
+# To spill, add a volume on disk, and mount it at the same path in both containers.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

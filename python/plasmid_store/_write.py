@@ -19,6 +19,7 @@ from ._library import ITEM_RAW, Item, bytes_at, core
 from ._session import (
     OUT_OF_SPACE,
     SLICE_MS,
+    SPILL,
     SPILL_LIMIT,
     STORE_FULL,
     TABLE_FULL,
@@ -161,6 +162,9 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         return code
     what = session.cause(code).split(". ")[0].rstrip(".")
     what += f": {size:,} bytes requested, {session.stats().largest:,} is the largest free extent"
+    # If the store is full only because spilling fails, report why.
+    if session.acquire(Session.nothing, core.spill, size) == SPILL:
+        raise session.failure(SPILL)
     raise StoreFullError(what, session.name)
 
 

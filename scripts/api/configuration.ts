@@ -26,7 +26,7 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
 
 const EXAMPLE = `stores = ["main"]
 capacity = "8GiB"
-spill = ["/var/tmp/plasmid"]
+spill = ["/var/lib/plasmid/spill"]
 spill-from = "90%"`;
 
 /** Returns the page on options, environment variables and the server's configuration file. */

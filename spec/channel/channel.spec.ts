@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { renameSync } from "node:fs";
+import { join } from "node:path";
 import {
   Channel,
   ChannelEndedError,
@@ -604,6 +606,19 @@ test("messages on disk are restored", async () => {
   let next = 0;
   for await (const frame of channel) expect([frame.length, frame[0], frame.at(-1)]).toEqual([500_000, next, next++]);
   expect(next).toBe(20);
+});
+
+test("a receiver that cannot see the spill directory leaves the message in the channel", async () => {
+  const folder = join(spillFolder(), "spill");
+  const store = freshStore({ capacity: "2MiB", spill: folder });
+  using channel = Channel.open<Uint8Array>(store, "frames");
+  for (let i = 0; i < 8; i++) await channel.send(new Uint8Array(500_000).fill(i));
+  channel.end();
+  renameSync(folder, `${folder}-away`);
+  await expect(Array.fromAsync(channel)).rejects.toThrow("cannot see the store's spill directory");
+  renameSync(`${folder}-away`, folder);
+  const frames = await Array.fromAsync(channel, frame => frame[0]);
+  expect(frames).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
 });
 
 test("small messages that share an object on disk are restored", async () => {

@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
@@ -325,6 +325,26 @@ say([int(array[-1]) for array in arrays])
 `;
   const texts = [...refs, large].map(ref => ref.export());
   expect(await runPython(program, store.name, ...texts)).toBe("[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 99]");
+});
+
+pythonTest("a process that cannot see the spill directory gets a SpillError, and loses nothing", async () => {
+  const folder = join(spillFolder(), "spill");
+  const store = freshStore({ capacity: "2MiB", spill: folder });
+  for (let i = 0; i < 8; i++) store.put(new Uint8Array(500_000).fill(i), { name: `n${i}`, pin: true });
+  renameSync(folder, `${folder}-away`);
+  const program = `
+from plasmid_store import SpillError
+store = Store.open(name)
+def reason(call):
+    try:
+        call()
+    except SpillError as error:
+        return "cannot see the store's spill directory" in str(error)
+say([reason(lambda: store.get("n0")), reason(lambda: store.put(bytes(1_500_000)))] == [True, True])
+`;
+  expect(await runPython(program, store.name)).toMatch(/^true$/i);
+  renameSync(`${folder}-away`, folder);
+  expect(store.peek<Uint8Array>("n0")).toHaveLength(500_000);
 });
 
 pythonTest("Python creates stores where Bun finds them, and creates no directory for a missing store", async () => {

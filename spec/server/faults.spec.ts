@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
@@ -70,6 +70,23 @@ test("a deleted spill directory loses only the objects on disk, and the server k
   expect([...statuses]).toContain(200);
   expect((await server.fetch("/metrics")).status).toBe(200);
   expect(server.child.exitCode).toBe(null);
+}, 60_000);
+
+test("a server that cannot see the spill directory logs that, and loses nothing", async () => {
+  using folder = new TestFolder();
+  using disk = new TestFolder();
+  const spill = join(disk.path, "spill");
+  using store = Store.open("main", { directory: folder.path, capacity: "4MiB", spill });
+  let count = 0;
+  const put = () => store.put(new Uint8Array(300_000), { name: `n${count++}`, pin: true });
+  while (store.stats().spilled === 0 || store.stats().used < 3.5 * MIB) put();
+  renameSync(spill, `${spill}-away`);
+  await using server = await ServeProcess.start(folder.path, []);
+  await server.logged("spilling failed");
+  const { error } = (await (await server.fetch(`${OBJECTS}/n0`)).json()) as Refused;
+  expect(error.code).toBe("ERR_PLASMID_SPILL");
+  renameSync(`${spill}-away`, spill);
+  expect((await (await server.fetch(`${OBJECTS}/n0`)).bytes()).length).toBe(300_000);
 }, 60_000);
 
 test("a stopped server delays no program, and answers its requests when it continues", async () => {

@@ -512,7 +512,7 @@ export class CapacityError extends StoreError {
 /**
  * The store already exists with different spill directories or limits. Open it without `spill` to accept them.
  *
- * @example `Store.open(store.name, { spill: "/var/tmp" }); // throws a SpillOptionsError if the store does not spill there`
+ * @example `Store.open(store.name, { spill: "/mnt/spill" }); // throws a SpillOptionsError if the store does not spill there`
  */
 export class SpillOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_SPILL_OPTIONS";

@@ -24,6 +24,8 @@ export interface StoreConfig extends SpillThresholds {
 export interface HousekeeperListener {
   /** A consistency check found damage, or could not lock the store. */
   failed(check: { store: string; reason: string }): void;
+  /** Spilling has begun to fail, for example because this process cannot see the spill directory. */
+  cannotSpill(failure: { store: string; reason: string }): void;
   /** The store was destroyed, and its housekeeping has stopped. */
   destroyed(store: string): void;
 }
@@ -46,6 +48,7 @@ export class Housekeeper {
   readonly #timers: Timeout[] = [];
   #ticks = 0;
   #isSpilling = false;
+  #hasSpillFailed = false;
   #nextSumMs = 0;
 
   /** Runs until its thread exits or the store is destroyed. */
@@ -108,7 +111,13 @@ export class Housekeeper {
     this.#requestCollection();
     const goal = capacity * spillTo + evictableBytes;
     // A pass spills a limited number of objects, so the next tick may have to continue.
-    if (core.plasmid_spill(at, Math.ceil(used - goal)) > 0) this.#isSpilling = (this.#used() ?? 0) > goal;
+    const code = core.plasmid_spill(at, Math.ceil(used - goal));
+    if (code === Code.SPILL && !this.#hasSpillFailed)
+      this.#listener.cannotSpill({ store: this.#config.store, reason: String(core.plasmid_detail()) });
+    this.#hasSpillFailed ||= code === Code.SPILL;
+    if (code <= 0) return;
+    this.#hasSpillFailed = false;
+    this.#isSpilling = (this.#used() ?? 0) > goal;
   }
 
   /**

@@ -50,6 +50,7 @@ export type Body = Uint8Array | number;
 export interface Reports {
   /** Housekeeping for a store cannot start yet. */
   delayed: { delayed: { store: string; reason: string } };
+  failedSpill: { failedSpill: { store: string; reason: string } };
   failedCheck: { failedCheck: { store: string; reason: string } };
   destroyedStore: { destroyedStore: string };
   /** The result of a request. */

@@ -23,6 +23,7 @@ const report = (message: Report) => self.postMessage(message);
 
 const listener: HousekeeperListener = {
   failed: failedCheck => report({ failedCheck }),
+  cannotSpill: failedSpill => report({ failedSpill }),
   destroyed: destroyedStore => report({ destroyedStore }),
 };
 

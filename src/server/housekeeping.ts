@@ -129,6 +129,7 @@ export class Housekeeping {
 
   readonly #receive = dispatcher<Reports>({
     failedCheck: ({ failedCheck }) => this.#log.write("check failed", failedCheck),
+    failedSpill: ({ failedSpill }) => this.#log.write("spilling failed", failedSpill),
     delayed: ({ delayed }) => this.#log.write("housekeeping delayed", delayed),
     destroyedStore: ({ destroyedStore }) => {
       this.destroyed.add(destroyedStore);

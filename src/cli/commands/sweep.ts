@@ -16,7 +16,7 @@ export const sweep = command("sweep", {
     'Removes files left behind by killed processes of this user: "last-close" stores that no process has open, ' +
     "and their spill directories. Other stores and open files are left alone. Opening a store also does part of " +
     "this cleanup.",
-  examples: ["plasmid sweep", "plasmid sweep --spill /var/tmp/spill"],
+  examples: ["plasmid sweep", "plasmid sweep --spill /var/lib/plasmid/spill"],
 })
   .option(...DIRECTORY_OPTION)
   .option("--spill <DIR>", "an additional spill directory to clean; can be repeated", collect)
