@@ -74,10 +74,11 @@ test("a promise can be fulfilled again after the lock got stuck between the crea
   const value = [store.put("inner")];
   {
     const seal = writer.segment.core.plasmid_seal;
-    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockImplementation((at, draft) => {
+    const pauseAndSeal = (...args: Parameters<typeof seal>) => {
       lock.pause();
-      return seal(at, draft);
-    });
+      return seal(...args);
+    };
+    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockImplementation(pauseAndSeal as typeof seal);
     expect(() => writer.fulfil(promised, value)).toThrow(expect.objectContaining({ name: "LockTimeoutError" }));
   }
   lock.resume();
