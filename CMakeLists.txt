@@ -121,6 +121,7 @@ target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 target_link_options(test_any_wait_for_the_lock_may_time_out PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within
                     -Wl,--wrap=pm_relock_briefly -Wl,--wrap=pm_lock_queue_sleep -Wl,--wrap=clock_gettime)
 target_link_options(test_a_batch_is_seen_whole_or_not_at_all PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within)
+target_link_options(test_eviction_takes_only_what_it_needs PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_means_of)
 
 # It counts the steps of each critical section.
 target_link_options(test_many_refs_leave_the_lock_free PRIVATE -Wl,--wrap=pm_handle_add -Wl,--wrap=pm_handle_drop -Wl,--wrap=pm_lock_release

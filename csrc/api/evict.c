@@ -47,7 +47,9 @@ PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortag
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = (int32_t)pm_weak_pins_end(store->client, shortage);
-	pm_exit_call(store);
+	bool locked;
+	r = pm_weak_pins_end(store->client, shortage, &locked);
+	if (locked)
+		pm_exit_call(store);
 	return r;
 }

@@ -12,7 +12,7 @@
 #include "object/lifecycle/promise.h"
 #include "segment/entry.h"
 #include "spill/evict_to_disk.h"
-#include "spill/victims.h"
+#include "object/eviction/means.h"
 
 #define MAX_OBJECTS 64u                /* objects verified per call */
 #define MAX_SLOTS 4096u                /* table slots scanned per call, under the lock */
@@ -70,8 +70,8 @@ static int32_t report(plasmid_store *store, const subject *at, bool repairs, boo
 	bool damaged = is_unchanged(client, at);
 	if (damaged) {
 		pm_describe(client, at->slot, row);
-		*on_disk = client->locations != NULL && client->locations[at->slot].file_offset != 0 &&
-		           pm_victim_can_spill(client, at->slot);
+		*on_disk =
+				client->locations != NULL && client->locations[at->slot].file_offset != 0 && pm_can_spill(client, at->slot);
 		if (repairs && (last || !*on_disk))
 			discard(client, at->slot);
 		row->state = pm_state_of(pm_entry_at(client, at->slot));

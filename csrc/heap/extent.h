@@ -21,8 +21,8 @@ enum {
 /* State tags, stored in link[KIND]. A value below FIRST_TAG is not a tag: the node is then in a tree, and the value is
  * the index of its left child. */
 #define FIRST_TAG 0xfffffff0u
-#define IS_SLOT 0xfffffff0u /* the slot is unused and describes no extent */
-#define IS_USED 0xfffffff1u
+#define IS_SLOT PM_EXTENT_IS_SLOT /* the slot is unused and describes no extent */
+#define IS_USED PM_EXTENT_IS_USED
 #define IS_TOP 0xfffffff2u
 #define IS_DV 0xfffffff3u
 #define IN_BIN 0xfffffff4u

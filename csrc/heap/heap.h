@@ -27,6 +27,7 @@
 #include <stdint.h>
 
 #include "base/heap_records.h"
+#include "base/unwind.h"
 
 #define PM_HEAP_NEEDS_NODES UINT32_MAX
 
@@ -70,7 +71,39 @@ void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node);
  * have one spare slot. */
 void pm_heap_shrink(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size);
 
-int pm_heap_is_used(const pm_extent *nodes, uint32_t node);
+#define PM_EXTENT_IS_SLOT 0xfffffff0u /* state tags; see heap/extent.h */
+#define PM_EXTENT_IS_USED 0xfffffff1u
+
+static inline bool pm_heap_is_used(const pm_extent *nodes, uint32_t node) {
+	return nodes[node].link[0] == PM_EXTENT_IS_USED;
+}
+
+/* Returns true if `node`, which may be any number, describes an extent. */
+static inline bool pm_heap_is_extent(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
+	return node != 0 && node < heap->node_high && nodes[node].link[0] != PM_EXTENT_IS_SLOT;
+}
+
+/* Iterates over all extents in address order. Returns the one after `node`, the first if `node` is 0, and 0 at the end. */
+static inline uint32_t pm_heap_next(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
+	const uint32_t next = nodes[node].next;
+	const uint64_t end = node == 0 ? 0 : (uint64_t)nodes[node].start + nodes[node].size;
+	PM_VERIFY(next == 0 || (next < heap->node_high && nodes[next].start == end && (node == 0 || nodes[node].size != 0)));
+	return next;
+}
+
+/* The granules [from, to), which begin with the extent `first`. */
+typedef struct pm_heap_span {
+	uint32_t first, from, to;
+} pm_heap_span;
+
+/* Returns the free space that there would be if this used extent were freed. */
+static inline pm_heap_span pm_heap_widened(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
+	const uint32_t before = nodes[node].prev, after = nodes[node].next;
+	PM_VERIFY(before < heap->node_high && after < heap->node_high);
+	const uint32_t first = pm_heap_is_used(nodes, before) ? node : before,
+								 last = pm_heap_is_used(nodes, after) ? node : after;
+	return (pm_heap_span){first, nodes[first].start, nodes[last].start + nodes[last].size};
+}
 
 /* Grows a used extent so that it also covers the free extents directly before and after it. */
 void pm_heap_widen(pm_heap *heap, pm_extent *nodes, uint32_t node);

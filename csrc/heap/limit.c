@@ -37,10 +37,6 @@ void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved) {
 	heap->node_reserved = node_reserved;
 }
 
-int pm_heap_is_used(const pm_extent *nodes, uint32_t node) {
-	return !is_free(nodes, node);
-}
-
 uint32_t pm_heap_top(const pm_extent *nodes) {
 	return nodes[TOP].size;
 }

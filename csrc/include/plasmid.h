@@ -489,6 +489,7 @@ PLASMID_API int32_t plasmid_finish_releases(plasmid_store *store);
 PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 /* Spills retained objects that have no leases, least recently used first, until about `bytes` of the heap are free.
+ * The first call after a failed put chooses objects that make room for that put, and none if it cannot fit.
  * Blocks while writing. Returns the number of objects spilled; 0 if there are no candidates or the store does not
  * spill. Errors: SPILL_LIMIT, SPILL; neither loses an object. */
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes);

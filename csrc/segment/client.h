@@ -117,9 +117,11 @@ typedef struct pm_client_size {
 
 /* The last allocation that failed. It determines which objects are spilled or moved to make room. */
 typedef struct pm_client_shortage {
-	uint32_t wanted;     /* requested size in granules, or PM_WANTED_SLOT if the object table was full */
-	uint32_t usable;     /* heap granules usable for that allocation; below the capacity if the file system is full */
-	uint64_t file_bytes; /* size of the last spill file requested */
+	uint32_t wanted; /* requested size in granules, or PM_WANTED_SLOT if the object table was full */
+	uint32_t align;
+	bool is_refused;             /* the file system was full */
+	bool awaits_spill;           /* no spill pass has run for it yet */
+	uint64_t file_bytes;         /* size of the last spill file requested */
 	uint32_t hole_from, hole_to; /* the granules that it would have taken, if some had not been in a hole */
 } pm_client_shortage;
 

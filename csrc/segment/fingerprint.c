@@ -52,13 +52,13 @@ static const fact of_chunk_map[] = {
 
 #define T pm_waiter
 static const fact of_waiter[] = {
-	ALL, F(ticket), F(owner), F(thread), F(granules), F(align), F(seen_ms), F(trying), F(needs_slot), F(reserved)
+	ALL, F(ticket), F(owner), F(thread), F(granules), F(align), F(seen_ms), F(trying), F(needs_slot), F(used_since)
 };
 #undef T
 
 #define T pm_queue
 static const fact of_queue[] = {
-	ALL, F(tickets), F(ticket), F(from), F(to), F(chosen_ms), F(reserved), F(waiters)
+	ALL, F(tickets), F(ticket), F(from), F(to), F(chosen_ms), F(placed), F(waiters)
 };
 #undef T
 

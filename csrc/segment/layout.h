@@ -409,7 +409,7 @@ typedef struct pm_waiter {
 	uint32_t seen_ms;         /* monotonic time of its last attempt */
 	uint32_t trying;          /* set while the thread is retrying the allocation that this row waits for */
 	uint32_t needs_slot;
-	uint32_t reserved;
+	uint32_t used_since; /* hint: superblock.clock | 1 from which it evicts what is used in its zone; 0: nothing */
 } pm_waiter;
 
 #define PM_QUEUE_ROWS 32u
@@ -419,7 +419,7 @@ typedef struct pm_queue {
 	uint32_t ticket;    /* ticket of the waiter for which the range below is set aside */
 	uint32_t from, to;  /* the zone: a range of heap granules set aside for that waiter */
 	uint32_t chosen_ms; /* monotonic time when the zone was chosen */
-	uint32_t reserved;
+	uint32_t placed;    /* hint: heap node of the last large object that a region was cleared for */
 	pm_waiter waiters[PM_QUEUE_ROWS];
 } pm_queue;
 

@@ -114,6 +114,13 @@ static inline __attribute__((always_inline)) int32_t pm_lock_yield(pm_client *cl
 	return pm_relock(client);
 }
 
+/* Like pm_lock_yield, and sets *locked. */
+static inline __attribute__((always_inline)) int32_t pm_lock_pause(pm_client *client, bool *locked) {
+	int32_t r = pm_lock_yield(client);
+	*locked = r == 0;
+	return r;
+}
+
 /* Returns true if other clients took this one for dead and cleaned it up. That can happen if other code in the process
  * closes the descriptor of its file lock. Its record may since have been reused, so the client rejects all further
  * calls. */

@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "object/lifecycle/event_log.h"
 #include "object/eviction/copies.h"
+#include "object/eviction/means.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
 #include "object/holders/holder_bits.h"
@@ -76,7 +77,7 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 
 /* Used instead of move_trailer when the heap is full. Moves the object's references and name to the front of its own
  * extent, and frees the rest of the extent. The object is already SPILLED, and one atomic write switches it to the new
- * position. pm_victim_can_spill guarantees that the old and new positions do not overlap. */
+ * position. pm_can_spill guarantees that the old and new positions do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
 	uint8_t *to = client->heap_writable + pm_to_bytes(client, entry->start);
@@ -123,8 +124,8 @@ static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 static bool try_publish(pm_client *client, const pm_victim *victim, uint32_t file) {
 	pm_entry *entry = pm_entry_at(client, victim->slot);
 	pm_disk_location *location = &client->locations[victim->slot];
-	if (pm_load(&entry->word) != victim->word || entry->start != victim->start ||
-	    !pm_victim_can_spill(client, victim->slot) || client->super->heap.spare < MIN_SPARE_NODES)
+	if (pm_load(&entry->word) != victim->word || entry->start != victim->start || !pm_can_spill(client, victim->slot) ||
+	    client->super->heap.spare < MIN_SPARE_NODES)
 		return false;
 	if (file == 0) {
 		if (location->file_offset == 0)
@@ -351,14 +352,20 @@ static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) 
 	uint64_t share = own > 0 ? pm_to_bytes(client, client->quota) : pm_capacity(client);
 	uint64_t min_bytes = share / MIN_PASS_DIVISOR < pm_file_table_max_bytes(client) ? share / MIN_PASS_DIVISOR
 	                                                                                : pm_file_table_max_bytes(client);
-	int32_t dropped = own < 0 ? own : drop_copies(client, own > 0, wanted);
+	if (own < 0)
+		return own;
+	const uint64_t bytes = wanted > min_bytes ? wanted : min_bytes;
+	int32_t found = own > 0 ? PM_ANY_VICTIMS : pm_victims_for_shortage(client, bytes, victims);
+	const bool has_region = found != PM_ANY_VICTIMS;
+	int32_t dropped = has_region ? 0 : drop_copies(client, own > 0, wanted);
 	if (dropped != 0)
 		return dropped;
-	int32_t found = pm_victims_find(client, own > 0, victims);
+	if (!has_region)
+		found = pm_victims_find(client, own > 0, victims);
 	if (found <= 0)
 		return found;
 	pm_store(&client->spill->mark, pm_load(&client->super->clock) + 1);
-	return evict_victims(client, victims, (uint32_t)found, wanted > min_bytes ? wanted : min_bytes);
+	return evict_victims(client, victims, (uint32_t)found, has_region ? UINT64_MAX : bytes);
 }
 
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
@@ -387,7 +394,7 @@ static int32_t find_object(pm_client *client, uint32_t slot, const uint32_t id[4
 		return r;
 	r = pm_locate_sealed(client, slot, id, &found);
 	bool is_spilled = r == 0 && pm_state_of(pm_entry_at(client, found)) == PLASMID_SPILLED;
-	bool can_spill = r == 0 && pm_victim_can_spill(client, found);
+	bool can_spill = r == 0 && pm_can_spill(client, found);
 	if (can_spill)
 		*victim = pm_victim_at(client, found);
 	pm_unlock(client);

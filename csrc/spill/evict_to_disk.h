@@ -4,6 +4,9 @@
  * in a recency list, because every get would need the lock to update it. Instead, a get records its time in the disk
  * location at most once per pass (object/table/spill_location.h), and the pass sorts by that.
  *
+ * If an allocation has failed although enough bytes are free, the victims are those of one region instead
+ * (object/eviction/region.h). If no region can be cleared for it, nothing is spilled.
+ *
  * A pass selects victims under the lock and writes their bytes without it. It need not mark them: if the entry's word
  * is unchanged, so are the object, its extent and its bytes. The pass then reacquires the lock in batches and switches
  * each unchanged object to SPILLED with one atomic write. An object that still has a copy on disk is not written again.

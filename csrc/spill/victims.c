@@ -2,13 +2,11 @@
 
 #include <stdlib.h>
 
-#include "object/eviction/policy.h"
+#include "object/eviction/region.h"
 #include "segment/awaited_names.h"
 #include "segment/entry.h"
 #include "object/lifecycle/lifecycle.h"
-#include "object/holders/holder_bits.h"
 #include "object/table/payload_sum.h"
-#include "object/lifecycle/promise.h"
 #include "segment/lock.h"
 #include "object/table/spill_location.h"
 #include "platform/atomic.h"
@@ -16,32 +14,9 @@
 
 #define SCAN_BATCH 1024u /* slots scanned before the lock is released and reacquired */
 
-bool pm_victim_can_spill(const pm_client *client, uint32_t slot) {
-	const pm_entry *entry = pm_entry_at(client, slot);
-	if (pm_state_of(entry) != PLASMID_SEALED || pm_evictable(entry) || entry->node == 0 || pm_leased(client, slot) ||
-	    pm_promise_is_copy(client, slot))
-		return false;
-	/* Check the entry for corruption first. Spilling computes a new checksum, which would make a corrupt entry look
-	 * valid. */
-	PM_VERIFY(pm_entry_intact(client, entry));
-	/* The object's references and name (`rest` granules) stay in memory, so spilling helps only if the object is larger
-	 * than that. They must also fit at the front of the extent without overlapping their current position (see
-	 * move_within in spill/evict_to_disk.c). */
-	uint32_t rest = pm_trailer_granules(client, entry);
-	return rest < entry->granules && pm_to_granules(client, pm_references_at(entry->bytes)) >= rest;
-}
-
-static uint64_t age_of(const pm_client *client, uint32_t slot) {
-	const pm_entry *entry = pm_entry_at(client, slot);
-	const pm_disk_location *location = &client->locations[slot];
-	uint64_t used = pm_load_relaxed(&location->used);
-	bool own = pm_load_relaxed(&location->used_version) == pm_word_version(pm_load(&entry->word));
-	return own && used > entry->stamp ? used : entry->stamp;
-}
-
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
-	return (pm_victim){.age = age_of(client, slot),
+	return (pm_victim){.age = pm_last_use(client, slot),
 	                   .word = pm_load(&entry->word),
 	                   .bytes = entry->bytes,
 	                   .known = pm_sum_of(client, slot),
@@ -78,7 +53,7 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 				pm_update_retention(client, slot);
 			if (pm_name_awaited(client, slot))
 				continue;
-			if (!pm_victim_can_spill(client, slot) || (own && !pm_charged_to(client, entry)))
+			if (!pm_can_spill(client, slot) || (own && !pm_charged_to(client, entry)))
 				continue;
 			victims[count++] = pm_victim_at(client, slot);
 		}
@@ -87,4 +62,52 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 			count = prune(victims, count);
 	} while (slot <= used);
 	return (int32_t)prune(victims, count);
+}
+
+typedef struct collection {
+	pm_victim *victims;
+	uint32_t count;
+	bool has_views;
+} collection;
+
+static bool collect(pm_client *client, uint32_t slot, void *context) {
+	collection *it = context;
+	const uint32_t means = pm_means_of(client, slot, PM_BY_SPILLING | PM_BY_MOVING_VIEWS);
+	it->has_views |= means == PM_BY_MOVING_VIEWS;
+	if (means == PM_BY_SPILLING)
+		it->victims[it->count++] = pm_victim_at(client, slot);
+	return it->count < PM_MAX_VICTIMS;
+}
+
+/* Returns like pm_victims_for_shortage. */
+static int32_t find_in_region(pm_client *client, uint64_t bytes, pm_victim *victims, bool *locked) {
+	const pm_heap *heap = &client->super->heap;
+	/* While little is free, any gap will be used soon, and the least recently used objects are the best choice. */
+	const bool is_fragmented = pm_to_bytes(client, heap->free) >= bytes;
+	pm_region_search search = pm_region_for_shortage(client, PM_BY_RECLAIMING, is_fragmented ? UINT32_MAX : 0);
+	int32_t r = pm_region_find(client, &search, locked);
+	if (r != 0 || !pm_region_found(&search) || !is_fragmented)
+		return r != 0 || !pm_region_found(&search) ? r : PM_ANY_VICTIMS;
+	collection it = {.victims = victims};
+	r = pm_region_visit(client, &search, collect, &it, locked);
+	if (r < 0 || it.count == 0)
+		return r < 0 ? r : it.has_views ? 0 : PM_ANY_VICTIMS;
+	/* Add what follows the region, for the next large objects and so that files are not tiny. */
+	const pm_zone zone = search.found.zone;
+	if (r > 0 && pm_region_extend(client, &search, zone.from + bytes / pm_to_bytes(client, 1)))
+		r = pm_region_visit(client, &search, collect, &it, locked);
+	return r < 0 ? r : (int32_t)it.count;
+}
+
+int32_t pm_victims_for_shortage(pm_client *client, uint64_t bytes, pm_victim *victims) {
+	bool locked = true;
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	const bool is_due = client->shortage.awaits_spill && client->shortage.wanted != PM_WANTED_SLOT;
+	client->shortage.awaits_spill = false;
+	r = is_due ? find_in_region(client, bytes, victims, &locked) : PM_ANY_VICTIMS;
+	if (locked)
+		pm_unlock(client);
+	return r;
 }

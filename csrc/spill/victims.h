@@ -23,7 +23,11 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims);
 /* Returns a snapshot of the object in `slot`, with the fields needed to spill it. Requires the lock. */
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot);
 
-/* Returns whether the object can be spilled now. Requires the lock. */
-bool pm_victim_can_spill(const pm_client *client, uint32_t slot);
+#define PM_ANY_VICTIMS INT32_MAX
+
+/* If an allocation has failed since the last spill pass, fills `victims` with the objects in the region that is cheapest to
+ * clear for it (object/eviction/region.h), and with their neighbours up to a span of `bytes`. Returns their count, 0 if
+ * spilling would not help, PM_ANY_VICTIMS if pm_victims_find should choose, or LOCK_TIMEOUT. Acquires the lock as needed. */
+int32_t pm_victims_for_shortage(pm_client *client, uint64_t bytes, pm_victim *victims);
 
 #endif

@@ -61,7 +61,7 @@ static void without_a_disk(void) {
 	for (uint32_t i = 0; i < count; i++)
 		CHECK(state_of(store, refs[i]) == PLASMID_SEALED);
 	/* Only the first copy retained the object that it contained. */
-	CHECK(plasmid_state(store, REF(inner)) == PLASMID_E_LOST);
+	CHECK(store->client->super->evictable == 1 && store->client->super->oldest == inner.slot);
 	CHECK(plasmid_watch(store, REF(copies[0])) == 1);
 	WELL(plasmid_free(store, REF(refs[0])));
 	WELL(plasmid_forget(store, receive(store, copies[0], 1000, 50, NULL, 0)));

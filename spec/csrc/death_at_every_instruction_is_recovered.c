@@ -479,6 +479,16 @@ static void do_evict_many(void) {
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
 	WELL(plasmid_create(store, &item));
 }
+/* An object that only an evictable container retains is in the way. */
+static void begin_in_the_way(void) {
+	open_store();
+	plasmid_span span = {.bytes = 500000};
+	plasmid_item inner = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
+	WELL(plasmid_put_many(store, &inner, 1));
+	put(60, NULL, &inner.ref, 1, 0);
+	WELL(plasmid_forget(store, token));
+	WELL(plasmid_forget(store, inner.token));
+}
 static void do_take_back(void) {
 	plasmid_span span = {.bytes = options.capacity - 4096};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
@@ -1194,6 +1204,7 @@ static const operation OPERATIONS[] = {
 		{.what = "create", .prepare = begin, .act = do_create},
 		{.what = "create, splits", .prepare = begin_ragged, .act = do_create},
 		{.what = "create, evicts", .prepare = begin_full, .act = do_evict_many},
+		{.what = "create, evicts container", .prepare = begin_in_the_way, .act = do_evict_many},
 		{.what = "seal", .prepare = begin_draft, .act = do_seal},
 		{.what = "seal, contains", .prepare = begin_container_draft, .act = do_seal},
 		{.what = "lock, gives turns", .prepare = begin, .act = do_give_turns},

@@ -16,6 +16,7 @@ interface Known {
   ref: Ref;
   tokens: number[];
   pins: number;
+  bytes: number;
 }
 
 /**
@@ -25,11 +26,14 @@ interface Known {
 class Trace {
   readonly #segment: Segment;
   readonly #sizeOf: (n: number) => number;
+  readonly #isExact: boolean;
   readonly known: Known[] = [];
   unheld: Known[] = [];
   evicted = 0;
 
-  constructor(segment: Segment, sizeOf: (n: number) => number) {
+  /** Unless `isExact`, a put may also evict neighbours in memory, which need not be next in the order. */
+  constructor(segment: Segment, sizeOf: (n: number) => number, isExact = true) {
+    this.#isExact = isExact;
     this.#segment = segment;
     this.#sizeOf = sizeOf;
   }
@@ -37,15 +41,24 @@ class Trace {
   /** Puts an object, and removes the evicted ones, which must be the first. Returns false if held objects use all space. */
   put(n: number): boolean {
     const { core, at, words } = this.#segment;
-    const token = core.plasmid_put_small(at, this.#sizeOf(n));
+    const bytes = this.#sizeOf(n);
+    const token = core.plasmid_put_small(at, bytes);
     if (token !== Code.STORE_FULL) {
       this.#segment.check(token);
-      this.known.push({ ref: [...words.subarray(0, 5)] as Ref, tokens: [token], pins: 0 });
+      this.known.push({ ref: [...words.subarray(0, 5)] as Ref, tokens: [token], pins: 0, bytes });
     }
-    const gone = this.unheld.findIndex(object => core.plasmid_state(at, ...object.ref) === 0);
-    const count = gone < 0 ? this.unheld.length : gone;
-    for (const object of this.unheld.splice(0, count)) this.known.splice(this.known.indexOf(object), 1);
-    this.evicted += count;
+    const exists = (object: Known) => core.plasmid_state(at, ...object.ref) === 0;
+    const first = this.unheld.findIndex(exists);
+    const gone = this.unheld.splice(0, first < 0 ? this.unheld.length : first);
+    if (!this.#isExact && gone.length > 0) {
+      gone.push(...this.unheld.filter(object => !exists(object)));
+      this.unheld = this.unheld.filter(exists);
+      // The least recently used object goes whatever its size.
+      expect(gone.slice(1).reduce((sum, object) => sum + object.bytes, 0)).toBeLessThanOrEqual(4 * bytes);
+    }
+    if (token === Code.STORE_FULL) expect(gone).toEqual([]);
+    for (const object of gone) this.known.splice(this.known.indexOf(object), 1);
+    this.evicted += gone.length;
     return token > 0;
   }
 
@@ -107,7 +120,7 @@ function trace(
 ): number {
   const store = freshStore({ ...options, eviction: "lru" });
   const evicted = withSegment(store.name, segment => {
-    const model = new Trace(segment, sizeOf);
+    const model = new Trace(segment, sizeOf, sizeOf(0) === sizeOf(1));
     for (const [what, n] of list) {
       model.step(what, n);
       model.agree();
@@ -141,7 +154,7 @@ test("a store with objects of one size evicts only the least recently used ones,
   expect(evicted).toBeGreaterThan(10);
 }, 60_000);
 
-test("a store with objects of many sizes evicts only the least recently used ones", () => {
+test("a store with objects of many sizes evicts the least recently used one, and only a few others", () => {
   let evicted = 0;
   const check = fc.property(steps, list => {
     evicted += trace(

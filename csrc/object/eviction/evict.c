@@ -2,6 +2,7 @@
 
 #include "base/failpoint.h"
 #include "object/lifecycle/event_log.h"
+#include "object/eviction/means.h"
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
 #include "object/lifecycle/lifecycle.h"
@@ -78,9 +79,24 @@ void pm_evict_object(pm_client *client, uint32_t slot) {
 	pm_retire(client, slot, PLASMID_GONE);
 }
 
-bool pm_evict(pm_client *client) {
+bool pm_evict_by(pm_client *client, uint32_t slot, uint32_t means) {
+	means = pm_means_of(client, slot, means & (PM_BY_EVICTION | PM_BY_DROPPING_COPY | PM_BY_IGNORING_WAIT));
+	if (means == PM_BY_DROPPING_COPY)
+		pm_promise_reset(client, slot);
+	else if (means != 0 && pm_evictable(pm_entry_at(client, slot)))
+		pm_evict_object(client, slot);
+	else
+		return means != 0 && pm_preallocation_revoke(client, slot);
+	return true;
+}
+
+uint32_t pm_evict_next(pm_client *client) {
 	bool more;
-	uint32_t slot = next_victim(client, victim_of_all, &more);
+	return next_victim(client, victim_of_all, &more);
+}
+
+bool pm_evict(pm_client *client) {
+	uint32_t slot = pm_evict_next(client);
 	if (slot != 0)
 		pm_evict_object(client, slot);
 	return slot != 0;

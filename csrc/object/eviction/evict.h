@@ -8,6 +8,13 @@
 
 #include "segment/client.h"
 
+/* Returns the object that pm_evict would evict, or 0. */
+uint32_t pm_evict_next(pm_client *client);
+
+/* Removes the object from the heap by the first of these `means` (means.h) that applies, if that needs no more than the
+ * lock. Returns false if it stays. */
+bool pm_evict_by(pm_client *client, uint32_t slot, uint32_t means);
+
 /* Evicts one object. Returns false if there is none. */
 bool pm_evict(pm_client *client);
 

@@ -99,6 +99,21 @@ uint32_t pm_eviction_victim(pm_client *client) {
 	return slot;
 }
 
+uint32_t pm_eviction_heat(const pm_client *client, const pm_entry *entry) {
+	const pm_superblock *super = client->super;
+	if (pm_expired(entry))
+		return 0;
+	if (pm_load_relaxed(&entry->evictable) == PM_EVICTABLE_MARKED)
+		return PM_MAX_HEAT;
+	const uint64_t first = pm_entry_linked(client, pm_eviction_after(client, 0))->stamp;
+	if (entry->stamp < first) /* the hand has spared it */
+		return PM_MAX_HEAT / 2;
+	/* Under SIEVE, a new object has not been read. Under LRU, it may have been read often. */
+	const uint64_t range = pm_eviction_exact(client) ? PM_MAX_HEAT : PM_MAX_HEAT / 4;
+	const uint64_t heat = (entry->stamp - first) * range / ((super->clock - first) | 1);
+	return 1 + (uint32_t)(heat < range ? heat : range - 1);
+}
+
 bool pm_eviction_spare(pm_client *client, uint32_t slot) {
 	if (pm_load_relaxed(&pm_entry_at(client, slot)->evictable) != PM_EVICTABLE_MARKED)
 		return false;

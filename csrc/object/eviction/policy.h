@@ -9,7 +9,8 @@
  *           has passed three quarters of the objects, which protects the newest quarter. It also returns after
  *           twice as many evictions as there are objects, so that long-unused objects do not linger.
  *
- * Under both policies, expired objects (expiry.h) are evicted first.
+ * Under both policies, expired objects (expiry.h) are evicted first. An allocation that needs more adjacent space than the
+ * next victims leave departs from the order; see object/space/room.h.
  *
  * Add new policies here; no other file decides the order. All functions except pm_eviction_mark require the lock. */
 #ifndef PM_OBJECT_EVICTION_POLICY_H
@@ -52,6 +53,18 @@ void pm_eviction_remove(pm_client *client, uint32_t slot);
 /* Returns the slot of the next object to evict, or 0. Repeated calls return the same slot until an object is used,
  * added or removed. */
 uint32_t pm_eviction_victim(pm_client *client);
+
+/* Iterates over the evictable objects in the order in which the policy will come to them: returns the one after `slot`, or
+ * the first if `slot` is 0. After the last, it starts over. There must be an evictable object. */
+static inline uint32_t pm_eviction_after(const pm_client *client, uint32_t slot) {
+	const uint32_t next = slot == 0 ? client->super->hand : pm_entry_linked(client, slot)->list_prev;
+	return next != 0 ? next : client->super->oldest;
+}
+
+#define PM_MAX_HEAT 124u
+
+/* Estimates how likely an evictable object is to be used again, from 0 to PM_MAX_HEAT. */
+uint32_t pm_eviction_heat(const pm_client *client, const pm_entry *entry);
 
 /* If the object is marked as recently used, gives it a second chance by making it the newest. Returns false if it was
  * not marked, which is always the case under LRU. */

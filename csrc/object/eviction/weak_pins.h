@@ -5,9 +5,9 @@
 
 #include "segment/client.h"
 
-/* Releases a batch of the oldest weak pins to relieve `shortage` (enum plasmid_shortage). Returns the number
- * released. */
-uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage);
+/* Releases a batch of the oldest weak pins to relieve `shortage` (enum plasmid_shortage). May release the lock
+ * temporarily. Returns the number released, or LOCK_TIMEOUT with *locked false. */
+int32_t pm_weak_pins_end(pm_client *client, uint32_t shortage, bool *locked);
 
 /* Releases the pins of an in-memory object if only weak pins retain it. */
 void pm_weak_pins_end_of(pm_client *client, uint32_t slot);

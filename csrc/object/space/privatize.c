@@ -1,7 +1,7 @@
 #include "heap/heap.h"
 #include "object/space/privatize.h"
 
-#include "segment/awaited_names.h"
+#include "object/eviction/region.h"
 #include "base/failpoint.h"
 #include "segment/entry.h"
 #include "base/error.h"
@@ -23,18 +23,13 @@
 /* Returns true if the object can move to private memory: only this process's views retain it, and it shares no pages
  * with other objects. */
 static bool is_movable(pm_client *client, uint32_t slot) {
-	if (slot == 0 || slot > client->plan.max_objects || client->held.leases[slot] == 0 ||
-	    client->held.fixed_leases[slot] != 0)
-		return false;
-	const pm_entry *entry = pm_entry_at(client, slot);
-	uint32_t state = pm_state_of(entry);
-	if (entry->node == 0 || entry->in_drop || pm_oversize(client, entry) || !pm_mapping_owns_pages(client, slot) ||
-	    pm_lease_clients(client, slot) != 1)
-		return false;
-	if (state == PLASMID_SEALED)
-		return !pm_name_awaited(client, slot) && !pm_entry_pinned(entry) && entry->contained == 0 &&
-		       !pm_handled(client, slot) && pm_entry_intact(client, entry);
-	return state == PLASMID_FREED || state == PLASMID_GONE;
+	return slot != 0 && slot <= client->plan.max_objects && pm_means_of(client, slot, PM_BY_MOVING_VIEWS) != 0;
+}
+
+/* Returns true if the extent is free, or the allocation can clear it by itself. */
+static bool is_available(pm_client *client, uint32_t node) {
+	const uint32_t slot = pm_extent_slot(client, node);
+	return !pm_heap_is_used(client->nodes, node) || (slot != 0 && pm_means_of(client, slot, PM_BY_ALLOCATION) != 0);
 }
 
 /* ---- selection -------------------------------------------------------------------------------------- */
@@ -54,16 +49,21 @@ static uint64_t cost_of(const pm_client *client, uint32_t node) {
 	return pm_to_bytes(client, client->nodes[node].size) + (pm_entry_at(client, slot)->named ? NAMED_COST : 0);
 }
 
-/* Finds the shortest run of adjacent extents that would free enough space, starting at `node` or at the free extent
+/* Finds the shortest run of adjacent extents that would free enough space, starting at `node` or at the available extents
  * before it. Records the run in *best if it is the cheapest to move so far. */
 static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 	const pm_extent *nodes = client->nodes;
-	PM_VERIFY(nodes[node].prev < client->super->nodes_reserved);
-	uint32_t first = nodes[node].prev != 0 && !pm_heap_is_used(nodes, nodes[node].prev) ? nodes[node].prev : node;
+	uint32_t first = node;
+	for (; best->steps > 1 && nodes[node].start - nodes[first].start < best->wanted; best->steps--) {
+		PM_VERIFY(nodes[first].prev < client->super->nodes_reserved);
+		if (nodes[first].prev == 0 || !is_available(client, nodes[first].prev))
+			break;
+		first = nodes[first].prev;
+	}
 	uint64_t from = pm_align(nodes[first].start, pm_to_granules(client, PM_PAGE)), cost = 0;
-	for (uint32_t at = first; at != 0 && best->steps > 0; at = nodes[at].next, best->steps--) {
+	for (uint32_t at = node; at != 0 && best->steps > 0; at = nodes[at].next, best->steps--) {
 		PM_VERIFY(at < client->super->nodes_reserved);
-		if (pm_heap_is_used(nodes, at)) {
+		if (!is_available(client, at)) {
 			if (!is_movable(client, PM_EXTENT_OWNER(nodes[at])))
 				return;
 			cost += cost_of(client, at);
@@ -75,11 +75,12 @@ static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 			return;
 		}
 		/* The heap's last extent can grow up to the usable size of the heap. */
-		uint64_t end = nodes[at].next == 0 ? client->shortage.usable : (uint64_t)nodes[at].start + nodes[at].size;
+		const bool grows = nodes[at].next == 0 && !client->shortage.is_refused;
+		uint64_t end = grows ? pm_heap_granules(client) : (uint64_t)nodes[at].start + nodes[at].size;
 		if (end < from + best->wanted)
 			continue;
 		best->cost = cost;
-		best->first = first;
+		best->first = node;
 		best->last = at;
 		return;
 	}
@@ -97,7 +98,7 @@ static uint32_t choose_run(pm_client *client, choice *best, victim *victims) {
 			evaluate_run(client, pm_own_node(client, slot, pm_entry_at(client, slot)->node), best);
 	for (uint32_t at = best->first; at != 0 && count < VICTIMS; at = at == best->last ? 0 : client->nodes[at].next) {
 		uint32_t slot = PM_EXTENT_OWNER(client->nodes[at]);
-		if (pm_heap_is_used(client->nodes, at))
+		if (!is_available(client, at))
 			victims[count++] = (victim){.slot = slot, .word = pm_load(&pm_entry_at(client, slot)->word)};
 	}
 	return count;

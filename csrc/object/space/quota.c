@@ -28,14 +28,18 @@ bool pm_charged_to(const pm_client *client, const pm_entry *entry) {
 	       entry->creator_epoch == client->epoch;
 }
 
+uint32_t pm_quota_start(const pm_client *client) {
+	const uint32_t hint = client->records[client->slot].oldest;
+	if (hint == PM_NO_OLDEST)
+		return 0;
+	bool known = hint != 0 && hint <= pm_slots_used(client) && pm_evictable(pm_entry_at(client, hint));
+	return known ? hint : client->super->oldest;
+}
+
 uint32_t pm_quota_oldest(pm_client *client, bool *more) {
 	pm_client_record *record = &client->records[client->slot];
+	uint32_t slot = pm_quota_start(client);
 	*more = false;
-	if (record->oldest == PM_NO_OLDEST)
-		return 0;
-	bool known = record->oldest != 0 && record->oldest <= pm_slots_used(client) &&
-	             pm_evictable(pm_entry_at(client, record->oldest));
-	uint32_t slot = known ? record->oldest : client->super->oldest;
 	for (uint32_t steps = 0; slot != 0; steps++) {
 		pm_entry *entry = pm_entry_linked(client, slot);
 		PM_VERIFY(pm_evictable(entry));

@@ -45,6 +45,9 @@ static inline bool pm_quota_allows(const pm_client *client, uint32_t granules) {
 	return client->quota == 0 || (uint64_t)pm_charged(&client->records[client->slot]) + granules <= client->quota;
 }
 
+/* Returns an evictable object such that no older one is charged to this client, or 0 if none is. */
+uint32_t pm_quota_start(const pm_client *client);
+
 /* Returns the least recently used evictable object charged to this client, or 0. Sets *more if the search was cut
  * short; the caller should yield the lock and call again. */
 uint32_t pm_quota_oldest(pm_client *client, bool *more);

@@ -1,15 +1,16 @@
 #include "heap/heap.h"
 #include "object/space/space_queue.h"
 
-#include "segment/entry.h"
+#include "object/eviction/evict.h"
+#include "object/eviction/list.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
 #define ABANDONED_MS 60000u /* a waiter's row can be reused after this long without a retry */
 /* How long the heap range set aside for the first waiter is kept before searching for a better one. */
 #define CHOOSE_MS 500u
-#define CHOOSE_MAX 65536u /* maximum number of extents examined when choosing a range to set aside */
-#define KEPT_MAX 256u     /* maximum number of set-aside free extents that one allocation skips */
+#define KEPT_MAX 256u  /* maximum number of set-aside free extents that one allocation skips */
+#define USED_MAX 1024u /* maximum number of recently used objects that one retry examines */
 #define TICKETS 0x3fffffffu
 
 static uint32_t now_ms(void) {
@@ -118,15 +119,11 @@ static uint32_t align_up(uint32_t at, uint32_t align) {
 	return (uint32_t)pm_align(at, align == 0 ? 1 : align);
 }
 
-typedef struct zone {
-	uint32_t from, to;
-} zone;
-
 /* Returns the heap range that is set aside for the first waiter. It is empty until that waiter has failed to
  * allocate. */
-static zone zone_of(const pm_client *client, const pm_waiter *first) {
+static pm_zone zone_of(const pm_client *client, const pm_waiter *first) {
 	const pm_queue *queue = &client->super->queue;
-	return queue->ticket == first->ticket ? (zone){queue->from, queue->to} : (zone){0, 0};
+	return queue->ticket == first->ticket ? (pm_zone){queue->from, queue->to} : (pm_zone){0, 0};
 }
 
 /* Allocates an extent without using the space reserved for the first waiter. Whenever the heap offers reserved space,
@@ -134,7 +131,7 @@ static zone zone_of(const pm_client *client, const pm_waiter *first) {
 static uint32_t allocate_around(pm_client *client, const pm_waiter *first, uint32_t granules, uint32_t align) {
 	pm_heap *heap = &client->super->heap;
 	pm_extent *nodes = client->nodes;
-	zone reserved = zone_of(client, first);
+	pm_zone reserved = zone_of(client, first);
 	uint32_t kept[KEPT_MAX], count = 0, found = 0;
 	bool has_space = first->granules == 0;
 	while (count < KEPT_MAX && found == 0) {
@@ -171,7 +168,23 @@ static uint32_t allocate_around(pm_client *client, const pm_waiter *first, uint3
 	return found;
 }
 
+pm_zone pm_queue_zone(const pm_client *client) {
+	const pm_waiter *first = first_before(client);
+	return first == NULL ? (pm_zone){0, 0} : zone_of(client, first);
+}
+
+/* A thread that could not take the lock again has left its row behind. One that still waits gets a new row, with its old
+ * ticket, when it retries. */
+static void drop_stale(pm_client *client) {
+	if (first_of(client) != NULL)
+		return;
+	for (uint32_t i = 0; i < PM_QUEUE_ROWS; i++)
+		client->super->queue.waiters[i].ticket = 0;
+	update_queued(client);
+}
+
 uint32_t pm_queue_allocate(pm_client *client, uint32_t granules, uint32_t align) {
+	drop_stale(client);
 	const pm_waiter *first = first_before(client);
 	return first == NULL ? pm_heap_allocate(&client->super->heap, client->nodes, granules, align)
 	                     : allocate_around(client, first, granules, align);
@@ -182,7 +195,7 @@ bool pm_queue_may_replace(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (first == NULL)
 		return true;
-	zone reserved = zone_of(client, first);
+	pm_zone reserved = zone_of(client, first);
 	return entry->granules < first->granules &&
 	       (entry->start >= reserved.to || entry->start + entry->granules <= reserved.from);
 }
@@ -193,58 +206,72 @@ bool pm_queue_may_take_slot(pm_client *client) {
 	return first == NULL || first->needs_slot == 0 || pm_max_objects(client) - super->objects + super->evictable > 1;
 }
 
-/* The cost of waiting for this extent to be freed. A pinned object costs more, because it may never be freed. */
-static uint64_t cost_of(const pm_client *client, const pm_extent *extent) {
-	uint32_t owner = PM_EXTENT_OWNER(*extent);
-	if (owner == PM_OWNER_UNKNOWN) /* it may be pinned, so it ranks between the two known cases */
-		return 8 * (uint64_t)extent->size;
-	bool pinned = owner != 0 && owner <= client->plan.max_objects && pm_entry_pinned(pm_entry_at(client, owner));
-	return pinned ? 64 * (uint64_t)extent->size : extent->size;
+static void set_zone(pm_client *client, const pm_waiter *first, pm_zone zone) {
+	pm_queue *queue = &client->super->queue;
+	queue->ticket = first->ticket;
+	queue->from = zone.from;
+	queue->to = zone.to;
+	queue->chosen_ms = now_ms();
 }
 
-/* Chooses the zone to reserve for the first waiter: the run of extents that is large enough and has the fewest granules
- * in use. The zone starts or ends at an object if possible, so that the rest of a free extent at its other end stays
- * usable. */
-static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
-	const pm_extent *nodes = client->nodes;
-	zone best = {0, granules};
-	uint64_t min_cost = UINT64_MAX, cost = 0;
-	uint32_t first = nodes[0].next, steps = 0;
-	for (uint32_t last = first; last != 0 && steps < CHOOSE_MAX; last = nodes[last].next, steps++) {
-		uint32_t end = nodes[last].start + nodes[last].size;
-		cost += pm_heap_is_used(nodes, last) ? cost_of(client, &nodes[last]) : 0;
-		/* Shrink the run from the front as long as it stays large enough. */
-		while (first != last && (uint64_t)align_up(nodes[nodes[first].next].start, align) + granules <= end) {
-			cost -= pm_heap_is_used(nodes, first) ? cost_of(client, &nodes[first]) : 0;
-			first = nodes[first].next;
-		}
-		uint32_t from = align_up(nodes[first].start, align);
-		if ((uint64_t)from + granules > end || cost >= min_cost)
-			continue;
-		if (!pm_heap_is_used(nodes, first))
-			from = (end - granules) / align * align;
-		best = (zone){from, from + granules};
-		min_cost = cost;
+bool pm_queue_hold(pm_client *client, uint32_t granules, uint32_t align, pm_zone zone) {
+	const bool joins = row_of(client, pm_thread_self(), false) == NULL && first_of(client) == NULL;
+	if (joins)
+		pm_queue_attempt(client, pm_queue_ticket(client));
+	pm_waiter *row = row_of(client, pm_thread_self(), false);
+	if (row == NULL || row->trying == 0)
+		return false;
+	row->granules = granules;
+	row->align = align;
+	row->seen_ms = now_ms();
+	if (first_of(client) == row)
+		set_zone(client, row, zone);
+	return joins;
+}
+
+/* Sets the cheapest region aside for the first waiter. Returns false if that has a pinned object. */
+static bool choose_zone(pm_client *client, const pm_waiter *first) {
+	pm_region_search search = {.granules = first->granules,
+	                           .align = first->align,
+	                           .means = PM_BY_EVICTION | PM_BY_WAITING,
+	                           .effort = UINT32_MAX};
+	pm_region_find(client, &search, NULL);
+	const bool is_unpinned = pm_region_found(&search);
+	search.means |= PM_BY_UNPINNING;
+	if (!is_unpinned)
+		pm_region_find(client, &search, NULL);
+	set_zone(client, first, pm_region_found(&search) ? search.found.zone : (pm_zone){0, first->granules});
+	return is_unpinned;
+}
+
+/* Readers that take turns in holding the zone's objects could starve the waiter. So once it has waited for a while, each
+ * object there that is used again is evicted when it is released. */
+static void evict_used(pm_client *client, pm_waiter *first) {
+	const pm_zone zone = zone_of(client, first);
+	for (uint32_t slot = client->super->newest, steps = 0, older; slot != 0 && steps < USED_MAX; slot = older, steps++) {
+		const pm_entry *entry = pm_entry_linked(client, slot);
+		if (!pm_evictable(entry) || (int32_t)((uint32_t)entry->stamp - first->used_since) <= 0)
+			break;
+		older = entry->list_next;
+		if (entry->start < zone.to && entry->start + entry->granules > zone.from)
+			pm_evict_by(client, slot, PM_BY_EVICTION);
 	}
-	return best;
 }
 
 void pm_queue_reserve(pm_client *client, uint32_t granules, uint32_t align) {
-	pm_queue *queue = &client->super->queue;
+	const pm_queue *queue = &client->super->queue;
 	pm_waiter *row = row_of(client, pm_thread_self(), false);
 	if (row == NULL || row->trying == 0)
 		return;
 	row->needs_slot = granules == 0;
 	row->granules = granules;
 	row->align = align;
-	const pm_waiter *first = first_of(client);
-	if (first != row || granules == 0 ||
-	    (queue->ticket == first->ticket && queue->to - queue->from == granules &&
-	     now_ms() - queue->chosen_ms < CHOOSE_MS))
+	if (first_of(client) != row || granules == 0)
 		return;
-	zone reserved = choose(client, granules, align);
-	queue->ticket = first->ticket;
-	queue->from = reserved.from;
-	queue->to = reserved.to;
-	queue->chosen_ms = now_ms();
+	const bool has_zone = queue->ticket == row->ticket && queue->to - queue->from == granules;
+	if (has_zone && row->used_since != 0)
+		evict_used(client, row);
+	if (has_zone && now_ms() - queue->chosen_ms < CHOOSE_MS)
+		return;
+	row->used_since = choose_zone(client, row) && has_zone ? (uint32_t)client->super->clock | 1 : 0;
 }

@@ -1,8 +1,8 @@
 /* space_queue.h - the FIFO queue of threads waiting for space, and the space reserved for its head.
  *
  * Each waiter has a ticket. A thread publishes its oldest waiter in a superblock row, and the lowest ticket is the
- * head. When the head finds no space, it chooses a *zone*: the range of the needed size with the fewest granules in
- * use. Until it succeeds or gives up, other allocations leave one large-enough free extent alone or, if there is
+ * head. When the head finds no space, it chooses a *zone*: the region (object/eviction/region.h) that is cheapest to
+ * wait for. Until it succeeds or gives up, other allocations leave one large-enough free extent alone or, if there is
  * none, all free space in the zone. So the zone empties as its objects are removed, however many small puts run
  * concurrently.
  *
@@ -13,7 +13,7 @@
 #ifndef PM_OBJECT_SPACE_QUEUE_H
 #define PM_OBJECT_SPACE_QUEUE_H
 
-#include "segment/client.h"
+#include "object/eviction/region.h"
 
 #define PM_QUEUE_STALE_MS 1000u
 
@@ -44,6 +44,13 @@ bool pm_queue_may_take_slot(pm_client *client);
 /* Records that this thread failed to allocate `granules`, or a slot if `granules` is 0. If the thread is first in the
  * queue, sets that much aside for it. */
 void pm_queue_reserve(pm_client *client, uint32_t granules, uint32_t align);
+
+/* Returns the zone that this thread must leave to the first waiter, which may be empty. */
+pm_zone pm_queue_zone(const pm_client *client);
+
+/* Sets a zone aside for an allocation that is about to yield the lock, unless another thread is first. Returns true if this
+ * thread has joined the queue for that, and must leave it afterwards. */
+bool pm_queue_hold(pm_client *client, uint32_t granules, uint32_t align, pm_zone zone);
 
 /* Returns true if a thread of the client at index `record` is waiting for space. */
 bool pm_queue_has(const pm_client *client, uint32_t record);

@@ -1,0 +1,14 @@
+/* containers.h - makes room where objects are retained only by containers that can be evicted.
+ *
+ * An object does not know its containers, so this reads the refs of all evictable ones. It is a last resort for an
+ * allocation that has found no region (region.h) otherwise. */
+#ifndef PM_OBJECT_EVICTION_CONTAINERS_H
+#define PM_OBJECT_EVICTION_CONTAINERS_H
+
+#include "object/eviction/region.h"
+
+/* Sets search->found to a region that can be cleared once some containers are gone, and evicts those containers, but no
+ * others. Requires the lock, and releases it regularly. Returns 0, or LOCK_TIMEOUT with *locked false. */
+int32_t pm_containers_evict(pm_client *client, pm_region_search *search, bool *locked);
+
+#endif

@@ -1,0 +1,62 @@
+/* room.h - decides what an allocation that does not fit evicts.
+ *
+ * It evicts nothing until it knows a region (object/eviction/region.h) that can be cleared. Then it evicts in the policy's
+ * order, up to twice its size: that keeps the policy going, and is enough for most small puts. If there is still no gap, it
+ * evicts one of the next victims that suffices, or else clears the cheapest region. So it evicts about four times its
+ * size at most, unless the policy's next victim alone is larger.
+ *
+ * All functions require the lock, and release it regularly. They fail with LOCK_TIMEOUT and *locked false. */
+#ifndef PM_OBJECT_SPACE_ROOM_H
+#define PM_OBJECT_SPACE_ROOM_H
+
+#include "segment/client.h"
+
+/* One allocation's progress. The caller sets the first three fields, and zeroes the others. */
+typedef struct pm_room {
+	uint32_t granules, align;
+	bool bypasses_queue; /* it may use the space that is set aside for a waiting put */
+	int32_t refused;     /* the file system's error, if that has kept the heap from growing */
+	uint32_t evicted;    /* granules, in the policy's order */
+	uint32_t regions;    /* regions that it has begun to clear */
+	bool is_possible, has_revoked, is_queued;
+} pm_room;
+
+/* Frees some space. Returns 1 if the allocation should be retried, 0 if it cannot fit, or an error. */
+int32_t pm_room_make(pm_client *client, pm_room *room, bool *locked);
+
+/* Call when the allocation has its extent, or with node 0 when it has failed and still has the lock. */
+void pm_room_end_slow(pm_client *client, const pm_room *room, uint32_t node);
+static inline void pm_room_end(pm_client *client, const pm_room *room, uint32_t node) {
+	if (__builtin_expect(room->regions != 0 || room->is_queued, 0))
+		pm_room_end_slow(client, room, node);
+}
+
+/* Several objects that are needed at the same time. */
+typedef struct pm_demand {
+	uint64_t granules; /* in all */
+	uint32_t count, smallest;
+	uint32_t largest, largest_count, largest_align;
+} pm_demand;
+
+static inline void pm_demand_add(pm_demand *demand, uint32_t granules, uint32_t align) {
+	demand->granules += granules;
+	demand->smallest = demand->count++ == 0 || granules < demand->smallest ? granules : demand->smallest;
+	if (granules > demand->largest) {
+		demand->largest = granules;
+		demand->largest_align = align;
+		demand->largest_count = 0;
+	}
+	demand->largest_count += granules == demand->largest;
+}
+
+enum pm_lack {
+	PM_LACKS_NOTHING = 0,
+	PM_LACKS_SPACE,
+	PM_LACKS_SLOTS,
+	PM_LACKS_QUOTA
+};
+
+/* Returns what the objects would still lack if everything were evicted, or an error. If in doubt, they lack nothing. */
+int32_t pm_room_lack(pm_client *client, const pm_demand *demand, bool *locked);
+
+#endif
