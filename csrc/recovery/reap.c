@@ -2,6 +2,7 @@
 
 #include "base/failpoint.h"
 #include "object/structures/claims.h"
+#include "object/lifecycle/batch.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
@@ -73,6 +74,11 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 		if (pm_load(&dead->epoch) != epoch || pm_load(&dead->state) == PM_CLIENT_FREE) {
 			pm_unlock(client);
 			return 0;
+		}
+		/* The dead client looked alive when the lock was taken, if a new process is just taking over its record. */
+		if (pm_batch_abandon(client, record)) {
+			pm_unlock(client);
+			continue;
 		}
 		/* Wake all waiters before the first batch, so that those waiting for work that the dead client had claimed can take
 		 * it over without waiting for the whole scan. */

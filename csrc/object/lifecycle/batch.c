@@ -86,6 +86,15 @@ bool pm_batch_commit(pm_client *client, const plasmid_item *items, uint32_t coun
 	return locked;
 }
 
+bool pm_batch_abandon(pm_client *client, uint32_t record) {
+	uint32_t slot = pm_load(&client->super->batch_paused) & ~PM_BATCH_ABANDONED;
+	if (slot == 0 || slot > pm_slots_used(client) ||
+	    pm_word_creator(pm_load(&pm_entry_at(client, slot)->word)) != record + 1)
+		return false;
+	pm_or(&client->super->batch_paused, PM_BATCH_ABANDONED);
+	return true;
+}
+
 static bool is_intact(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (entry->linked != entry->references || (entry->name_bytes != 0 && entry->name_bytes != entry->name_capacity))

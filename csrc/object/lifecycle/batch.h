@@ -30,6 +30,9 @@ void pm_batch_claim(pm_client *client, uint32_t slot, const pm_name_claim *claim
  * replaces a name. Returns whether the lock is still held. */
 bool pm_batch_commit(pm_client *client, const plasmid_item *items, uint32_t count, bool pauses);
 
+/* If the paused batch is that of the dead client in `record`, leaves it to the lock's next holder and returns true. */
+bool pm_batch_abandon(pm_client *client, uint32_t record);
+
 /* Seals what is left of committed batches. Changes only primary data and the event log, so a rebuild must follow. */
 void pm_batches_recover(pm_client *client);
 

@@ -125,10 +125,11 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
 	for (int attempt = 0; attempt < 2 && slot != 0; attempt++) {
 		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
 		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
+		/* During a rebuild, the index may hold an object that a batch has replaced. Checking between the two searches means
+		 * that at most one of them was during a rebuild. */
+		readable = readable && pm_load(&client->super->damaged) == 0;
 		uint32_t found = pm_index_find_name_optimistic(client, name, bytes, hash);
-		/* During a rebuild, the index may hold an object that a batch has replaced. */
-		if (readable && found == slot && pm_snapshot_valid(client, snapshot) &&
-		    pm_load_relaxed(&client->super->damaged) == 0)
+		if (readable && found == slot && pm_snapshot_valid(client, snapshot))
 			return pm_state_code(pm_word_state(snapshot->word));
 		slot = found;
 	}
