@@ -163,13 +163,3 @@ static bool maps_file(uint32_t pid, pm_file_id file) {
 bool pm_process_maps(const pm_process *process, pm_file_id file) {
 	return is_in_proc(process) && has_same_start(process) && maps_file(process->pid, file);
 }
-
-uint64_t pm_process_mounts(const pm_process *process) {
-	char path[40] = "/proc/self/ns/mnt";
-	struct stat info;
-	if (process != NULL && !is_in_proc(process))
-		return 0;
-	if (process != NULL)
-		snprintf(path, sizeof path, "/proc/%u/ns/mnt", process->pid);
-	return stat(path, &info) == 0 ? info.st_ino : 0;
-}

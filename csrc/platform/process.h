@@ -35,9 +35,6 @@ void pm_process_at_exit(void (*callback)(void));
 /* Describes this process. A field that the system does not report is 0. */
 void pm_process_self(pm_process *process);
 
-/* Returns a number that identifies the process's mount namespace, or 0 if that cannot be determined. NULL: this process. */
-uint64_t pm_process_mounts(const pm_process *process);
-
 /* Returns whether a signal has stopped the process. Returns false if that cannot be determined. */
 bool pm_process_is_stopped(const pm_process *process);
 

@@ -18,7 +18,6 @@
 #include "segment/restart.h"
 #include "object/space/free_pages.h"
 #include "process/housekeeping.h"
-#include "spill/directory_identity.h"
 #include "spill/io_thread.h"
 #include "segment/write_fault.h"
 #include "object/holders/token.h"
@@ -230,7 +229,6 @@ static void *run(void *argument) {
 		uint32_t seen = pm_load(notifier_seq), notifier_wakes = pm_load(&client->notifier_wakes),
 						 wake_seq = pm_load(&record->wake_seq);
 		pm_truncation_check(client);
-		pm_identity_poll(client);
 		pm_signal_reinstall();
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;

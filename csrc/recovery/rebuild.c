@@ -422,7 +422,7 @@ static void clear_files(pm_client *client) {
 	spill->spilled = 0;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++) {
 		pm_spill_file *file = &client->spill_files[i];
-		file->live = 0;
+		pm_store_relaxed(&file->live, 0);
 		file->live_bytes = 0;
 		spill->disk_bytes += file->state == PM_FILE_FREE ? 0 : file->bytes;
 	}

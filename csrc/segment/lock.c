@@ -54,10 +54,16 @@ static __thread const pm_client *stuck_client;
 __thread const void *pm_unwind_frame;
 #endif
 
+static pm_process process_of(const pm_client_record *record) {
+	return (pm_process){.started = pm_load_relaxed(&record->started),
+	                    .pid = pm_load_relaxed(&record->pid),
+	                    .space = pm_load_relaxed(&record->pid_namespace)};
+}
+
 /* Returns whether a client's process is still running even though it lost the file lock that normally shows it is
  * alive. Returns false for a process in another pid namespace. */
 static __attribute__((noinline, cold)) bool runs_without_lock(const pm_client *client, const pm_client_record *record) {
-	const pm_process process = pm_record_process(record);
+	const pm_process process = process_of(record);
 	return pm_load(&record->state) != PM_CLIENT_FREE && pm_process_maps(&process, pm_client_file_id(client));
 }
 
@@ -380,7 +386,7 @@ static bool is_stuck(const pm_client *client, uint32_t owner, uint64_t held_ns) 
 	uint32_t record = (owner >> 20) - 1;
 	if ((owner == client->lock_word && pm_is_server_loop(client)) || record >= client->plan.max_clients)
 		return false;
-	const pm_process process = pm_record_process(&client->records[record]);
+	const pm_process process = process_of(&client->records[record]);
 	return held_ns >= stuck_after_ns(client) || pm_process_is_stopped(&process);
 }
 

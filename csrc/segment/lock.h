@@ -142,12 +142,6 @@ bool pm_truncated(const pm_client *client);
 /* Returns the error for a client whose `refused` flag is set. */
 int32_t pm_refusal(const pm_client *client);
 
-static inline pm_process pm_record_process(const pm_client_record *record) {
-	return (pm_process){.started = pm_load_relaxed(&record->started),
-	                    .pid = pm_load_relaxed(&record->pid),
-	                    .space = pm_load_relaxed(&record->pid_namespace)};
-}
-
 /* Returns true if the client with this slot and epoch is alive. Only the low 20 bits of `epoch` are compared. */
 bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch);
 

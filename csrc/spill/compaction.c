@@ -242,7 +242,7 @@ static void move(pm_client *client, uint32_t target, const relocation *object) {
 	uint64_t bytes = pm_disk_bytes(pm_entry_at(client, object->slot));
 	pm_disk_location_set(client, object->slot, pm_file_offset(target, object->to));
 	PM_FAILPOINT("compact:moved");
-	old->live--;
+	pm_store_relaxed(&old->live, old->live - 1);
 	old->live_bytes -= bytes;
 }
 

@@ -7,7 +7,6 @@
 #include "platform/atomic.h"
 #include "platform/directory.h"
 #include "platform/file.h"
-#include "platform/process.h"
 #include "segment/fingerprint.h"
 #include "segment/lock.h"
 #include "spill/directories.h"
@@ -16,8 +15,8 @@
 /* What the segment records about a subdirectory. These follow pm_spill in its page, and are zero in a store that only
  * older releases have used. */
 typedef struct identity {
-	uint64_t word;   /* [ first file : 32 | hash of device and inode : 31 | DELETED : 1 ] */
-	uint64_t mounts; /* the mount namespace of the process that recorded it; 0: unknown */
+	uint64_t word;     /* [ first file : 32 | hash of its inode number : 31 | DELETED : 1 ] */
+	uint32_t place[2]; /* hashes of the device and inode of the spill directory, and of its parent; 0: unknown */
 } identity;
 
 #define DELETED 1u
@@ -37,8 +36,42 @@ static identity *identity_of(const pm_client *client, uint32_t index) {
 	return (identity *)(client->spill + 1) + index;
 }
 
+/* Leaves out the device, whose number may change at a reboot. The subdirectory's name is unique to the store. */
 static uint32_t hash_of(pm_file_id id) {
-	return HASH(pm_hash_add(pm_hash_add(5, id.device), id.inode)) | 2;
+	return HASH(pm_hash_add(5, id.inode)) | 2;
+}
+
+/* ---- its place ------------------------------------------------------------------------------------- */
+
+/* Returns the hash of the spill directory (`level` 0) or of its parent (1), or 0 if it does not exist. */
+static uint32_t place_of(const pm_client *client, uint32_t index, uint32_t level) {
+	char path[PM_SPILL_PATH + 2];
+	pm_file_info info;
+	size_t length = strnlen(client->spill_settings.directories[index], PM_SPILL_PATH - 1);
+	memcpy(path, client->spill_settings.directories[index], length);
+	while (level != 0 && length > 0 && path[length - 1] == '/')
+		length--;
+	while (level != 0 && length > 0 && path[length - 1] != '/')
+		length--;
+	memcpy(path + length, "/.", 3); /* follows a symbolic link */
+	if (pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) != 0)
+		return 0;
+	return (uint32_t)pm_hash_add(pm_hash_add(5, info.id.device), info.id.inode) | 1;
+}
+
+static void record_place(const pm_client *client, uint32_t index) {
+	for (uint32_t level = 0; level < 2; level++)
+		pm_store(&identity_of(client, index)->place[level], place_of(client, index, level));
+}
+
+/* Returns whether this process sees the place where the subdirectory was. Whatever it finds there, so does every process
+ * that could use the subdirectory, in any mount namespace. */
+static bool sees_place(const pm_client *client, uint32_t index) {
+	const uint32_t *recorded = identity_of(client, index)->place, directory = place_of(client, index, 0);
+	if (directory != 0)
+		return directory == pm_load(&recorded[0]);
+	const uint32_t parent = place_of(client, index, 1);
+	return parent != 0 && parent == pm_load(&recorded[1]);
 }
 
 /* ---- the open directory ---------------------------------------------------------------------------- */
@@ -77,13 +110,9 @@ static bool poll_held(const pm_client *client, uint32_t index) {
 	return true;
 }
 
-void pm_identity_poll(const pm_client *client) {
+void pm_identity_close(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.spill_directories && pm_load(&client->refused) == 0; i++)
 		poll_held(client, i);
-}
-
-void pm_identity_close(pm_client *client) {
-	pm_identity_poll(client);
 	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES; i++)
 		hold(client, i, 0);
 }
@@ -93,7 +122,7 @@ void pm_identity_record(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
 		pm_directories_store_path(client, i, path);
 		uint64_t held = open_directory(path);
-		pm_store(&identity_of(client, i)->mounts, pm_process_mounts(NULL));
+		record_place(client, i);
 		pm_store(&identity_of(client, i)->word, HASH(held));
 		hold(client, i, held);
 	}
@@ -101,37 +130,27 @@ void pm_identity_record(pm_client *client) {
 
 /* ---- replacing a directory ------------------------------------------------------------------------- */
 
-enum others {
-	NONE,
-	SAME_MOUNTS, /* they all see the same directories as this process */
-	OTHER_MOUNTS /* or unknown */
-};
-
-static enum others other_clients(const pm_client *client) {
-	enum others found = NONE;
-	const uint64_t own = pm_process_mounts(NULL);
+static bool has_other_clients(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
-		if (i == client->slot || pm_load(&record->state) != PM_CLIENT_ACTIVE ||
-		    !pm_client_alive(client, i, pm_load(&record->epoch)))
-			continue;
-		const pm_process process = pm_record_process(record);
-		if (own == 0 || pm_process_mounts(&process) != own)
-			return OTHER_MOUNTS;
-		found = SAME_MOUNTS;
+		if (i != client->slot && pm_load(&record->state) == PM_CLIENT_ACTIVE &&
+		    pm_client_alive(client, i, pm_load(&record->epoch)))
+			return true;
 	}
-	return found;
+	return false;
 }
 
-/* Returns whether any sealed object has a copy in the directory. */
+/* Returns whether any sealed object may have a copy in the directory. A rebuild counts them anew. */
 static bool has_objects(const pm_client *client, uint32_t index) {
+	if (pm_load(&client->super->damaged) != 0)
+		return true;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++) {
 		const pm_spill_file *file = &client->spill_files[i];
 		if (pm_load(&file->state) == PM_FILE_COMPLETE && pm_load_relaxed(&file->live) > 0 &&
 		    pm_directories_index(client, pm_load_relaxed(&file->number)) == index)
 			return true;
 	}
-	return false;
+	return pm_load(&client->super->damaged) != 0;
 }
 
 static bool has_files(const char *path) {
@@ -149,24 +168,21 @@ static bool may_replace(const pm_client *client, uint32_t index, const char *pat
                         enum purpose purpose, uint64_t *first_file) {
 	const bool is_deleted = (word & DELETED) != 0;
 	*first_file = FIRST_FILE(word);
-	/* Only the creator of a store writes `.store`, so this is the original directory of an older release's store. */
-	if (HASH(word) == 0 && pm_directory_is_original(path))
+	/* Older releases record nothing. Only the creator of a store writes `.store`, but they recreate a directory without. */
+	if (HASH(word) == 0 && (pm_directory_is_original(path) || has_files(path)))
 		return true;
-	if (is_deleted && is_held)
-		return purpose != READ;
-	enum others others = other_clients(client);
-	if (others == OTHER_MOUNTS)
+	const bool is_in_place = (is_deleted && is_held) || sees_place(client, index), is_alone = !has_other_clients(client);
+	if (!is_in_place && !is_alone)
 		return false;
 	const bool is_needed = !is_deleted && has_objects(client, index);
 	if (is_needed)
 		*first_file = pm_load_relaxed(&client->spill->numbers) + 1;
 	if (has_files(path))
-		return true; /* it was copied here, or its disk has another device number after a reboot */
+		return true; /* it was copied here */
 	if (purpose != REOPEN)
 		return purpose == WRITE && !is_needed;
-	/* It was at this very place, and no process has seen what became of it. */
-	const uint64_t mounts = pm_load(&identity_of(client, index)->mounts);
-	return mounts != 0 && mounts == pm_process_mounts(NULL) && (!is_needed || (others == NONE && !is_held));
+	/* If it is needed, it may only have been moved, unless no process is left that could know. */
+	return is_in_place && (!is_needed || (is_alone && !is_held));
 }
 
 /* Returns 0 if the store's directory is at its path, possibly after replacing it. Otherwise returns an errno, or -1 if
@@ -182,10 +198,12 @@ static int find(pm_client *client, uint32_t index, enum purpose purpose) {
 		uint64_t found = open_directory(path);
 		int error = found != 0 ? -1 : errno;
 		const bool is_own = found != 0 && (uint32_t)found == (uint32_t)word;
-		if (is_own && !is_held)
+		if (is_own && !is_held) {
 			hold(client, index, found);
-		else if (found != 0)
+			record_place(client, index); /* its device may have another number by now */
+		} else if (found != 0) {
 			pm_fd_close((int)(found >> 32));
+		}
 		if (is_own)
 			return 0;
 		if ((found == 0 && error != ENOENT) || !may_replace(client, index, path, word, is_held, purpose, &first_file)) {
@@ -196,7 +214,7 @@ static int find(pm_client *client, uint32_t index, enum purpose purpose) {
 		if (pm_directories_recreate(client, index) != 0 || (found = open_directory(path)) == 0)
 			return errno;
 		if (pm_cas(&recorded->word, &word, (first_file < UINT32_MAX ? first_file : UINT32_MAX) << 32 | HASH(found))) {
-			pm_store(&recorded->mounts, pm_process_mounts(NULL));
+			record_place(client, index);
 			hold(client, index, found);
 			return 0;
 		}
@@ -239,7 +257,7 @@ int32_t pm_identity_check_any(pm_client *client) {
 
 bool pm_identity_is_hidden(pm_client *client, uint32_t index) {
 	return find(client, index, READ) != 0 && (pm_load(&identity_of(client, index)->word) & DELETED) == 0 &&
-	       other_clients(client) != NONE;
+	       has_other_clients(client);
 }
 
 int32_t pm_identity_file_error(pm_client *client, uint64_t number, const char *damage) {
@@ -247,7 +265,8 @@ int32_t pm_identity_file_error(pm_client *client, uint64_t number, const char *d
 	const uint32_t index = pm_directories_index(client, number);
 	const int error = find(client, index, READ);
 	const uint64_t word = pm_load(&identity_of(client, index)->word);
-	if (error != 0 && (word & DELETED) == 0)
+	/* Even after a deletion, a process that looks elsewhere cannot know that the files have not been put back. */
+	if (error != 0 && ((word & DELETED) == 0 || !(poll_held(client, index) || sees_place(client, index))))
 		return not_found(client, index, error);
 	pm_directories_file_path(client, number, false, path);
 	if (error == 0 && damage == NULL && pm_file_exists(path))

@@ -1,8 +1,8 @@
 /* directory_identity.h - decides whether the directory that this process finds at a spill path is the store's own.
  *
  * Processes in other mount namespaces may find nothing at that path, or another directory, and a disk may be unmounted for
- * a while. So the segment records the device and inode of each spill subdirectory. A process that finds something else
- * there writes no file, and declares no object lost.
+ * a while. So the segment records the inode of each spill subdirectory and of its parents. A process that finds something
+ * else there writes no file, and declares no object lost.
  *
  * Each process keeps the subdirectory open, which lets it tell a deletion from a move or a mount. Another directory can
  * take its place if no process is left behind by that; see may_replace. None of this needs the lock. */
@@ -17,9 +17,6 @@ void pm_identity_record(pm_client *client);
 /* Finds the subdirectories after opening a store. With `recreate`, creates those that were deleted. */
 void pm_identity_open(pm_client *client, bool recreate);
 void pm_identity_close(pm_client *client);
-
-/* Tells other processes if a subdirectory has been deleted. Costs one system call for each. */
-void pm_identity_poll(const pm_client *client);
 
 /* Call before writing to spill directory `index`. Creates the subdirectory if it was deleted. Errors: SPILL, DESTROYED. */
 int32_t pm_identity_check(pm_client *client, uint32_t index);

@@ -81,7 +81,8 @@ static uint64_t next_number(const pm_client *client) {
 	uint64_t last = client->spill->numbers;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		last = client->spill_files[i].number > last ? client->spill_files[i].number : last;
-	return client->spill->numbers = last + 1;
+	pm_store_relaxed(&client->spill->numbers, last + 1);
+	return last + 1;
 }
 
 int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) {
@@ -100,11 +101,11 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	if (index == 0)
 		return 0;
 	if (file->state == PM_FILE_FREE)
-		file->number = next_number(client);
+		pm_store_relaxed(&file->number, next_number(client));
 	file->bytes = bytes;
 	file->check = pm_file_check(file);
 	file->owner = client->lock_word;
-	file->live = 0;
+	pm_store_relaxed(&file->live, 0);
 	file->live_bytes = 0;
 	PM_FAILPOINT("spill:reserved");
 	pm_store(&file->state, PM_FILE_WRITING);

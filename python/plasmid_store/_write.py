@@ -162,9 +162,8 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         return code
     what = session.cause(code).split(". ")[0].rstrip(".")
     what += f": {size:,} bytes requested, {session.stats().largest:,} is the largest free extent"
-    # If the store is full only because spilling fails, report why.
     if session.acquire(Session.nothing, core.spill, size) == SPILL:
-        raise session.failure(SPILL)
+        what += f", and spilling fails: {session.cause(SPILL)}"
     raise StoreFullError(what, session.name)
 
 

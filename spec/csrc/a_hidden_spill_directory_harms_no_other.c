@@ -125,6 +125,26 @@ static void hide_store_file(void) {
 	pm_truncation_check(store->client);
 }
 
+/* Has its own mount namespace, but sees the same files, like a service with PrivateTmp that spills elsewhere. */
+static void another_namespace_recreates_it(void) {
+	int status;
+	begin(true);
+	WELL(plasmid_free(store, REF(oversize)));
+	for (uint32_t i = 0; i < OBJECTS; i++)
+		WELL(plasmid_free(store, REF(refs[i])));
+	shell("rm -r %s", own, NULL);
+	pid_t pid = fork_beside_threads();
+	if (pid == 0) {
+		CHECK(unshare(CLONE_NEWNS) == 0);
+		store = spilling_open(&s);
+		spilling_works();
+		_exit(0);
+	}
+	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
+	spilling_works();
+	end();
+}
+
 static void other_namespaces_fail_alone(void) {
 	begin(false);
 	bool is_allowed = in_private_directory(NULL, writes_fail);
@@ -154,6 +174,7 @@ static void other_namespaces_fail_alone(void) {
 	WELL(plasmid_compact(store));
 	CHECK(spilling_files(&s, NULL) == (int)stats_of(store).spill_files);
 	end();
+	another_namespace_recreates_it();
 }
 
 /* ---- this namespace -------------------------------------------------------------------------------- */

@@ -327,20 +327,20 @@ say([int(array[-1]) for array in arrays])
   expect(await runPython(program, store.name, ...texts)).toBe("[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 99]");
 });
 
-pythonTest("a process that cannot see the spill directory gets a SpillError, and loses nothing", async () => {
+pythonTest("a process that cannot see the spill directory is told so, and loses nothing", async () => {
   const folder = join(spillFolder(), "spill");
   const store = freshStore({ capacity: "2MiB", spill: folder });
   for (let i = 0; i < 8; i++) store.put(new Uint8Array(500_000).fill(i), { name: `n${i}`, pin: true });
   renameSync(folder, `${folder}-away`);
   const program = `
-from plasmid_store import SpillError
+from plasmid_store import SpillError, StoreFullError
 store = Store.open(name)
-def reason(call):
+def reason(kind, call):
     try:
         call()
-    except SpillError as error:
+    except kind as error:
         return "cannot see the store's spill directory" in str(error)
-say([reason(lambda: store.get("n0")), reason(lambda: store.put(bytes(1_500_000)))] == [True, True])
+say([reason(SpillError, lambda: store.get("n0")), reason(StoreFullError, lambda: store.put(bytes(1_500_000)))] == [True, True])
 `;
   expect(await runPython(program, store.name)).toMatch(/^true$/i);
   renameSync(`${folder}-away`, folder);

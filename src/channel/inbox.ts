@@ -1,5 +1,5 @@
 import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../base/clock.ts";
-import { FreedError, LockTimeoutError, ObjectLostError, SpillError } from "../base/errors.ts";
+import { FreedError, LockTimeoutError, ObjectLostError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
@@ -390,8 +390,6 @@ export class Inbox {
       message.value = this.#valueIn(await this.#store.get(message.ref!), message);
     } catch (error) {
       if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
-      // The message is intact. It has not been claimed, so it stays in the channel for another receiver.
-      if (error instanceof SpillError) throw error;
       message.error = decodeError(error);
     }
     // If the inbox closed during the read, its row may belong to another receiver by now.

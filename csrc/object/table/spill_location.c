@@ -76,7 +76,7 @@ bool pm_disk_location_reserved(const pm_client *client, uint32_t slot) {
 void pm_disk_location_set(pm_client *client, uint32_t slot, uint64_t file_offset) {
 	pm_spill_file *file = pm_file_of(client, file_offset);
 	pm_store(&client->locations[slot].file_offset, file_offset);
-	file->live++;
+	pm_store_relaxed(&file->live, file->live + 1);
 	file->live_bytes += pm_disk_bytes(pm_entry_at(client, slot));
 }
 
@@ -86,7 +86,7 @@ void pm_disk_location_clear(pm_client *client, uint32_t slot) {
 	pm_spill_file *file = pm_file_of(client, client->locations[slot].file_offset);
 	PM_VERIFY(file->live > 0);
 	pm_store(&client->locations[slot].file_offset, 0);
-	file->live--;
+	pm_store_relaxed(&file->live, file->live - 1);
 	file->live_bytes -= pm_disk_bytes(pm_entry_at(client, slot));
 	if (file->live_bytes < file->bytes / 2)
 		pm_store_relaxed(&client->spill->needs_compaction, 1);

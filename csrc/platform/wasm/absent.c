@@ -89,11 +89,6 @@ void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = 1, .pid = host_pid()};
 }
 
-uint64_t pm_process_mounts(const pm_process *process) {
-	(void)process;
-	return 0;
-}
-
 bool pm_process_is_stopped(const pm_process *process) {
 	(void)process;
 	return false;
