@@ -14,8 +14,8 @@ interface FileFormat {
   readonly readAs?: OwnFormat;
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
-  /** A command that converts the file to JSON Lines, if that needs fewer packages than `command`. */
-  readonly toJsonLines?: string;
+  /** Returns a command that converts the file to JSON Lines, if that needs fewer packages than `command`. */
+  toJsonLines?(isGzip: boolean): string;
 }
 
 /** The number of leading bytes that identify a format. */
@@ -113,6 +113,8 @@ export function explainFormat(
 
 /** How a command or request reads other input. */
 export interface RecordAdvice {
+  /** The field that holds each record's key, if any. */
+  readonly key: string | undefined;
   /** Returns the instruction to read a format as a value. */
   howToRead(format: OwnFormat): string;
   /** Returns the instruction to run a command that converts FILE to `output`, and to read the records from that. */
@@ -121,11 +123,14 @@ export interface RecordAdvice {
 
 /** Like `explainFormat`, for the start of a file from which a collection was to be built. */
 export function explainRecords(head: Uint8Array, wasCompressed: boolean, advice: RecordAdvice): string | undefined {
-  const format = formatOf(head, "jsonLines");
+  const found = formatOf(head, "jsonLines");
+  const format = found === undefined || found === JSON_LINES ? csvWithColumn(head, advice.key) : found;
   if (format === undefined || format.readAs === "json") return undefined;
-  const { name, readAs, command, toJsonLines } = format;
-  if (wasCompressed && command !== undefined) return `it is ${name}, ${GZIP.name}. Unpack it first: ${GZIP.command}`;
-  if (toJsonLines !== undefined) return `it is ${name}. ${advice.howToConvert(toJsonLines, "OUT.jsonl")}`;
+  const { readAs, command, toJsonLines } = format;
+  const name = wasCompressed ? `${format.name}, ${GZIP.name}` : format.name;
+  if (toJsonLines !== undefined)
+    return `it is ${name}. ${advice.howToConvert(toJsonLines(wasCompressed), "OUT.jsonl")}`;
+  if (wasCompressed && command !== undefined) return `it is ${name}. Unpack it first: ${GZIP.command}`;
   if (readAs === "arrow" && command !== undefined) return `it is ${name}. ${advice.howToConvert(command, "OUT.arrow")}`;
   return adviceFor(format, "jsonLines", advice.howToRead);
 }
@@ -157,12 +162,16 @@ export function reasonOf(error: unknown, explanation: string | undefined): strin
 
 function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat | undefined {
   const head = bytes.subarray(0, SNIFF_BYTES);
-  // Streaming mode, so that a truncated last character is not treated as invalid.
-  const text = new TextDecoder(encodingOf(head)).decode(head, { stream: true });
+  const text = startOfText(head);
   // Test for text before binary signatures, because a CSV file that starts with "ORCID" would match ORC.
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
   const isText = /\S/.test(text) && !/[\0-\x08\x0e-\x19]/.test(text);
   return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(head);
+}
+
+function startOfText(head: Uint8Array, fatal = false): string {
+  // Streaming mode, so that a truncated last character is not treated as invalid.
+  return new TextDecoder(encodingOf(head), { fatal }).decode(head, { stream: true });
 }
 
 function binaryFormatOf(head: Uint8Array): FileFormat | undefined {
@@ -183,7 +192,9 @@ function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefi
   if (isJsonGiven && /^[ \t]*[[{]/m.test(head)) return undefined;
   if (/^\s*[[{]/.test(head)) return { name: "JSON", readAs: "json" };
   const isOtherText = !isJsonGiven && !head.includes("\ufffd");
-  return csvFormatOf(head, encodingOf(bytes)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined);
+  return (
+    csvFormatOf(head, bytes.subarray(0, SNIFF_BYTES)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined)
+  );
 }
 
 function textOrEmpty(bytes: Uint8Array): string {
@@ -195,25 +206,60 @@ function textOrEmpty(bytes: Uint8Array): string {
 }
 
 /** CSV delimiters; the earlier one wins a tie. The comma is last because it also appears in numbers such as 1,5. */
-const DELIMITERS = { "\t": "tab-separated CSV (TSV)", ";": "CSV with semicolons", "|": "CSV with bars", ",": "CSV" };
+const DELIMITERS: Record<string, string> = {
+  "\t": "tab-separated CSV (TSV)",
+  ";": "CSV with semicolons",
+  "|": "CSV with bars",
+  ",": "CSV",
+};
 
 /** Detects CSV: one delimiter must split at least half of the lines (and at least two) into equally many fields. */
-function csvFormatOf(head: string, encoding: string): FileFormat | undefined {
-  const lines = head.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
-  const candidates = Object.entries(DELIMITERS).flatMap(([delimiter, name]) => {
+function csvFormatOf(text: string, head: Uint8Array): FileFormat | undefined {
+  const lines = text.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
+  const candidates = Object.keys(DELIMITERS).flatMap(delimiter => {
     const byFields = Map.groupBy(lines, line => line.split(delimiter).length);
     byFields.delete(1);
-    return [...byFields.values()].map(rows => ({ delimiter, name, rows: rows.length }));
+    return [...byFields.values()].map(rows => ({ delimiter, rows: rows.length }));
   });
   const [best] = candidates.sort((a, b) => b.rows - a.rows);
   if (best === undefined || best.rows < Math.max(2, lines.length / 2)) return undefined;
-  const readOptions = encoding === "utf-8" ? "" : 'm.ReadOptions(encoding="utf-16"), ';
-  const parseOptions = `m.ParseOptions(delimiter=${JSON.stringify(best.delimiter)}, newlines_in_values=True)`;
+  return csvFormat(best.delimiter, head);
+}
+
+/** Detects CSV by a header that names `column`. This also works for one column, or for rows that start like JSON. */
+function csvWithColumn(head: Uint8Array, column: string | undefined): FileFormat | undefined {
+  const header = /^(?!\s*[[{])[^\r\n\0]+/.exec(startOfText(head))?.[0];
+  const hasColumn = (delimiter: string) =>
+    header?.split(delimiter).some(name => name.replace(/^ *"?|"$/g, "") === column);
+  const delimiter = Object.keys(DELIMITERS).findLast(hasColumn);
+  return delimiter === undefined ? undefined : csvFormat(delimiter, head);
+}
+
+function csvFormat(delimiter: string, head: Uint8Array): FileFormat {
+  const codec = pythonCodecOf(head);
+  const readOptions = codec === "utf-16" ? 'm.ReadOptions(encoding="utf-16"), ' : "";
+  const parseOptions = `m.ParseOptions(delimiter=${JSON.stringify(delimiter)}, newlines_in_values=True)`;
   const read = `m.read_csv(sys.argv[1], ${readOptions}parse_options=${parseOptions})`;
-  // Every field stays a string, because guessing types would turn the key 007 into 7.
-  const codec = encoding !== "utf-8" ? "utf-16" : head.includes("\ufffd") ? "cp1252" : "utf-8-sig";
-  const file = `open(sys.argv[1], encoding="${codec}", newline="")`;
-  const rows = `csv.DictReader(${file}, delimiter=${JSON.stringify(best.delimiter)})`;
-  const toJsonLines = `python3 -c 'import sys, csv, json; sys.stdout.writelines(json.dumps(row) + "\\n" for row in ${rows} if any(row.values()))' FILE > OUT.jsonl`;
-  return { name: `probably ${best.name}`, ...viaArrow("pyarrow.csv", read), toJsonLines };
+  const [header] = startOfText(head).split(/[\r\n]/, 1) as [string];
+  const spaces = header.includes(`${delimiter} `) ? ", skipinitialspace=True" : "";
+  // Every field stays a string, because guessing types would turn the key 007 into 7. A stray quote or delimiter stops
+  // the conversion, because it would silently move values to other fields.
+  const toJsonLines = (isGzip: boolean) => {
+    const file = `${isGzip ? "gzip." : ""}open(sys.argv[1], "rt", encoding="${codec}", newline="")`;
+    const rows = `csv.DictReader(${file}, delimiter=${JSON.stringify(delimiter)}${spaces}, restval="", strict=True)`;
+    const check = 'any(r.pop(None, ())) and sys.exit(f"line {rows.line_num} has too many fields")';
+    const print = `[print(json.dumps(r)) for r in rows if (${check}) or "".join(r.values()).strip()]`;
+    return `python3 -c 'import sys, csv, json${isGzip ? ", gzip" : ""}; rows = ${rows}; ${print}' FILE > OUT.jsonl`;
+  };
+  return { name: `probably ${DELIMITERS[delimiter]}`, ...viaArrow("pyarrow.csv", read), toJsonLines };
+}
+
+function pythonCodecOf(head: Uint8Array): string {
+  if (encodingOf(head) !== "utf-8") return "utf-16";
+  try {
+    startOfText(head, true);
+    return "utf-8-sig";
+  } catch {
+    return "cp1252";
+  }
 }
