@@ -71,6 +71,14 @@ test("only input without any value is blank", async () => {
   expect((await read('{"a":[]}', { key: "k", path: "a" })).isBlank).toBe(false);
 });
 
+test("a table without rows is blank if its writer did not finish it", async () => {
+  await loadArrow();
+  const table = arrow.tableFromArrays({ k: [] }, { types: { k: arrow.int32() } });
+  const stream = toArrow(table);
+  const inputs = [stream, toArrow(table, "file"), stream.subarray(0, -8)];
+  expect(await Promise.all(inputs.map(async input => (await read(input)).isBlank))).toEqual([false, false, true]);
+});
+
 test("all members of a gzip file are read, and any damage is reported", async () => {
   const [first, second, padding] = [gzip('{"k":1}\n{"k"'), gzip(":2}\n"), new Uint8Array(2 ** 19)];
   const whole = Buffer.concat([first, second]);

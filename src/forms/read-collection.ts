@@ -54,9 +54,16 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   const isTable = request.format === "arrow" || isArrow(input.head);
   const reader = new JsonRecordReader({ path, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
+  let isWholeTable = false;
+  async function* readTable(): AsyncGenerator<Iterable<InputRecord>> {
+    if (path !== undefined) throw new RecordError(`an Arrow table needs no path: omit ${request.option("path")}`);
+    const bytes = await readAll(input.chunks);
+    isWholeTable = hasArrowEnd(bytes);
+    yield await rowsIn(bytes, request);
+  }
   async function* stream<Member>(): AsyncGenerator<Member> {
     try {
-      for await (const records of isTable ? [await readTable(input, request)] : readJson(input, reader)) {
+      for await (const records of isTable ? readTable() : readJson(input, reader)) {
         for (const record of records) {
           yield members.of(record) as Member;
           const paused = pause?.(false);
@@ -87,7 +94,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   const warning = members.warning(collection instanceof SharedMap ? collection.size : members.count);
   return {
     value: collection,
-    isBlank: !isTable && reader.values === 0,
+    isBlank: isTable ? members.count === 0 && !isWholeTable : reader.values === 0,
     isOneValue: reader.values === 1 && reader.arrays === 0,
     warning: members.count === 0 ? `${source} has no records` : warning,
   };
@@ -104,10 +111,13 @@ async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGene
   yield reader.read("", true);
 }
 
-async function readTable({ chunks }: Input, request: CollectionRequest): Promise<Iterable<InputRecord>> {
-  const { path, option, onExpand = () => {} } = request;
-  if (path !== undefined) throw new RecordError(`an Arrow table, needs no path: omit ${option("path")}`);
-  const bytes = await readAll(chunks);
+/** A stream is valid without its end marker, but a program that fails after the schema leaves just that. */
+function hasArrowEnd(bytes: Uint8Array): boolean {
+  const end = Buffer.from(bytes.subarray(-8)).toString("latin1");
+  return end === "\xff\xff\xff\xff\0\0\0\0" || end.endsWith("ARROW1");
+}
+
+async function rowsIn(bytes: Uint8Array, { onExpand = () => {} }: CollectionRequest): Promise<Iterable<InputRecord>> {
   await loadArrow();
   const { convertedBytes = 0, read } = asSyntax(() => openArrow(bytes));
   onExpand(convertedBytes);
