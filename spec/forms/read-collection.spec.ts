@@ -59,6 +59,14 @@ test("an array holds the members, unless it is a pair or a line of a list", asyn
   await expect(read("[1,2]\n[3]", { as: "list" })).rejects.toThrow("one element, use jsonLines");
 });
 
+test("one object is a map of its properties, but several are records", async () => {
+  const map = SharedMap.from({ a: [1], b: { k: 2 } });
+  expect((await read(JSON.stringify(map, null, 2), {})).members).toEqual([...map]);
+  expect(await read("{}", {})).toMatchObject({ members: [], isBlank: false });
+  for (const [input, format] of [['{"k":1}\n["a",2]'], ['[{"k":1}]'], ['{"k":1}', "jsonLines"]] as const)
+    await expect(read(input, { format })).rejects.toThrow(/line 1: the record is .*, as in --key id/);
+});
+
 test("consecutive 64-bit ids all become BigInts", async () => {
   const ids = [1279631239892172799n, 1279631239892172800n, 1279631239892172801n];
   expect((await read(ids.map(id => `{"k":${id}}\n`).join(""))).members).toEqual(entriesOf(...ids));

@@ -65,7 +65,8 @@ export class Members {
     const { value } = record;
     const key = isPair(value) ? keyFromJson(value[0]) : undefined;
     if (key !== undefined) return [key, (value as unknown[])[1]];
-    const advice = isPlainObject(value)
+    // An array that starts with an object is taken for a pair, because some keys are written as objects.
+    const advice = isPlainObject(Array.isArray(value) ? value[0] : value)
       ? `: name the field with its key, as in ${this.#options.option("key", "id")}`
       : "";
     return fail(

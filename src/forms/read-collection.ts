@@ -3,6 +3,7 @@ import { decodeTextStream } from "../base/text-file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Input, readAll } from "./chunks.ts";
+import { isPlainObject } from "./entry.ts";
 import { explainRecords, isArrow, type RecordAdvice, reasonOf } from "./file-formats.ts";
 import { type InputRecord, JsonRecordReader, RecordError } from "./json-records.ts";
 import { type MemberOptions, Members } from "./members.ts";
@@ -62,8 +63,10 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     yield await rowsIn(bytes, request);
   }
   async function* stream<Member>(): AsyncGenerator<Member> {
+    const json = readJson(input, reader);
+    const mayBeObject = as === "map" && request.key === undefined && request.format !== "jsonLines";
     try {
-      for await (const records of isTable ? readTable() : readJson(input, reader)) {
+      for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json) : json) {
         for (const record of records) {
           yield members.of(record) as Member;
           const paused = pause?.(false);
@@ -109,6 +112,23 @@ function holdsRecords({ as, key, format }: CollectionRequest, first: string): bo
 async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGenerator<Iterable<InputRecord>> {
   for await (const text of decodeTextStream(chunks)) yield reader.read(text);
   yield reader.read("", true);
+}
+
+/** Turns input that is one object, as a map is printed, into a pair for each property. Other records pass unchanged. */
+async function* spreadObject(batches: AsyncIterable<Iterable<InputRecord>>): AsyncGenerator<Iterable<InputRecord>> {
+  let object: InputRecord | undefined;
+  let count = 0;
+  function* withoutObject(records: Iterable<InputRecord>): Generator<InputRecord> {
+    for (const record of records) {
+      if (count++ === 0 && record.index === undefined && isPlainObject(record.value)) object = record;
+      // If a record follows, the object was one too, and is refused as not being a pair.
+      else yield object ?? record;
+    }
+  }
+  for await (const records of batches) yield withoutObject(records);
+  if (object === undefined) return;
+  const { value, ...place } = object;
+  yield Object.entries(value as object).map(pair => ({ value: pair, ...place }));
 }
 
 /** A stream is valid without its end marker, but a program that fails after the schema leaves just that. */
