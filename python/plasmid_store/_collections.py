@@ -98,6 +98,8 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
         Yields nothing if no key is of the same kind as a bound (see `floor`).
         """
         self._check_sorted("range")
+        if isinstance(start, float) and start == float("-inf"):
+            start = None
         first = 0 if start is None else self._search("range", start, operator.ge)
         end = len(self) if stop is None else self._search("range", stop, operator.ge)
         for bound, at in ((start, first), (stop, end)):

@@ -19,6 +19,10 @@ function kindOf(key: Key): string {
   return typeof key === "string" ? "string" : Number.isNaN(key) ? "NaN" : "number";
 }
 
+function hasKind(all: Key[], bound: Key): boolean {
+  return all.map(kindOf).includes(kindOf(bound));
+}
+
 function inOrder(all: Iterable<Key>): Key[] {
   return [...all].sort((a, b) => +isBefore(b, a) - +isBefore(a, b));
 }
@@ -56,7 +60,7 @@ describe("SharedMap", () => {
         );
         const atLeast = entries.filter(([one]) => !isBefore(one, from));
         expect([...map]).toEqual(entries);
-        const [hasFrom, hasTo] = [from, to].map(bound => all.map(kindOf).includes(kindOf(bound)));
+        const [hasFrom, hasTo] = [from === -Infinity || hasKind(all, from), hasKind(all, to)];
         expect([...map.range(from, to)]).toEqual(atLeast.filter(([one]) => hasFrom && hasTo && isBefore(one, to)));
         expect([...map.range(from)]).toEqual(hasFrom ? atLeast : []);
         expect([...map.range(undefined, to)]).toEqual(entries.filter(([one]) => hasTo && isBefore(one, to)));
@@ -142,7 +146,7 @@ describe("SharedSet", () => {
         const model = inOrder(new Set(members));
         const set = copyOf(SharedSet.from(members, { sorted: true }));
         expect([set.sorted, [...set]]).toEqual([true, model]);
-        const hasKinds = [from, to].every(bound => members.map(kindOf).includes(kindOf(bound)));
+        const hasKinds = (from === -Infinity || hasKind(members, from)) && hasKind(members, to);
         const between = model.filter(one => !isBefore(one, from) && isBefore(one, to));
         expect([...set.range(from, to)]).toEqual(hasKinds ? between : []);
         const alike = model.filter(one => kindOf(one) === kindOf(from));
@@ -162,6 +166,7 @@ test("a bound of another kind than the keys finds nothing", () => {
   }
   const strings = SharedSet.from<Key>(["10", "20"], { sorted: true });
   expect([strings.ceiling(15), ...strings.range(15)]).toEqual([undefined]);
+  expect([...strings.range(-Infinity, "2")]).toEqual(["10"]);
   expect([numbers.floor(15n), numbers.ceiling(15n), ...numbers.range(15n)]).toEqual([10, 20, 20]);
 });
 

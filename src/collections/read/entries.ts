@@ -106,12 +106,12 @@ export class Entries {
   }
 
   /**
-   * The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open. There are none if
-   * no key is of a bound's kind: such a bound is a parsing mistake, and would otherwise act as an open one.
+   * The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open, as is a start of
+   * -Infinity. There are none if no key is of a bound's kind: that is a parsing mistake, and would act as an open bound.
    */
   range(from: Key | undefined, to: Key | undefined): [start: number, end: number] {
     this.#checkSorted("range");
-    const start = from === undefined ? 0 : this.#rangeBound(from);
+    const start = from === undefined || from === -Infinity ? 0 : this.#rangeBound(from);
     const end = to === undefined ? this.count : this.#rangeBound(to);
     return start < 0 || end < 0 ? [0, 0] : [start, end];
   }
