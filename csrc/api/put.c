@@ -153,9 +153,10 @@ static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	return PLASMID_E_NAME_TAKEN;
 }
 
-/* Fails if the items cannot all fit, so that a batch does not evict for its first items in vain. */
+/* Fails if the items cannot all fit, so that a batch does not evict for its first items in vain. Otherwise sets
+ * *granules to their size. */
 static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plasmid_item *items, uint32_t count,
-                                                   bool *locked) {
+                                                   uint64_t *granules, bool *locked) {
 	pm_demand demand = {0};
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
@@ -167,22 +168,24 @@ static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plas
 		const bool is_on_disk = client->spill != NULL && layout.granules > pm_heap_granules(client);
 		pm_demand_add(&demand, is_on_disk ? 1 : layout.granules, is_on_disk ? 1 : layout.align);
 	}
-	return pm_space_admit(client, &demand, locked);
+	int32_t r = pm_space_admit(client, &demand, locked);
+	*granules = r == 0 ? demand.granules : 0;
+	return r;
 }
 
 /* Creates a draft for each item. A draft's token is later reused for the object's handle, so that no allocation can
  * fail once the object is sealed. */
 static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t count, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
-	bool is_admitted = count == 1;
+	uint64_t admitted = 0;
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
 		uint32_t slot;
 		int32_t r = yield_before(client, i, locked);
 		if (r == 0)
 			r = pm_object_layout_of(client, &items[i], &layout);
-		if (r == 0 && !is_admitted && (is_admitted = !pm_space_is_ample(client, layout.granules, layout.align)))
-			r = admit_all(client, items + i, count - i, locked);
+		if (r == 0 && count > 1 && admitted == 0 && !pm_space_is_ample(client, layout.granules, layout.align))
+			r = admit_all(client, items + i, count - i, &admitted, locked);
 		if (r == 0)
 			r = pm_create_item(client, &items[i], &layout, &slot, locked);
 		if (r == 0) {
@@ -198,7 +201,10 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 		items[i].status = r;
 		if (r != 0) {
 			abort_drafts(client, items, i, locked);
-			return r;
+			const bool has_gaps = r == PLASMID_E_STORE_FULL && admitted != 0 && *locked;
+			const int32_t merged =
+					has_gaps ? pm_room_merge_gaps(client, admitted + pm_to_granules(client, *bytes), locked) : 0;
+			return merged != 0 ? merged : r;
 		}
 		*bytes += layout.bytes + items[i].reference_count * sizeof(pm_reference);
 	}

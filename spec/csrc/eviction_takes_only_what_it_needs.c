@@ -167,14 +167,6 @@ static void a_large_neighbour_stays(void) {
 	end();
 }
 
-static void large_objects_are_packed(void) {
-	begin((plasmid_options){0});
-	fill(512, 8 * KIB, 0);
-	for (uint32_t i = 0; i < 30; i++)
-		WELL(put(HEAP / 32, PLASMID_ITEM_PIN));
-	end();
-}
-
 static void a_put_that_cannot_fit_evicts_nothing(void) {
 	begin((plasmid_options){0});
 	add(HEAP / 2, PLASMID_ITEM_PIN);
@@ -239,6 +231,18 @@ static void a_batch_that_cannot_fit_evicts_nothing(void) {
 	expect_refusal(HEAP - 4 * KIB);
 	CHECK(super->evicted_total == 0);
 	WELL(put_batch(50, 64));
+	end();
+}
+
+/* The first one goes anywhere, which wastes the space of at most one. A batch needs no such slack, but a second attempt. */
+static void large_objects_are_packed(bool is_batch) {
+	begin((plasmid_options){0});
+	add(HEAP / 2, PLASMID_ITEM_PIN);
+	fill(512, 8 * KIB, 0);
+	if (is_batch && put_batch(8, 256 * KIB) != 0)
+		WELL(put_batch(8, 256 * KIB));
+	for (uint32_t i = 0; i < 7 && !is_batch; i++)
+		WELL(put(240 * KIB, PLASMID_ITEM_PIN));
 	end();
 }
 
@@ -434,7 +438,8 @@ int main(void) {
 	large_puts_cost_few_hits(0);
 	large_puts_cost_few_hits(PLASMID_OPEN_LRU);
 	a_large_neighbour_stays();
-	large_objects_are_packed();
+	for (uint32_t i = 0; i < scaled(16); i++)
+		large_objects_are_packed(i % 2 == 0);
 	a_put_that_cannot_fit_evicts_nothing();
 	a_batch_that_cannot_fit_evicts_nothing();
 	a_put_beyond_the_quota_evicts_nothing();

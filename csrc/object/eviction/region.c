@@ -8,7 +8,8 @@
 
 #define BLOCKED UINT64_MAX
 #define STEPS_WITHOUT_YIELD 65536u
-#define PACKING_DISCOUNT 2u /* log2; see try_packing */
+#define PACKING_DISCOUNT 3u                     /* log2; see try_packing */
+#define PACKING_STEPS (PM_REGION_STEPS * 3 / 4) /* it must end before the first yield */
 
 /* The cost of one granule. Recency adds up to PM_MAX_HEAT to the first two. */
 #define EVICTABLE_WEIGHT 4u
@@ -221,18 +222,27 @@ static int32_t try_object(walk *at, uint32_t slot) {
 }
 
 /* Large objects that stay, each in a random place, would leave gaps too short for the next: a quarter of the heap, if they
- * have one size. So while the last one is retained, the window after it gets a discount. */
+ * have one size. So while the last one is retained, the window after it gets a discount. If that cannot be cleared, the first
+ * one that follows any retained object does. */
 static int32_t try_packing(walk *at) {
 	const pm_client *client = at->client;
 	const pm_heap *heap = &client->super->heap;
-	const uint32_t node = client->super->queue.placed;
-	if (!pm_heap_is_extent(heap, client->nodes, node) || !pm_heap_is_used(client->nodes, node) ||
-	    pm_to_bytes(client, client->nodes[node].size) < PM_LARGE_BYTES || cost_of(at, node) != BLOCKED)
+	const pm_extent *nodes = client->nodes;
+	const uint64_t until = at->steps + PACKING_STEPS;
+	uint32_t node = client->super->queue.placed;
+	if (!pm_heap_is_extent(heap, nodes, node) || !pm_heap_is_used(nodes, node) ||
+	    pm_to_bytes(client, nodes[node].size) < PM_LARGE_BYTES || cost_of(at, node) != BLOCKED)
 		return 0;
-	const uint64_t end = (uint64_t)client->nodes[node].start + client->nodes[node].size;
-	const bool wraps = end + at->search->granules > pm_heap_granules(client);
 	at->discount = PACKING_DISCOUNT;
-	int32_t r = slide(at, pm_heap_next(heap, client->nodes, wraps ? 0 : node), true);
+	int32_t r = slide(at, pm_heap_next(heap, nodes, node), true);
+	bool follows = true;
+	for (node = 0; r == 0 && !pm_region_found(at->search) && at->steps < until; at->steps++) {
+		if ((node = pm_heap_next(heap, nodes, node)) == 0)
+			break;
+		const bool is_blocked = cost_of(at, node) == BLOCKED;
+		r = follows && !is_blocked ? slide(at, node, true) : 0;
+		follows = is_blocked;
+	}
 	at->discount = 0;
 	return r;
 }
@@ -350,7 +360,7 @@ int32_t pm_region_visit(pm_client *client, pm_region_search *search, pm_region_v
 		start = nodes[node].start;
 		if (is_used && (slot == 0 || !visit(client, slot, context)))
 			return 0;
-		if (steps % (PM_REGION_STEPS / 16) != 0) /* removing an object takes much longer than examining it */
+		if (steps % PM_REGION_REMOVALS != 0)
 			continue;
 		if (search->reserve != NULL)
 			search->reserve(client, search, zone);

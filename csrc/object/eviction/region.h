@@ -16,6 +16,7 @@
 #include "object/eviction/means.h"
 
 #define PM_REGION_STEPS 4096u
+#define PM_REGION_REMOVALS 256u /* take about as long */
 
 /* The granules [from, to). */
 typedef struct pm_zone {

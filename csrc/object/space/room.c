@@ -278,3 +278,18 @@ int32_t pm_room_lack(pm_client *client, const pm_demand *demand, bool *locked) {
 	r = lack_from(client, demand, slots, pm_own_node(client, super->oldest, oldest), locked);
 	return r <= 0 ? r : lack_from(client, demand, slots, pm_heap_next(&super->heap, client->nodes, 0), locked);
 }
+
+int32_t pm_room_merge_gaps(pm_client *client, uint64_t granules, bool *locked) {
+	int32_t r = 0;
+	if (pm_queue_zone(client).to != 0 || !pm_quota_allows(client, client->shortage.wanted))
+		return 0; /* it has failed for another reason */
+	for (uint64_t evicted = 0, steps = 1; r == 0 && evicted < ORDERED_TIMES * granules; steps++) {
+		const uint32_t victim = pm_evict_next(client);
+		if (victim == 0)
+			break;
+		evicted += pm_entry_at(client, victim)->granules;
+		pm_evict_object(client, victim);
+		r = steps % PM_REGION_REMOVALS == 0 ? pm_lock_pause(client, locked) : 0;
+	}
+	return r;
+}

@@ -59,4 +59,8 @@ enum pm_lack {
 /* Returns what the objects would still lack if everything were evicted, or an error. If in doubt, they lack nothing. */
 int32_t pm_room_lack(pm_client *client, const pm_demand *demand, bool *locked);
 
+/* Call when a batch of `granules` has failed although it lacked nothing, and has released its drafts. Their places have left
+ * gaps that are too short, so this evicts what is between them, for the next attempt. Returns 0 or an error. */
+int32_t pm_room_merge_gaps(pm_client *client, uint64_t granules, bool *locked);
+
 #endif
