@@ -153,11 +153,8 @@ static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	return PLASMID_E_NAME_TAKEN;
 }
 
-/* Fails if the items cannot all fit, so that a batch does not evict for its first items in vain. Otherwise sets
- * *granules to their size. */
-static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plasmid_item *items, uint32_t count,
-                                                   uint64_t *granules, bool *locked) {
-	pm_demand demand = {0};
+static int32_t demand_of(pm_client *client, const plasmid_item *items, uint32_t count, pm_demand *demand, bool *locked) {
+	*demand = (pm_demand){0};
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
 		int32_t r = yield_before(client, i, locked);
@@ -166,26 +163,46 @@ static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plas
 		if (r != 0)
 			return r;
 		const bool is_on_disk = client->spill != NULL && layout.granules > pm_heap_granules(client);
-		pm_demand_add(&demand, is_on_disk ? 1 : layout.granules, is_on_disk ? 1 : layout.align);
+		pm_demand_add(demand, is_on_disk ? 1 : layout.granules, is_on_disk ? 1 : layout.align);
 	}
-	int32_t r = pm_space_admit(client, &demand, locked);
-	*granules = r == 0 ? demand.granules : 0;
-	return r;
+	return 0;
+}
+
+/* Fails if the items cannot all fit, so that a batch does not evict for its first items in vain. */
+static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plasmid_item *items, uint32_t count,
+                                                   bool *locked) {
+	pm_demand demand;
+	int32_t r = demand_of(client, items, count, &demand, locked);
+	return r != 0 ? r : pm_space_admit(client, &demand, locked);
+}
+
+/* Prepares the next attempt of a batch that did not fit and has released its drafts. Returns STORE_FULL or another error. */
+static __attribute__((noinline, cold)) int32_t refuse_all(pm_client *client, const plasmid_item *items, uint32_t count,
+                                                          bool was_admitted, bool *locked) {
+	pm_demand demand;
+	int32_t r = demand_of(client, items, count, &demand, locked);
+	if (r == 0)
+		client->shortage.batch = demand;
+	if (r == 0 && was_admitted)
+		r = pm_room_merge_gaps(client, demand.granules, locked);
+	return r != 0 ? r : PLASMID_E_STORE_FULL;
 }
 
 /* Creates a draft for each item. A draft's token is later reused for the object's handle, so that no allocation can
  * fail once the object is sealed. */
 static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t count, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
-	uint64_t admitted = 0;
+	bool is_admitted = false;
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
 		uint32_t slot;
 		int32_t r = yield_before(client, i, locked);
 		if (r == 0)
 			r = pm_object_layout_of(client, &items[i], &layout);
-		if (r == 0 && count > 1 && admitted == 0 && !pm_space_is_ample(client, layout.granules, layout.align))
-			r = admit_all(client, items + i, count - i, &admitted, locked);
+		if (r == 0 && count > 1 && !is_admitted && !pm_space_is_ample(client, layout.granules, layout.align)) {
+			r = admit_all(client, items + i, count - i, locked);
+			is_admitted = r == 0;
+		}
 		if (r == 0)
 			r = pm_create_item(client, &items[i], &layout, &slot, locked);
 		if (r == 0) {
@@ -201,10 +218,7 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 		items[i].status = r;
 		if (r != 0) {
 			abort_drafts(client, items, i, locked);
-			const bool has_gaps = r == PLASMID_E_STORE_FULL && admitted != 0 && *locked;
-			const int32_t merged =
-					has_gaps ? pm_room_merge_gaps(client, admitted + pm_to_granules(client, *bytes), locked) : 0;
-			return merged != 0 ? merged : r;
+			return r == PLASMID_E_STORE_FULL && count > 1 && *locked ? refuse_all(client, items, count, is_admitted, locked) : r;
 		}
 		*bytes += layout.bytes + items[i].reference_count * sizeof(pm_reference);
 	}

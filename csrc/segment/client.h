@@ -115,6 +115,13 @@ typedef struct pm_client_size {
 	uint64_t heap_mapped;   /* length of the `heap`, `heap_peek` and `heap_writable` mappings; may exceed the heap */
 } pm_client_size;
 
+/* Several objects that are needed at the same time. */
+typedef struct pm_demand {
+	uint64_t granules; /* in all */
+	uint32_t count, smallest;
+	uint32_t largest, largest_count, largest_align;
+} pm_demand;
+
 /* The last allocation that failed. It determines which objects are spilled or moved to make room. */
 typedef struct pm_client_shortage {
 	uint32_t wanted; /* requested size in granules, or PM_WANTED_SLOT if the object table was full */
@@ -123,6 +130,7 @@ typedef struct pm_client_shortage {
 	bool awaits_spill;           /* no spill pass has run for it yet */
 	uint64_t file_bytes;         /* size of the last spill file requested */
 	uint32_t hole_from, hole_to; /* the granules that it would have taken, if some had not been in a hole */
+	pm_demand batch; /* all objects of its batch; `count` is 0 if it had none */
 } pm_client_shortage;
 
 /* The segment's file and this client's descriptors; see segment/descriptors.h. */

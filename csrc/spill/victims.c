@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "object/eviction/region.h"
+#include "object/space/room.h"
 #include "segment/awaited_names.h"
 #include "segment/entry.h"
 #include "object/lifecycle/lifecycle.h"
@@ -84,8 +85,16 @@ static int32_t find_in_region(pm_client *client, uint64_t bytes, pm_victim *vict
 	const pm_heap *heap = &client->super->heap;
 	/* While little is free, any gap will be used soon, and the least recently used objects are the best choice. */
 	const bool is_fragmented = pm_to_bytes(client, heap->free) >= bytes;
-	pm_region_search search = pm_region_for_shortage(client, PM_BY_RECLAIMING, is_fragmented ? UINT32_MAX : 0);
-	int32_t r = pm_region_find(client, &search, locked);
+	/* Views come last, because the process may have no private memory to spare for them. */
+	pm_region_search search =
+			pm_region_for_shortage(client, PM_BY_RECLAIMING & ~PM_BY_MOVING_VIEWS, is_fragmented ? UINT32_MAX : 0);
+	int32_t r = pm_room_batch_may_fit(client, PM_BY_RECLAIMING, locked);
+	if (r <= 0)
+		return r;
+	r = pm_region_find(client, &search, locked);
+	search.means = PM_BY_RECLAIMING;
+	if (r == 0 && !pm_region_found(&search))
+		r = pm_region_find(client, &search, locked);
 	if (r != 0 || !pm_region_found(&search) || !is_fragmented)
 		return r != 0 || !pm_region_found(&search) ? r : PM_ANY_VICTIMS;
 	collection it = {.victims = victims};

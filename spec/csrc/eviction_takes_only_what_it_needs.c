@@ -167,6 +167,21 @@ static void a_large_neighbour_stays(void) {
 	end();
 }
 
+/* Each of the oldest objects is followed by a large one that is in use, and the small ones at the end are newer. */
+static void a_wasteful_region_is_the_last_resort(void) {
+	begin((plasmid_options){.flags = PLASMID_OPEN_LRU});
+	for (uint32_t i = 0; i < 40; i++) {
+		add(KIB, 0);
+		add(92 * KIB, PLASMID_ITEM_PIN);
+	}
+	while (has_room(KIB))
+		add(KIB, 0);
+	for (uint32_t i = 1; i < 80; i += 2)
+		WELL(plasmid_unpin(store, REF(refs[i])));
+	CHECK(removed_by_put(8 * KIB, 0) <= 4 * 8 * KIB);
+	end();
+}
+
 static void a_put_that_cannot_fit_evicts_nothing(void) {
 	begin((plasmid_options){0});
 	add(HEAP / 2, PLASMID_ITEM_PIN);
@@ -285,6 +300,22 @@ static void only_the_necessary_containers_go(void) {
 	end();
 }
 
+/* Half of the store belongs to a pinned container, and an evictable one holds a part of the rest. */
+static void a_batch_counts_only_containers_that_can_go(void) {
+	plasmid_ref ref;
+	const plasmid_item container = {.references = (uint64_t)(uintptr_t)&ref, .reference_count = 1};
+	begin((plasmid_options){0});
+	WELL(put_item(store, HEAP / 2, (plasmid_item){0}, &ref));
+	WELL(put_item(store, 8, container, &ref));
+	WELL(plasmid_pin(store, REF(ref)));
+	WELL(put_item(store, MIB, (plasmid_item){0}, &ref));
+	WELL(put_item(store, 8, container, NULL));
+	fill(4 * KIB, 4 * KIB, 0);
+	CHECK(put_batch(10, 256 * KIB) == PLASMID_E_STORE_FULL && super->evicted_total == 0);
+	WELL(put_batch(1500, KIB));
+	end();
+}
+
 static void few_copies_are_dropped(void) {
 	begin((plasmid_options){0});
 	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
@@ -388,6 +419,8 @@ static void few_weak_pins_end(void) {
 	open_with((plasmid_options){0});
 	expect_refusal(HEAP / 2 + 1);
 	CHECK(plasmid_end_weak_pins(store, PLASMID_SHORT_OF_MEMORY) == 0);
+	CHECK(put_batch(10, 256 * KIB) == PLASMID_E_STORE_FULL);
+	CHECK(plasmid_end_weak_pins(store, PLASMID_SHORT_OF_MEMORY) == 0);
 	expect_refusal(256 * KIB);
 	CHECK(plasmid_end_weak_pins(store, PLASMID_SHORT_OF_MEMORY) <= 2 * 64);
 	WELL(put(256 * KIB, 0));
@@ -427,6 +460,7 @@ static void little_is_spilled(bool has_names) {
 		if (state_of(store, refs[i]) == PLASMID_SEALED)
 			WELL(plasmid_lease(store, REF(refs[i])));
 	CHECK(spilled_by_put(2 * MIB, &r) == 0 && r == PLASMID_E_STORE_FULL);
+	CHECK(put_batch(1000, 4 * KIB) == PLASMID_E_STORE_FULL && plasmid_spill(store, HEAP) == 0);
 	WELL(plasmid_check(store));
 	WELL(plasmid_close(store));
 	spilling_end(&s);
@@ -438,12 +472,14 @@ int main(void) {
 	large_puts_cost_few_hits(0);
 	large_puts_cost_few_hits(PLASMID_OPEN_LRU);
 	a_large_neighbour_stays();
+	a_wasteful_region_is_the_last_resort();
 	for (uint32_t i = 0; i < scaled(16); i++)
 		large_objects_are_packed(i % 2 == 0);
 	a_put_that_cannot_fit_evicts_nothing();
 	a_batch_that_cannot_fit_evicts_nothing();
 	a_put_beyond_the_quota_evicts_nothing();
 	only_the_necessary_containers_go();
+	a_batch_counts_only_containers_that_can_go();
 	few_copies_are_dropped();
 	readers_do_not_starve_a_waiter();
 	few_weak_pins_end();

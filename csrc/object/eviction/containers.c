@@ -90,22 +90,44 @@ static int32_t evict_needed(plan *it, pm_region_search *search) {
 	return r < 0 ? r : 0;
 }
 
-int32_t pm_containers_evict(pm_client *client, pm_region_search *search, bool *locked) {
-	plan it = {.client = client, .locked = locked, .slots = pm_slots_used(client) + 1};
-	const uint64_t bytes = 2 * (uint64_t)it.slots * sizeof(uint32_t);
-	it.released = pm_memory_alloc(bytes, false);
-	if (it.released == NULL)
+static uint64_t plan_bytes(const plan *it) {
+	return 2 * (uint64_t)it->slots * sizeof(uint32_t);
+}
+
+/* Leaves `released` NULL if there is no memory. */
+static int32_t begin_plan(pm_client *client, plan *it, bool *locked) {
+	*it = (plan){.client = client, .locked = locked, .slots = pm_slots_used(client) + 1};
+	it->released = pm_memory_alloc(plan_bytes(it), false);
+	if (it->released == NULL)
 		return 0;
-	it.containers = it.released + it.slots;
-	search->means |= PM_BY_CONTAINERS;
-	search->released = it.released;
-	search->released_slots = it.slots;
-	int32_t r = list_containers(&it);
+	it->containers = it->released + it->slots;
+	return list_containers(it);
+}
+
+static void end_plan(plan *it) {
+	if (it->released != NULL)
+		pm_memory_free(it->released, plan_bytes(it));
+}
+
+int32_t pm_containers_count(pm_client *client, pm_released_user *use, void *context, bool *locked) {
+	plan it;
+	int32_t r = begin_plan(client, &it, locked);
 	if (r == 0)
+		r = use(client, (pm_released){it.released, it.released != NULL ? it.slots : 0}, context, locked);
+	end_plan(&it);
+	return r;
+}
+
+int32_t pm_containers_evict(pm_client *client, pm_region_search *search, bool *locked) {
+	plan it;
+	int32_t r = begin_plan(client, &it, locked);
+	search->means |= PM_BY_CONTAINERS;
+	search->released = (pm_released){it.released, it.slots};
+	if (r == 0 && it.released != NULL)
 		r = pm_region_find(client, search, locked);
 	if (r == 0 && pm_region_found(search))
 		r = evict_needed(&it, search);
-	search->released = NULL;
-	pm_memory_free(it.released, bytes);
+	search->released = (pm_released){0};
+	end_plan(&it);
 	return r;
 }

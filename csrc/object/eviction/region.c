@@ -19,6 +19,7 @@
 #define UNKNOWN_WEIGHT (8 * HELD_WEIGHT) /* it may be pinned */
 #define PINNED_WEIGHT (64 * HELD_WEIGHT) /* it may never be released */
 #define OBJECT_COST 512u /* granules added to each object's size, because a miss has a cost whatever the size */
+#define WASTEFUL (1ull << 62) /* added to the cost of a region that removes far more than is needed */
 
 /* The state of one search. */
 typedef struct walk {
@@ -61,9 +62,9 @@ static uint32_t weight_of(walk *at, uint32_t slot) {
 		search->awaited += entry->granules;
 		return (search->means & (PM_BY_IGNORING_WAIT | PM_BY_WAITING)) != 0 ? HELD_WEIGHT : 0;
 	case PM_BY_CONTAINERS:
-		if (search->released == NULL)
+		if (search->released.counts == NULL)
 			return UNCERTAIN_WEIGHT;
-		return slot < search->released_slots && search->released[slot] >= entry->contained ? RETAINED_WEIGHT : 0;
+		return pm_is_released(client, search->released, slot) ? RETAINED_WEIGHT : 0;
 	case PM_BY_MOVING_VIEWS:
 		return UNCERTAIN_WEIGHT;
 	case PM_BY_WAITING:
@@ -90,9 +91,7 @@ static uint64_t cost_of(walk *at, uint32_t node) {
 	const uint32_t slot = pm_extent_slot(client, node);
 	at->met_unknown |= slot == 0;
 	const uint64_t weight = slot != 0 ? weight_of(at, slot) : is_waiting(at->search) ? UNKNOWN_WEIGHT : 0;
-	const bool is_wasteful =
-			extent->size > 2ull * at->search->granules && pm_to_bytes(client, extent->size) >= PM_LARGE_BYTES;
-	return weight == 0 ? BLOCKED : (weight + (is_wasteful ? PM_MAX_HEAT : 0)) * (extent->size + OBJECT_COST);
+	return weight == 0 ? BLOCKED : weight * (extent->size + OBJECT_COST);
 }
 
 /* ---- a window that slides over the heap ------------------------------------------------------------ */
@@ -108,15 +107,19 @@ static bool is_at(const pm_client *client, uint32_t node, uint32_t start) {
 	return pm_heap_is_extent(&client->super->heap, client->nodes, node) && client->nodes[node].start == start;
 }
 
+/* A wasteful region is a last resort, unless the caller only wants to know whether there is any. */
+static bool is_content(const walk *at) {
+	return pm_region_found(at->search) && (at->cost < WASTEFUL || at->search->effort == 0);
+}
+
 static bool is_done(const walk *at) {
-	return (at->steps >= at->search->effort && pm_region_found(at->search)) ||
-	       (at->locked == NULL && at->steps >= STEPS_WITHOUT_YIELD);
+	return (at->steps >= at->search->effort && is_content(at)) || (at->locked == NULL && at->steps >= STEPS_WITHOUT_YIELD);
 }
 
 /* A run of extents that can all be cleared. */
 typedef struct window {
 	uint32_t first, start; /* `first` is 0 if another thread has changed that extent; the window then cannot shrink */
-	uint32_t objects;
+	uint32_t objects, used; /* `used` is in granules */
 	uint64_t cost;
 } window;
 
@@ -134,6 +137,7 @@ static void shrink(walk *at, window *run, uint32_t last, uint64_t end) {
 		const uint64_t cost = cost_of(at, run->first); /* a reader may have raised it */
 		run->cost -= cost < run->cost ? cost : run->cost;
 		run->objects -= objects;
+		run->used -= objects != 0 && first->size <= run->used ? first->size : 0;
 		run->start = first->start + first->size;
 		run->first = pm_heap_next(&client->super->heap, client->nodes, run->first);
 	}
@@ -148,7 +152,10 @@ static bool consider(walk *at, const window *run, uint32_t last, uint64_t end) {
 	uint64_t from = position(search, run->start);
 	if ((run->objects == 0 && !is_waiting(search)) || from + search->granules > end)
 		return false;
-	if (run->cost >> at->discount >= at->cost)
+	const bool is_wasteful = !is_waiting(search) && run->used > 2ull * search->granules &&
+	                         pm_to_bytes(at->client, run->used - search->granules) >= PM_LARGE_BYTES / 2;
+	const uint64_t cost = (run->cost >> at->discount) + (is_wasteful ? WASTEFUL : 0);
+	if (cost >= at->cost)
 		return true;
 	pm_zone zone = {run->start, (uint32_t)end};
 	if (is_waiting(search)) {
@@ -157,7 +164,7 @@ static bool consider(walk *at, const window *run, uint32_t last, uint64_t end) {
 		zone = (pm_zone){(uint32_t)from, (uint32_t)from + search->granules};
 	}
 	search->found = (pm_region){.zone = zone, .last = last, .at = nodes[last].start};
-	at->cost = run->cost >> at->discount;
+	at->cost = cost;
 	return true;
 }
 
@@ -182,6 +189,7 @@ static int32_t slide(walk *at, uint32_t first, bool is_single) {
 			const uint32_t reach = next == 0 && !search->cannot_grow ? pm_heap_granules(client) : end;
 			run.cost += cost;
 			run.objects += cost != 0;
+			run.used += cost != 0 ? nodes[last].size : 0;
 			if (!is_single)
 				shrink(at, &run, last, reach);
 			if ((consider(at, &run, last, reach) || run.cost >= at->cost) && is_single)
@@ -261,7 +269,7 @@ static int32_t try_candidates(walk *at) {
 			return 0;
 		slot = pm_eviction_after(client, slot);
 		const bool is_hot = pm_load_relaxed(&pm_entry_linked(client, slot)->evictable) == PM_EVICTABLE_MARKED;
-		if (is_hot && pm_region_found(at->search))
+		if (is_hot && is_content(at))
 			at->steps++;
 		else
 			r = try_object(at, slot);
@@ -321,7 +329,7 @@ int32_t pm_region_find(pm_client *client, pm_region_search *search, bool *locked
 	/* Every region begins with one of the candidates, unless retained objects can be cleared too. */
 	const bool has_candidates = (search->means & ~(PM_BY_EVICTION | PM_BY_DROPPING_COPY | PM_BY_IGNORING_WAIT)) == 0;
 	int32_t r = has_candidates ? try_candidates(&at) : 0;
-	if (r < 0 || pm_region_found(search) || (r == ALL_TRIED && !at.met_unknown && !at.met_awaited))
+	if (r < 0 || is_content(&at) || (r == ALL_TRIED && !at.met_unknown && !at.met_awaited))
 		return r < 0 ? r : 0;
 	r = sweep(&at);
 	if (r != 0 || pm_region_found(search) || !at.met_unknown || locked == NULL)

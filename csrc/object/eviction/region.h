@@ -6,7 +6,7 @@
  *
  * A region costs the sizes of its objects, weighted by their means and by how recently they were used. A search tries
  * the regions that begin at the next victims of the eviction policy, and walks the whole heap only if none of those can
- * be cleared. It changes nothing that a crash could damage.
+ * be cleared without removing more than twice the size that is needed. It changes nothing that a crash could damage.
  *
  * All functions require the lock. Those with a `locked` parameter release it every PM_REGION_STEPS extents, so their
  * results may be out of date, and fail with LOCK_TIMEOUT and *locked false. */
@@ -28,15 +28,24 @@ typedef struct pm_region {
 	uint32_t last, at; /* the node of its last extent, and where that began when the region was chosen */
 } pm_region;
 
+/* By slot, the number of references from containers that can be evicted; see containers.h. */
+typedef struct pm_released {
+	const uint32_t *counts;
+	uint32_t slots;
+} pm_released;
+
+/* Returns true if all containers of the object can be evicted. */
+static inline bool pm_is_released(const pm_client *client, pm_released released, uint32_t slot) {
+	return slot < released.slots && released.counts[slot] >= pm_entry_at(client, slot)->contained;
+}
+
 typedef struct pm_region_search {
 	uint32_t granules, align;
 	uint32_t means;   /* enum pm_means */
 	uint32_t effort;  /* the search stops once it has examined this many extents and has found a region */
 	bool cannot_grow; /* the file system is full, so only memory that the heap already has counts */
 	pm_zone avoided;
-	/* Optional, by slot: the number of references from containers that can be evicted; see containers.h. */
-	const uint32_t *released;
-	uint32_t released_slots;
+	pm_released released; /* optional */
 	/* Optional: called before the lock is released, with the range that is likely to be chosen. */
 	void (*reserve)(pm_client *client, struct pm_region_search *search, pm_zone zone);
 

@@ -5,6 +5,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/pin.h"
 #include "object/space/quota.h"
+#include "object/space/room.h"
 
 #define BATCH_SHARE 16u /* a call frees 1/16 of the heap or table at once, because it must walk all timed pins */
 
@@ -78,7 +79,10 @@ static uint32_t end_for_memory(pm_client *client, const batch *space) {
  * there is no region, it releases nothing. */
 static int32_t end_for_region(pm_client *client, const batch *space, bool *locked) {
 	pm_region_search search = pm_region_for_shortage(client, PM_BY_RECLAIMING | PM_BY_ENDING_WEAK_PINS, 0);
-	int32_t r = pm_region_find(client, &search, locked);
+	int32_t r = pm_room_batch_may_fit(client, search.means, locked);
+	if (r <= 0)
+		return r;
+	r = pm_region_find(client, &search, locked);
 	if (r != 0 || !pm_region_found(&search))
 		return r;
 	uint32_t ended = end_for_memory(client, space);

@@ -15,7 +15,8 @@
 #include "segment/private_memory.h"
 
 #define VICTIMS 256u            /* maximum number of objects that one call moves */
-#define STEPS 65536u            /* maximum number of extents that one search examines */
+#define STEPS 65536u /* maximum number of extents that one search examines, */
+#define STEPS_PER_EVICTABLE 8u /* plus this many for each evictable object, which a run may have to cross */
 #define NAMED_COST (1ull << 40) /* cost penalty for moving a named object, which other processes may still want */
 #define CHILDREN_PER_STEP 1024u
 #define CHILDREN_STEPS 64u
@@ -186,7 +187,7 @@ int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *lo
 	uint64_t used = client->views.private_bytes;
 	choice best = {.wanted = client->shortage.wanted,
 	               .allowed = limit > used ? limit - used : 0,
-	               .steps = STEPS,
+	               .steps = STEPS + STEPS_PER_EVICTABLE * client->super->evictable,
 	               .cost = UINT64_MAX};
 	*locked = true;
 	if (best.wanted == 0 || best.wanted == PM_WANTED_SLOT)

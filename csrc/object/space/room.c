@@ -10,6 +10,7 @@
 #include "object/space/space_queue.h"
 #include "object/table/object_table.h"
 #include "segment/awaited_names.h"
+#include "segment/chunk_map.h"
 #include "segment/lock.h"
 
 #define ORDERED_TIMES 2u    /* an allocation evicts up to this many times its size in the policy's order, */
@@ -141,9 +142,16 @@ static bool evict_in_order(pm_client *client, pm_room *room, uint32_t *victim) {
 	return false;
 }
 
+/* An object that is evicted next to a hole merges with it, which may spoil the only region. */
+static bool must_avoid_holes(const pm_client *client, const pm_room *room) {
+	const uint32_t committed = client->super->committed;
+	return room->refused != 0 && committed != 0 &&
+	       pm_chunks_any(client->super->chunks.holes, pm_chunks_touching(0, committed));
+}
+
 int32_t pm_room_make(pm_client *client, pm_room *room, bool *locked) {
-	uint32_t victim, ahead;
-	if (evict_in_order(client, room, &victim))
+	uint32_t victim = 0, ahead;
+	if (!must_avoid_holes(client, room) && evict_in_order(client, room, &victim))
 		return 1;
 	if (victim == 0 && (ahead = look_ahead(client, room)) != 0) {
 		room->evicted += pm_entry_at(client, ahead)->granules;
@@ -202,8 +210,25 @@ static bool covers(supply it, const pm_demand *demand) {
 	return it.granules >= demand->granules && it.smallest >= demand->count && it.largest >= demand->largest_count;
 }
 
-/* Walks the heap from `node` until it has seen enough space, and `slots` objects that can be evicted. */
-static int32_t lack_from(pm_client *client, const pm_demand *demand, uint32_t slots, uint32_t node, bool *locked) {
+typedef struct survey {
+	const pm_demand *demand;
+	uint32_t slots, means;
+	pm_released released;
+	bool has_containers; /* an object that can be removed contains refs */
+} survey;
+
+static bool can_remove(pm_client *client, survey *it, uint32_t slot) {
+	const uint32_t means = pm_means_of(client, slot, it->means | PM_BY_IGNORING_WAIT);
+	if (means == PM_BY_CONTAINERS)
+		return pm_is_released(client, it->released, slot);
+	it->has_containers |= means != 0 && pm_entry_at(client, slot)->linked != 0;
+	return means != 0;
+}
+
+/* Walks the heap from `node` until it has seen enough space, and enough objects that can be removed. */
+static int32_t lack_from(pm_client *client, survey *it, uint32_t node, bool *locked) {
+	const pm_demand *demand = it->demand;
+	uint32_t slots = it->slots;
 	const pm_heap *heap = &client->super->heap;
 	const pm_extent *nodes = client->nodes;
 	supply runs = {0};
@@ -213,7 +238,7 @@ static int32_t lack_from(pm_client *client, const pm_demand *demand, uint32_t sl
 		const uint32_t end = next == 0 ? pm_heap_granules(client) : nodes[node].start + nodes[node].size;
 		if (pm_heap_is_used(nodes, node)) {
 			const uint32_t slot = pm_extent_slot(client, node);
-			if (slot == 0 || pm_means_of(client, slot, PM_BY_ALLOCATION | PM_BY_IGNORING_WAIT) != 0) {
+			if (slot == 0 || can_remove(client, it, slot)) {
 				slots -= slots > 0;
 			} else {
 				runs = with_run(runs, demand, from, nodes[node].start);
@@ -230,6 +255,12 @@ static int32_t lack_from(pm_client *client, const pm_demand *demand, uint32_t sl
 			return r;
 	}
 	return slots != 0 ? PM_LACKS_SLOTS : PM_LACKS_SPACE;
+}
+
+static int32_t lack_with(pm_client *client, pm_released released, void *context, bool *locked) {
+	survey *it = context;
+	it->released = released;
+	return lack_from(client, it, pm_heap_next(&client->super->heap, client->nodes, 0), locked);
 }
 
 static int32_t lack_of_quota(pm_client *client, uint64_t granules, bool *locked) {
@@ -275,8 +306,19 @@ int32_t pm_room_lack(pm_client *client, const pm_demand *demand, bool *locked) {
 		return PM_LACKS_NOTHING;
 	/* The oldest object usually has others after it that can be evicted, so this is short. */
 	const uint32_t oldest = pm_entry_linked(client, super->oldest)->node;
-	r = lack_from(client, demand, slots, pm_own_node(client, super->oldest, oldest), locked);
-	return r <= 0 ? r : lack_from(client, demand, slots, pm_heap_next(&super->heap, client->nodes, 0), locked);
+	survey it = {.demand = demand, .slots = slots, .means = PM_BY_ALLOCATION};
+	r = lack_from(client, &it, pm_own_node(client, super->oldest, oldest), locked);
+	if (r > 0)
+		r = lack_with(client, (pm_released){0}, &it, locked);
+	return r > 0 && it.has_containers ? pm_containers_count(client, lack_with, &it, locked) : r;
+}
+
+int32_t pm_room_batch_may_fit(pm_client *client, uint32_t means, bool *locked) {
+	const pm_demand demand = client->shortage.batch; /* a copy, because the lock may be released */
+	survey it = {.demand = &demand, .means = means};
+	int32_t r = demand.count == 0 ? PM_LACKS_NOTHING : lack_with(client, (pm_released){0}, &it, locked);
+	/* If in doubt, it may: these means can remove containers that no count of references includes. */
+	return r < 0 ? r : r == PM_LACKS_NOTHING || it.has_containers;
 }
 
 int32_t pm_room_merge_gaps(pm_client *client, uint64_t granules, bool *locked) {

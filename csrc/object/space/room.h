@@ -3,7 +3,7 @@
  * It evicts nothing until it knows a region (object/eviction/region.h) that can be cleared. Then it evicts in the policy's
  * order, up to twice its size: that keeps the policy going, and is enough for most small puts. If there is still no gap, it
  * evicts one of the next victims that suffices, or else clears the cheapest region. So it evicts about four times its
- * size at most, unless the policy's next victim alone is larger.
+ * size at most, unless the policy's next victim alone is larger, or every region has a larger object.
  *
  * All functions require the lock, and release it regularly. They fail with LOCK_TIMEOUT and *locked false. */
 #ifndef PM_OBJECT_SPACE_ROOM_H
@@ -31,13 +31,6 @@ static inline void pm_room_end(pm_client *client, const pm_room *room, uint32_t 
 		pm_room_end_slow(client, room, node);
 }
 
-/* Several objects that are needed at the same time. */
-typedef struct pm_demand {
-	uint64_t granules; /* in all */
-	uint32_t count, smallest;
-	uint32_t largest, largest_count, largest_align;
-} pm_demand;
-
 static inline void pm_demand_add(pm_demand *demand, uint32_t granules, uint32_t align) {
 	demand->granules += granules;
 	demand->smallest = demand->count++ == 0 || granules < demand->smallest ? granules : demand->smallest;
@@ -58,6 +51,10 @@ enum pm_lack {
 
 /* Returns what the objects would still lack if everything were evicted, or an error. If in doubt, they lack nothing. */
 int32_t pm_room_lack(pm_client *client, const pm_demand *demand, bool *locked);
+
+/* Returns 0 if the last allocation that failed was a batch that these means (enum pm_means) cannot make fit. Otherwise returns
+ * 1, or an error. */
+int32_t pm_room_batch_may_fit(pm_client *client, uint32_t means, bool *locked);
 
 /* Call when a batch of `granules` has failed although it lacked nothing, and has released its drafts. Their places have left
  * gaps that are too short, so this evicts what is between them, for the next attempt. Returns 0 or an error. */

@@ -301,6 +301,7 @@ static void record_shortage(pm_client *client, uint32_t granules, uint32_t align
 	client->shortage.align = align;
 	client->shortage.is_refused = is_refused;
 	client->shortage.awaits_spill = true;
+	client->shortage.batch.count = 0;
 }
 
 /* Records the failed allocation and returns its error: the file system's if that kept the heap from growing, and otherwise
