@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type ObjectInfo, type Store, StoreFullError } from "../../src/index.ts";
+import { type ObjectInfo, type Store, StoreFullError, TableFullError } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, withSegment } from "./fresh.ts";
@@ -225,15 +225,25 @@ function step(
 }
 
 /** Fills the store with drafts, which evicts all that it can, and aborts them. Returns their number. */
-function press(store: Store): number {
-  const drafts = [];
-  try {
-    for (;;) drafts.push(store.allocateUnsafe(Uint8Array, PRESS_BYTES));
-  } catch (error) {
-    if (!(error instanceof StoreFullError)) throw error;
+function press(store: Store, fillsGaps = false): number {
+  const drafts = untilFull(() => store.allocateUnsafe(Uint8Array, PRESS_BYTES));
+  // A put spares the objects in gaps that are too short for it, so fill those with the smallest objects.
+  for (const ref of fillsGaps ? untilFull(() => store.put(0)) : []) {
+    store.free(ref);
+    ref[Symbol.dispose]();
   }
   for (const draft of drafts) draft.abort();
   return drafts.length;
+}
+
+function untilFull<T>(add: () => T): T[] {
+  const added: T[] = [];
+  try {
+    for (;;) added.push(add());
+  } catch (error) {
+    if (!(error instanceof StoreFullError || error instanceof TableFullError)) throw error;
+  }
+  return added;
 }
 
 const nameOf = fc.constantFrom("a", "b", "c/d");
@@ -387,7 +397,7 @@ async function end(model: Model, { store, cast }: Real, room: number): Promise<v
   expect(model.objects.filter(isDoomed)).toEqual([]);
   expect(store.stats().clients).toBe(1);
   for (const { leases, handles } of store.objects()) expect({ leases, handles }).toEqual({ leases: 0, handles: 0 });
-  press(store);
+  press(store, true);
   compare(model, store);
   const pinned = model.objects.filter(({ fate, pins }) => fate === "there" && pins > 0);
   expect([...sealed(store).keys()].sort()).toEqual(pinned.map(({ ref }) => ref).sort());
