@@ -69,6 +69,14 @@ static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, 
 	return r;
 }
 
+/* Returns true for a draft that the lock's next holder seals, is sealing, or has just sealed. Its put has already
+ * succeeded, so the reader must take the lock instead of reporting a draft. The order of the checks follows that. */
+static bool is_abandoned_draft(const pm_client *client, const pm_snapshot *snapshot) {
+	return pm_word_batched(snapshot->word) &&
+	       ((pm_load(&client->super->batch_paused) & PM_BATCH_ABANDONED) != 0 || pm_load(&client->super->damaged) != 0 ||
+	        pm_load(&pm_entry_at(client, snapshot->slot)->word) != snapshot->word);
+}
+
 int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
 	for (;;) {
 		/* Each retry means that the object changed state during the read, which happens only a few times in its life. */
@@ -80,10 +88,7 @@ int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], p
 				return missing;
 		}
 		uint32_t state = pm_word_state(snapshot->word);
-		/* Taking the lock also completes an abandoned batch. */
-		bool abandoned =
-				pm_word_batched(snapshot->word) && (pm_load(&client->super->batch_paused) & PM_BATCH_ABANDONED) != 0;
-		if (!abandoned && (snapshot->good || state != PLASMID_SEALED))
+		if (!is_abandoned_draft(client, snapshot) && (snapshot->good || state != PLASMID_SEALED))
 			return pm_state_code(state);
 		int32_t r = handle_damage(client, slot);
 		if (r != 0)
