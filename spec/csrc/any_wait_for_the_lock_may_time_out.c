@@ -455,38 +455,36 @@ static uint32_t pause_at_each_attempt_of(size_t k) {
 	}
 }
 
+static bool is_attached(void) {
+	return mappings_of(s.name) != 0;
+}
+
 /* The last close of a process also ends its pins, its promises and its role as the server. */
 static void the_last_close_finishes_later(void) {
 	for (uint32_t nth = 1, was_stuck = 1; was_stuck != 0; nth++) {
-		pid_t pid = fork_beside_threads();
-		if (pid == 0) {
-			store = spilling_open(&s);
-			client = store->client;
-			uint32_t *lock = &client->super->lock, token = (uint32_t)plasmid_put_small(store, 1000);
-			WELL(plasmid_export(store, REF(plasmid_exchange_of(store)->ref), PLASMID_EXPORT_OWNED, 0));
-			WELL(plasmid_forget(store, token));
-			WELL(plasmid_server(store, PLASMID_SERVER_CLAIM));
-			const pm_client_record *record = &client->records[client->slot];
-			attempts_left = nth;
-			plasmid_close(store);
-			if (!is_stuck)
-				_exit(0);
-			/* The client is still attached, because it has something to release. */
-			CHECK(pm_load(&record->serves) != 0 || pm_load(&client->owns_pins));
-			is_stuck = false;
-			pm_store(lock, 0);
-			while (mappings_of(s.name) != 0)
-				wait_ms(1);
-			_exit(2);
-		}
-		int status;
-		CHECK(waitpid(pid, &status, 0) == pid && WIFEXITED(status));
-		was_stuck = (uint32_t)WEXITSTATUS(status);
+		store = spilling_open(&s);
+		client = store->client;
+		uint32_t *lock = &client->super->lock, token = (uint32_t)plasmid_put_small(store, 1000);
+		const plasmid_ref ref = plasmid_exchange_of(store)->ref;
+		WELL(plasmid_export(store, REF(ref), PLASMID_EXPORT_OWNED, 0));
+		WELL(plasmid_forget(store, token));
+		WELL(plasmid_server(store, PLASMID_SERVER_CLAIM));
+		attempts_left = nth;
+		plasmid_close(store);
+		attempts_left = 0;
+		was_stuck = is_stuck;
 		CHECK(was_stuck != 0 || nth > 3);
-		for (uint32_t i = 0; i < client->plan.max_clients; i++)
-			CHECK(pm_load(&client->records[i].serves) == 0);
-		CHECK(stats_of(store).clients == 2);
+		is_stuck = false;
+		if (was_stuck != 0)
+			pm_store(lock, 0); /* the client is still attached, because it has something to release */
+		wait_while(is_attached);
+		store = spilling_open(&s);
+		CHECK(plasmid_unpin(store, REF(ref)) == PLASMID_E_NOT_PINNED && stats_of(store).clients == 2);
+		for (uint32_t i = 0; i < store->client->plan.max_clients; i++)
+			CHECK(pm_load(&store->client->records[i].serves) == 0);
 		WELL(plasmid_check(store));
+		WELL(plasmid_close(store));
+		wait_while(is_attached);
 	}
 }
 
@@ -495,6 +493,7 @@ int main(void) {
 	spilling_begin(&s, 1);
 	s.options.lock_timeout_ms = TIMEOUT_MS;
 	pid_t neighbor = start_neighbor();
+	the_last_close_finishes_later();
 	store = spilling_open(&s);
 	client = store->client;
 	plasmid_structure structure = {.bytes = 64 + PLASMID_CLAIM_GROUP * PLASMID_CLAIM_BYTES};
@@ -509,7 +508,6 @@ int main(void) {
 		attempts += pause_at_each_attempt_of(k);
 	printf("the lock was stuck at %u attempts\n", attempts);
 	CHECK(attempts > 80);
-	the_last_close_finishes_later();
 	kill(neighbor, SIGKILL);
 	CHECK(waitpid(neighbor, NULL, 0) == neighbor);
 	WELL(plasmid_close(store));

@@ -111,6 +111,16 @@ static void replace_in_lane(plasmid_store *store) {
 	pm_store(&store->client->contention, PM_UNCONTENDED);
 }
 
+/* Also keeps the retained objects close together, without which they would not all fit. */
+static void evict_all(plasmid_store *store) {
+	const pm_client *client = store->client;
+	for (uint32_t slot; (slot = pm_load(&client->super->oldest)) != 0;) {
+		const uint32_t *id = pm_entry_at(client, slot)->id;
+		WELL(plasmid_evict(store, slot, id[0], id[1], id[2], id[3]));
+		WELL(plasmid_drain(store));
+	}
+}
+
 /* Runs all operations, in an order that reaches every failpoint several times. */
 static void operate(plasmid_store *store) {
 	plasmid_exchange *exchange = plasmid_exchange_of(store);
@@ -144,7 +154,8 @@ static void operate(plasmid_store *store) {
 		if (turn % 4 == 0)
 			WELL(plasmid_forget(store, (uint32_t)token));
 		if (turn % 5 == 4) {
-			/* This object needs all space that the pinned ones leave, so everything else is evicted first. */
+			evict_all(store);
+			/* This object needs the space of the pinned ones too. */
 			plasmid_span all = {.bytes = (1u << 20) - 4096};
 			plasmid_item most = {.buffers = (uint64_t)(uintptr_t)&all, .buffer_count = 1};
 			CHECK(plasmid_create(store, &most) == PLASMID_E_STORE_FULL);

@@ -485,10 +485,11 @@ int main(void) {
 	few_weak_pins_end();
 	little_is_spilled(false);
 	little_is_spilled(true);
-#ifndef PLASMID_DEBUG_CHECK /* these have too many objects to check the store after every call */
+#ifdef PLASMID_DEBUG_CHECK
+	return 0; /* the others have too many objects to check the store after every call */
+#endif
 	one_region_among_many_pins_is_found(true);
 	one_region_among_many_pins_is_found(false);
 	a_long_eviction_gives_way();
-#endif
 	return 0;
 }

@@ -85,6 +85,9 @@ static bool is_found(uint32_t number) {
 
 /* The writer dies while it does not hold the lock, so no waiter for the lock notices. */
 static void a_death_in_a_gap_leaves_all_or_none(const char *name, uint32_t all_gaps) {
+#ifdef __SANITIZE_THREAD__
+	return; /* it does not support new threads after a fork */
+#endif
 	for (fatal_gap = 2; fatal_gap <= all_gaps; fatal_gap++) {
 		int status;
 		pid_t pid = fork_beside_threads();
@@ -121,7 +124,9 @@ static void a_batch_is_put_whole_or_not_at_all(const char *name) {
 		CHECK(r == (gap > all_gaps - BATCH / 1024 ? 0 : PLASMID_E_LOCK_TIMEOUT));
 		if (r == 0) {
 			/* It was committed, so even a read that needs no lock otherwise completes it. */
-			CHECK(plasmid_peek(other, REF(items[BATCH - 1].ref)) == 4 && named_objects() == BATCH);
+			CHECK(plasmid_peek(other, REF(items[BATCH - 1].ref)) == 4);
+			WELL(plasmid_drain(store)); /* the notifier thread may still be rebuilding */
+			CHECK(named_objects() == BATCH);
 			free_batch();
 		}
 		expect_empty();
