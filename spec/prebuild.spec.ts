@@ -85,7 +85,7 @@ test.skipIf(typeof zig !== "string" || Bun.which("readelf") === null)(
 );
 
 test.skipIf(typeof zig !== "string")(
-  "the packed tarball contains all cores and their sources in less than 3,050,000 bytes",
+  "the packed tarball contains all cores and their sources in less than 3,450,000 bytes",
   async () => {
     using folder = temporaryFolder("pack");
     const checkout = join(folder.path, "checkout");
