@@ -153,7 +153,8 @@ static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	return PLASMID_E_NAME_TAKEN;
 }
 
-static int32_t demand_of(pm_client *client, const plasmid_item *items, uint32_t count, pm_demand *demand, bool *locked) {
+static int32_t demand_of(pm_client *client, const plasmid_item *items, uint32_t count, pm_demand *demand,
+                         bool *locked) {
 	*demand = (pm_demand){0};
 	for (uint32_t i = 0; i < count; i++) {
 		pm_object_layout layout;
@@ -218,7 +219,8 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 		items[i].status = r;
 		if (r != 0) {
 			abort_drafts(client, items, i, locked);
-			return r == PLASMID_E_STORE_FULL && count > 1 && *locked ? refuse_all(client, items, count, is_admitted, locked) : r;
+			return r == PLASMID_E_STORE_FULL && count > 1 && *locked ? refuse_all(client, items, count, is_admitted, locked)
+			                                                         : r;
 		}
 		*bytes += layout.bytes + items[i].reference_count * sizeof(pm_reference);
 	}

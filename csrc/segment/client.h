@@ -130,7 +130,7 @@ typedef struct pm_client_shortage {
 	bool awaits_spill;           /* no spill pass has run for it yet */
 	uint64_t file_bytes;         /* size of the last spill file requested */
 	uint32_t hole_from, hole_to; /* the granules that it would have taken, if some had not been in a hole */
-	pm_demand batch; /* all objects of its batch; `count` is 0 if it had none */
+	pm_demand batch;             /* all objects of its batch; `count` is 0 if it had none */
 } pm_client_shortage;
 
 /* The segment's file and this client's descriptors; see segment/descriptors.h. */

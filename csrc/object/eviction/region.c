@@ -18,7 +18,7 @@
 #define HELD_WEIGHT 4096u
 #define UNKNOWN_WEIGHT (8 * HELD_WEIGHT) /* it may be pinned */
 #define PINNED_WEIGHT (64 * HELD_WEIGHT) /* it may never be released */
-#define OBJECT_COST 512u /* granules added to each object's size, because a miss has a cost whatever the size */
+#define OBJECT_COST 512u      /* granules added to each object's size, because a miss has a cost whatever the size */
 #define WASTEFUL (1ull << 62) /* added to the cost of a region that removes far more than is needed */
 
 /* The state of one search. */
@@ -113,12 +113,13 @@ static bool is_content(const walk *at) {
 }
 
 static bool is_done(const walk *at) {
-	return (at->steps >= at->search->effort && is_content(at)) || (at->locked == NULL && at->steps >= STEPS_WITHOUT_YIELD);
+	return (at->steps >= at->search->effort && is_content(at)) ||
+	       (at->locked == NULL && at->steps >= STEPS_WITHOUT_YIELD);
 }
 
 /* A run of extents that can all be cleared. */
 typedef struct window {
-	uint32_t first, start; /* `first` is 0 if another thread has changed that extent; the window then cannot shrink */
+	uint32_t first, start;  /* `first` is 0 if another thread has changed that extent; the window then cannot shrink */
 	uint32_t objects, used; /* `used` is in granules */
 	uint64_t cost;
 } window;

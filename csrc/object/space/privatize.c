@@ -15,8 +15,8 @@
 #include "segment/private_memory.h"
 
 #define VICTIMS 256u            /* maximum number of objects that one call moves */
-#define STEPS 65536u /* maximum number of extents that one search examines, */
-#define STEPS_PER_EVICTABLE 8u /* plus this many for each evictable object, which a run may have to cross */
+#define STEPS 65536u            /* maximum number of extents that one search examines, */
+#define STEPS_PER_EVICTABLE 8u  /* plus this many for each evictable object, which a run may have to cross */
 #define NAMED_COST (1ull << 40) /* cost penalty for moving a named object, which other processes may still want */
 #define CHILDREN_PER_STEP 1024u
 #define CHILDREN_STEPS 64u
