@@ -84,7 +84,10 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
       "a copy of a store",
     ],
   ],
-  "spec/store/promise.spec.ts": [[OTHERS, "the process that promised it"]],
+  "spec/store/promise.spec.ts": [
+    [OTHERS, "the process that promised it"],
+    [FILE, "after the lock got stuck"],
+  ],
   "spec/store/quota.spec.ts": [
     [OTHERS, "evicts only its own objects", "objects of a dead process"],
     [DISK, "in a store that spills"],
@@ -130,7 +133,9 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [DISK, "a store that spills"],
   ],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
-  "spec/channel/channel.spec.ts": [[DISK, "on disk are restored", "while a message is restored"]],
+  "spec/channel/channel.spec.ts": [
+    [DISK, "on disk are restored", "while a message is restored", "cannot see the spill directory"],
+  ],
 };
 
 /** The task specs that also run without worker processes. */
