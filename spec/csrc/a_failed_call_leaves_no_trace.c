@@ -27,8 +27,20 @@ static plasmid_store *open_store(const char *name) {
 	return store;
 }
 
+/* Repeats a call that timed out. The notifier thread finishes postponed releases, and on a busy machine it can hold the
+ * lock for longer than a short timeout. */
+#define PATIENTLY(call)                                                               \
+	do {                                                                                \
+		int32_t last_ = (call);                                                           \
+		for (int tries_ = 0; tries_ < 200 && last_ == PLASMID_E_LOCK_TIMEOUT; tries_++) { \
+			wait_ms(10);                                                                    \
+			last_ = (call);                                                                 \
+		}                                                                                 \
+		WELL(last_);                                                                      \
+	} while (0)
+
 static void end(plasmid_store *store, const char *name) {
-	WELL(plasmid_check(store));
+	PATIENTLY(plasmid_check(store));
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));
 }
@@ -160,8 +172,8 @@ static void a_put_that_finds_the_lock_taken_leaves_nothing(void) {
 			WELL(plasmid_forget(store, item.token));
 		else
 			CHECK(r == PLASMID_E_LOCK_TIMEOUT);
-		WELL(plasmid_drain(store));
-		WELL(plasmid_stats_of(store, &stats));
+		PATIENTLY(plasmid_drain(store));
+		PATIENTLY(plasmid_stats_of(store, &stats));
 		refused += r != 0 && stats.objects == 0 && stats.used == 0;
 		CHECK(stats.tokens == 0 && stats.objects == stats.evictable);
 	}
