@@ -140,7 +140,7 @@ static bool has_other_clients(const pm_client *client) {
 	return false;
 }
 
-/* Returns whether any sealed object may have a copy in the directory. A rebuild counts them anew. */
+/* Returns whether any sealed object may have a copy in the directory. A rebuild recounts them. */
 static bool has_objects(const pm_client *client, uint32_t index) {
 	if (pm_load(&client->super->damaged) != 0)
 		return true;

@@ -95,7 +95,7 @@ export class Members {
     return fail(record, `the record is ${showValue(value)}, not an object with the field ${name}${advice}`);
   }
 
-  /** Looks for an array of objects in a record. If the record has the key itself, they must have it too. */
+  /** Finds an array of objects in a record. If the record has the key itself, they must have it too. */
   #suggestPath(record: unknown, field: string): string | undefined {
     const isRecord = (value: unknown) => isKey(fieldOf(value, field));
     const path = pathOfArray(record, isRecord) ?? (isRecord(record) ? undefined : pathOfArray(record, isPlainObject));

@@ -14,7 +14,7 @@ import { extensions, type Header, plain, repeated, tables, type Worst } from "..
  */
 const MOST_BYTES = 256;
 /** An empty Headers object takes 4 µs and is encoded in 4 bytes. On a busy machine, it takes twice as long. Quadratic time is far above. */
-const MOST_US = 4;
+const MAX_US = 4;
 const MESSAGE_BYTES = scaled(20_000, 150_000);
 const ATTEMPTS = 10;
 
@@ -63,7 +63,7 @@ function check({ short, long = [], large = [], buildLong }: Worst, headers: Head
       if (takesMemory) expectWithin(MOST_BYTES, () => memoryOf(message) / message.length);
       const runtimeUs = () => (buildLong === undefined || takesMemory ? 0 : timeOf(buildLong));
       const codecUs = () => timeOf(() => decode(message, { shared, buffers })) - runtimeUs();
-      expectWithin(MOST_US, () => codecUs() / Math.max(message.length, 20_000));
+      expectWithin(MAX_US, () => codecUs() / Math.max(message.length, 20_000));
     }
   }
 }
