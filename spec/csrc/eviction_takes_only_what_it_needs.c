@@ -3,7 +3,9 @@
 #include <pthread.h>
 
 #include "base/error.h"
+#include "heap/heap.h"
 #include "object/space/space_queue.h"
+#include "object/table/object_table.h"
 #include "promised.h"
 #include "spilling.h"
 
@@ -261,6 +263,35 @@ static void large_objects_are_packed(bool is_batch) {
 	end();
 }
 
+/* Small objects have filled the store. The entries that are preallocated for more of them remain, in one run or all over
+ * the heap, and must not take the room of large objects. */
+static void an_emptied_store_holds_as_much_as_a_new_one(bool is_scattered, bool knows_owners) {
+	plasmid_ref ref;
+	begin((plasmid_options){0});
+	for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS; i++) {
+		add(64, 0);
+		add(30 * KIB, 0);
+	}
+	for (uint32_t i = 0; i < count && is_scattered; i += 2)
+		WELL(plasmid_free(store, REF(refs[i])));
+	while (pm_slots_preallocated(store->client) == 0) {
+		const int32_t token = plasmid_put_small(store, 8);
+		WELL(token);
+		ref = plasmid_exchange_of(store)->ref;
+		WELL(plasmid_forget(store, (uint32_t)token));
+		WELL(plasmid_free(store, REF(ref)));
+	}
+	for (uint32_t i = 0; i < count; i++)
+		plasmid_free(store, REF(refs[i]));
+	CHECK(super->heap.used == PM_PREALLOCATION_SLOTS - 1 && (super->heap.free_count > 1) == is_scattered);
+	for (uint32_t node = 0; !knows_owners && (node = pm_heap_next(&super->heap, store->client->nodes, node)) != 0;)
+		if (pm_heap_is_used(store->client->nodes, node))
+			PM_EXTENT_OWNER(store->client->nodes[node]) = PM_OWNER_UNKNOWN;
+	for (uint32_t i = 0; i < 16; i++)
+		WELL(put(HEAP / 16, PLASMID_ITEM_PIN));
+	end();
+}
+
 static void a_put_beyond_the_quota_evicts_nothing(void) {
 	begin((plasmid_options){.quota = MIB});
 	add(MIB / 2, PLASMID_ITEM_PIN);
@@ -475,6 +506,8 @@ int main(void) {
 	a_wasteful_region_is_the_last_resort();
 	for (uint32_t i = 0; i < scaled(16); i++)
 		large_objects_are_packed(i % 2 == 0);
+	for (uint32_t i = 0; i < 4; i++)
+		an_emptied_store_holds_as_much_as_a_new_one(i % 2 == 0, i < 2);
 	a_put_that_cannot_fit_evicts_nothing();
 	a_batch_that_cannot_fit_evicts_nothing();
 	a_put_beyond_the_quota_evicts_nothing();

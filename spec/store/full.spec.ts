@@ -364,3 +364,13 @@ test("space that is preallocated for small puts is available to other puts", () 
   for (let i = 0; i < 200; i++) expect(store.peek(store.put(i))).toBe(i);
   store.check();
 });
+
+test("space that is preallocated for small puts does not split an emptied store", () => {
+  const MIB = 2 ** 20;
+  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 0 });
+  const first = store.put(new Uint8Array(2 * MIB));
+  const small = Array.from({ length: 100 }, (_, i) => store.put(i));
+  for (const ref of [first, ...small]) store.free(ref);
+  for (const _ of [1, 2]) store.put(new Uint8Array(3.5 * MIB), { pin: true });
+  store.check();
+});

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "object/eviction/copies.h"
 #include "object/eviction/evict.h"
+#include "object/eviction/region.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
@@ -27,6 +28,8 @@
 #define BULK_STEP (256u << 20) /* maximum growth of the heap in one step, for a large object */
 #define CHILDREN_PER_STEP 1024u
 #define STEPS_PER_SECTION 64u
+#define HUGE_SHARE 1024u      /* a large object of at least this part of the heap is huge; see revoke_neighbours */
+#define SLOTS_PER_GRANULE 16u /* the longest scan of the table that a huge object is worth */
 /* Result of `allocate`: the space that it found overlaps a hole, and is described by client.shortage. */
 #define NEEDS_PAGES (PM_HEAP_NEEDS_NODES - 1)
 
@@ -432,10 +435,48 @@ static bool is_node(uint32_t result) {
 	return result != 0 && result < NEEDS_PAGES;
 }
 
+static inline uint32_t place(pm_client *client, uint32_t granules, uint32_t align, bool queued) {
+	return queued ? pm_queue_allocate(client, granules, align)
+	              : pm_heap_allocate(&client->super->heap, client->nodes, granules, align);
+}
+
+/* Revokes the extent if it is a preallocated entry. A lane's entry may have no recorded owner, so finding it takes a scan of
+ * the table. That pays only in a nearly empty store; elsewhere, it stays until its process is idle. */
+static bool revoke_extent(pm_client *client, uint32_t node, uint32_t wanted) {
+	if (node == 0 || client->nodes[node].size > PM_PREALLOCATION_MAX_SIZE)
+		return false;
+	const uint32_t slot = pm_extent_slot(client, node);
+	if (slot != 0)
+		return pm_preallocation_revoke(client, slot);
+	return pm_slots_used(client) / SLOTS_PER_GRANULE <= wanted &&
+	       client->super->heap.used_count / 2 <= pm_slots_preallocated(client) && pm_preallocations_revoke_all(client);
+}
+
+/* Revokes the preallocated entries that bound the free space around a new extent, and places it again. They outlast the
+ * objects between which they were made, and would split an empty heap for as long as a huge object stays beside them. Smaller
+ * objects lose little to that, and are put too often to take the entries from their users. */
+static __attribute__((noinline)) uint32_t revoke_neighbours(pm_client *client, uint32_t node, uint32_t granules,
+                                                            uint32_t align, bool queued) {
+	pm_heap *heap = &client->super->heap;
+	pm_extent *nodes = client->nodes;
+	while (is_node(node)) {
+		const uint32_t before = nodes[pm_heap_widened(heap, nodes, node).first].prev;
+		uint32_t after = pm_heap_next(heap, nodes, node);
+		after = pm_heap_is_used(nodes, after) ? after : pm_heap_next(heap, nodes, after);
+		PM_VERIFY(before < heap->node_high);
+		if (!revoke_extent(client, before, granules) && !revoke_extent(client, after, granules))
+			break;
+		pm_heap_free(heap, nodes, node);
+		node = place(client, granules, align, queued);
+	}
+	return node;
+}
+
 /* Returns the node of a new extent whose pages are reserved, 0 if nothing fits, PM_HEAP_NEEDS_NODES or NEEDS_PAGES. */
 static inline uint32_t allocate(pm_client *client, uint32_t granules, uint32_t align, bool queued, int32_t refused) {
-	uint32_t node = queued ? pm_queue_allocate(client, granules, align)
-	                       : pm_heap_allocate(&client->super->heap, client->nodes, granules, align);
+	uint32_t node = place(client, granules, align, queued);
+	if (align > 1 && granules >= pm_heap_granules(client) / HUGE_SHARE)
+		node = revoke_neighbours(client, node, granules, align, queued);
 	if (!is_node(node) || pm_free_pages_claim(client, node))
 		return node;
 	return avoid_holes(client, node, granules, align, refused != 0);
