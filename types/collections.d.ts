@@ -1,19 +1,36 @@
 // The public API of plasmid-store/collections, written by `bun run types`.
 
+/** A bound of an ordered query. Among arrays it can be any array, such as the leading elements of a key. */
+export type Bound<K extends Key> = K | (K extends ScalarKey ? never : readonly ScalarKey[]);
+
 /** The options for building a SharedMap or SharedSet. */
 export interface CollectionOptions {
   /**
-   * Iterates in key order, and enables `range`, `floor`, `ceiling` and `withPrefix`. Numbers and BigInts come first, by
-   * value; then NaN; then strings, in the order of `<`. Default: false, which keeps the order of insertion.
+   * Iterates in key order, and enables `range`, `floor` and the other ordered queries. Numbers and BigInts come first, by
+   * value; then NaN; then strings, in the order of `<`; then arrays, element by element. Default: false, which keeps the
+   * order of insertion.
    */
   sorted?: boolean;
 }
 
-/** A key of a SharedMap, or a member of a SharedSet. */
-export type Key = string | number | bigint;
+/** A key of a SharedMap, or a member of a SharedSet. Arrays are compared element by element. */
+export type Key = ScalarKey | readonly ScalarKey[];
 
 /** The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step. */
 export type PathIn<T, P extends readonly Step[]> = P extends Corrected<T, P> ? P : Corrected<T, P>;
+
+/** The options of `range` and `withPrefix`. */
+export interface RangeOptions {
+  /** Yields the same entries from the greatest key to the least. The bounds are not swapped. Default: false. */
+  reverse?: boolean | undefined;
+  /** Skips this many entries, in the direction of iteration, without visiting them. Default: 0. */
+  offset?: number | undefined;
+  /** Yields at most this many entries. Default: Infinity. */
+  limit?: number | undefined;
+}
+
+/** A key that is not an array, or an element of one that is. */
+export type ScalarKey = string | number | bigint;
 
 /**
  * An immutable list that every process reads in place. A read decodes one element, or one field of it, and returns a
@@ -101,7 +118,8 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
 
 /**
  * An immutable map that every process reads in place. A lookup decodes one value, or one field of it, and returns a
- * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them.
+ * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them, or arrays of
+ * those, compared element by element.
  *
  * Reads throw a DecodeError if the bytes are damaged, or a value's class is not registered.
  *
@@ -125,9 +143,10 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
   static from<K, V>(
-    entries: Iterable<readonly [K, V]> & Iterable<readonly [Key, unknown]>,
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey, unknown]>,
     options?: CollectionOptions,
-  ): SharedMap<K & Key, V>;
+  ): SharedMap<K & ScalarKey, V>;
+  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
   static from<K extends string | number, V>(
     object: Readonly<Record<K, V>> & {
       [Symbol.iterator]?: never;
@@ -142,9 +161,13 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
   static fromAsync<K, V>(
-    entries: Stream<readonly [K, V]> & Stream<readonly [Key, unknown]>,
+    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey, unknown]>,
     options?: CollectionOptions,
-  ): Promise<SharedMap<K & Key, V>>;
+  ): Promise<SharedMap<K & ScalarKey, V>>;
+  static fromAsync<K extends Key, V>(
+    entries: Stream<readonly [K, V]>,
+    options?: CollectionOptions,
+  ): Promise<SharedMap<K, V>>;
   /** Whether the map was built with `{ sorted: true }`. */
   get sorted(): boolean;
   /** The size of the map's data in bytes, which is about what it takes in a store. */
@@ -197,32 +220,47 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * Iterates over the entries whose keys are at least `from` and less than `to`. An undefined bound is open.
    * Yields nothing if no key is of the same kind as a bound (see `floor`).
    *
-   * @throws InvalidArgumentError if the map is not sorted.
+   * @throws InvalidArgumentError if the map is not sorted, or an option is invalid.
    * @example `[...SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).range("a", "c")] // [["a", 1], ["b", 2]]`
    */
-  range(from?: K, to?: K): MapIterator<[K, V]>;
+  range(from?: Bound<K>, to?: Bound<K>, options?: RangeOptions): MapIterator<[K, V]>;
   /**
-   * Iterates over the entries whose keys are strings that start with `prefix`.
+   * Iterates over the entries whose keys start with `prefix`: strings for a string, and for an array, arrays with
+   * those leading elements.
    *
-   * @throws InvalidArgumentError if the map is not sorted.
+   * @throws InvalidArgumentError if the map is not sorted, or an option is invalid.
    * @example `[...SharedMap.from({ pear: 4, apple: 3 }, { sorted: true }).withPrefix("ap")] // [["apple", 3]]`
    */
-  withPrefix(prefix: string): MapIterator<[K, V]>;
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): MapIterator<[K, V]>;
+  /**
+   * Counts the entries that `range(from, to)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).count("b") // 2`
+   */
+  count(from?: Bound<K>, to?: Bound<K>): number;
+  /**
+   * Counts the entries that `withPrefix(prefix)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).countWithPrefix("ap") // 1`
+   */
+  countWithPrefix(prefix: string | readonly ScalarKey[]): number;
   /**
    * Returns the entry with the greatest key that is at most `key`, or undefined. Only keys of the same
-   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
+   * kind count: strings for a string, arrays for an array, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
    */
-  floor(key: K): [K, V] | undefined;
+  floor(key: Bound<K>): [K, V] | undefined;
   /**
    * Returns the entry with the least key that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).ceiling("b") // ["pear", 4]`
    */
-  ceiling(key: K): [K, V] | undefined;
+  ceiling(key: Bound<K>): [K, V] | undefined;
   /**
    * Decodes all entries for `JSON.stringify`, which then writes what `plasmid get` prints: an object if the keys are
    * strings, and otherwise an array of `[key, value]`.
@@ -234,8 +272,8 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
 }
 
 /**
- * An immutable set of strings, numbers or BigInts that every process reads in place. Methods that return a set, such as
- * `union`, return an ordinary Set.
+ * An immutable set of strings, numbers, BigInts, or arrays of those, that every process reads in place. Arrays are
+ * compared element by element. Methods that return a set, such as `union`, return an ordinary Set.
  *
  * Reads throw a DecodeError if the bytes are damaged.
  *
@@ -253,17 +291,22 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /**
    * Builds a set. A repeated member keeps its first position.
    *
-   * @throws InvalidArgumentError if a member is not a string, number or BigInt.
+   * @throws InvalidArgumentError if a member is not a string, number or BigInt, or an array of those.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K>(members: Iterable<K> & Iterable<Key>, options?: CollectionOptions): SharedSet<K & Key>;
+  static from<K>(members: Iterable<K> & Iterable<ScalarKey>, options?: CollectionOptions): SharedSet<K & ScalarKey>;
+  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
   /**
    * Like `from`, for a stream. The members are never in the heap together.
    *
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
-  static fromAsync<K>(members: Stream<K> & Stream<Key>, options?: CollectionOptions): Promise<SharedSet<K & Key>>;
+  static fromAsync<K>(
+    members: Stream<K> & Stream<ScalarKey>,
+    options?: CollectionOptions,
+  ): Promise<SharedSet<K & ScalarKey>>;
+  static fromAsync<K extends Key>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
   /** Whether the set was built with `{ sorted: true }`. */
   get sorted(): boolean;
   /** The size of the set's data in bytes, which is about what it takes in a store. */
@@ -303,32 +346,46 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * Iterates over the members that are at least `from` and less than `to`. An undefined bound is open.
    * Yields nothing if no member is of the same kind as a bound (see `floor`).
    *
-   * @throws InvalidArgumentError if the set is not sorted.
+   * @throws InvalidArgumentError if the set is not sorted, or an option is invalid.
    * @example `[...SharedSet.from([5, 2, 3], { sorted: true }).range(2, 5)] // [2, 3]`
    */
-  range(from?: K, to?: K): SetIterator<K>;
+  range(from?: Bound<K>, to?: Bound<K>, options?: RangeOptions): SetIterator<K>;
   /**
-   * Iterates over the strings that start with `prefix`.
+   * Iterates over the strings that start with a string, or the arrays that start with the elements of an array.
    *
-   * @throws InvalidArgumentError if the set is not sorted.
+   * @throws InvalidArgumentError if the set is not sorted, or an option is invalid.
    * @example `[...SharedSet.from(["pear", "apple"], { sorted: true }).withPrefix("ap")] // ["apple"]`
    */
-  withPrefix(prefix: string): SetIterator<K>;
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): SetIterator<K>;
+  /**
+   * Counts the members that `range(from, to)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).count(3) // 2`
+   */
+  count(from?: Bound<K>, to?: Bound<K>): number;
+  /**
+   * Counts the members that `withPrefix(prefix)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from([["DE", 1], ["DE", 2], ["FR", 3]], { sorted: true }).countWithPrefix(["DE"]) // 2`
+   */
+  countWithPrefix(prefix: string | readonly ScalarKey[]): number;
   /**
    * Returns the greatest member that is at most `key`, or undefined. Only members of the same
-   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
+   * kind count: strings for a string, arrays for an array, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
    */
-  floor(key: K): K | undefined;
+  floor(key: Bound<K>): K | undefined;
   /**
    * Returns the least member that is at least `key`, or undefined. Kinds are as for `floor`.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
    */
-  ceiling(key: K): K | undefined;
+  ceiling(key: Bound<K>): K | undefined;
   /**
    * Returns the members of either set.
    *

@@ -11,7 +11,7 @@ from ._collection_keys import Key, equal_keys, hash_of, is_same_key
 from ._collection_values import MAX_ITEMS, ReadMessage, ValueReader
 from ._fault import DECODE_FAILURES, Fault, decode_error
 
-_VERSION = 1
+_VERSIONS = (1, 2)
 _SLOT = struct.Struct("<II")
 _CHUNK_MASK = 0xFF
 _PROBE_BUDGET = 1024
@@ -30,8 +30,8 @@ class Entries:
         version = layout.get("version") if isinstance(layout, dict) else None
         if type(version) is not int:
             damaged("it has no format version")
-        if version != _VERSION:
-            what = f"the collection has format version {version}, but this release reads {_VERSION}"
+        if version not in _VERSIONS:
+            what = f"the collection has format version {version}, but this release reads 1 and 2"
             raise Fault(f"{what}: upgrade plasmid-store")
         self.layout: dict[str, Any] = layout
         self._arguments = (layout, is_keyed, read_message)

@@ -174,7 +174,7 @@ test("nested arrays that claim many elements reserve little memory", () => {
 
 test("a later format version and missing tables are refused when the collection is decoded", () => {
   const layout = layoutOf(mapOf(products(3)));
-  expect(() => fromLayout(SharedMap, { ...layout, version: 2 })).toThrow(/format version 2.*upgrade/);
+  expect(() => fromLayout(SharedMap, { ...layout, version: 3 })).toThrow(/format version 3.*upgrade/);
   for (const part of ["entries", "index", "seed", "strings", "shapes", "buffers", "refs"]) {
     expect(() => fromLayout(SharedMap, { ...layout, [part]: "wrong" })).toThrow(DecodeError);
   }

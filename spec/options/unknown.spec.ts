@@ -89,6 +89,10 @@ const CALLS: Record<string, (options: object) => unknown> = {
   useArrow: options => useArrow(flechette, options),
   "SharedMap.from": options => SharedMap.from([], options),
   "SharedMap.fromAsync": options => SharedMap.fromAsync([], options),
+  "SharedMap.range": options => SharedMap.from([[1, 1]], { sorted: true }).range(1, 2, options),
+  "SharedMap.withPrefix": options => SharedMap.from([], { sorted: true }).withPrefix("", options),
+  "SharedSet.range": options => SharedSet.from([1], { sorted: true }).range(1, 2, options),
+  "SharedSet.withPrefix": options => SharedSet.from([], { sorted: true }).withPrefix("", options),
   "SharedSet.from": options => SharedSet.from([], options),
   "SharedSet.fromAsync": options => SharedSet.fromAsync([], options),
 

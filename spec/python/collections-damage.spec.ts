@@ -89,7 +89,7 @@ pythonTest("each kind of damage is reported", async () => {
   const list = (bytes: number[], tables = {}) => forged(SharedList, { version: 1, entries: area(...bytes), ...tables });
   const deep = range(65, i => i).reduce(inner => [0xe4, ...sized([1, ...inner])], [0]);
   const cases: [object, string][] = [
-    [forged(SharedMap, { ...map, version: 2 }), "format version 2, but this release reads 1: upgrade"],
+    [forged(SharedMap, { ...map, version: 3 }), "format version 3, but this release reads 1 and 2: upgrade"],
     [forged(SharedMap, []), "no format version"],
     [forged(SharedMap, { ...map, index: new Int32Array(0) }), "hash table has the wrong size"],
     [forged(SharedMap, { ...map, index: new Float32Array(2) }), "a table is missing or has the wrong type"],

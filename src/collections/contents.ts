@@ -27,5 +27,9 @@ export function contentsProperty<C>(name: CollectionName, read: (collection: C) 
 
 /** Like `compareKeys`, but without ties, so that the result of a sort doesn't depend on the order of insertion. */
 export function canonicalOrder(a: Key, b: Key): number {
-  return compareKeys(a, b) || Number(typeof a === "bigint") - Number(typeof b === "bigint");
+  return compareKeys(a, b) || compareKeys([a].flat().map(typeRankOf), [b].flat().map(typeRankOf));
+}
+
+function typeRankOf(scalar: Key): number {
+  return typeof scalar === "bigint" ? 1 : 0;
 }

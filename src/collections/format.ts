@@ -1,6 +1,7 @@
 // The stored form of a collection. docs/internals/format.md specifies it.
 
-export const VERSION = 1;
+/** The latest version. A collection is written as version 1 unless it uses something that only version 2 has. */
+export const VERSION = 2;
 
 // Every value starts with a tag. The first three ranges have six bits of payload in the tag itself.
 export const SMALL_INT = 0x00;
@@ -27,6 +28,8 @@ export const ARRAY = 0xe4;
 export const RECORD = 0xe5;
 export const OBJECT = 0xe6;
 export const MESSAGE = 0xe7;
+/** A key that is an array. Version 2. */
+export const ARRAY_KEY = 0xf0;
 
 /** The size of a value in bytes, including its tag, by tag. It is 0 if a size follows the tag, or the tag is unknown. */
 export const FIXED_SIZES: Uint8Array = Uint8Array.from({ length: 256 }, (_, tag) => {

@@ -1,7 +1,7 @@
 // The hash table of maps and sets: open addressing with linear probing. A slot has two words: the entry's offset, and
 // its chunk number combined with 24 bits of the key's hash. The second word of an empty slot is 0.
 
-import type { Key } from "./keys.ts";
+import type { Key, ScalarKey } from "./keys.ts";
 
 /** The work that one lookup may do: 1 for each slot, and `MISMATCH_COST` more for each key that it compares in vain. */
 export const PROBE_BUDGET = 1024;
@@ -23,11 +23,23 @@ export function hashOf(key: Key, seed: number): number {
     if (Number.isNaN(key)) return NAN_HASH;
     double[0] = key + 0;
     for (let i = 0; i < 4; i++) hash = mix(hash ^ doubleUnits[i]!, seed);
+  } else if (typeof key === "object") {
+    hash = hashElements(key, seed);
   } else {
     const text = typeof key === "string" ? key : key.toString(16);
     for (let i = 0; i < text.length; i++) hash = mix(hash ^ text.charCodeAt(i), seed);
   }
   return mix(hash, 0x2c1b3c6d);
+}
+
+function hashElements(elements: readonly ScalarKey[], seed: number): number {
+  let hash = seed;
+  for (const element of elements) {
+    // "a" and 10n have the same hash under every seed. Without the type, so would 2^n arrays of n such elements.
+    hash = mix(hash ^ (typeof element === "string" ? 1 : typeof element === "number" ? 2 : 3), seed);
+    hash = mix(hash ^ hashOf(element, seed), seed);
+  }
+  return hash;
 }
 
 function mix(word: number, multiplier: number): number {

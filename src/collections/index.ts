@@ -4,8 +4,9 @@ import { SharedList } from "./shared-list.ts";
 import { SharedMap } from "./shared-map.ts";
 import { SharedSet } from "./shared-set.ts";
 
-export type { Key } from "./keys.ts";
+export type { Bound, Key, ScalarKey } from "./keys.ts";
 export type { PathIn, Step, ValueAt } from "./path.ts";
+export type { RangeOptions } from "./read/ranges.ts";
 export type { CollectionOptions } from "./source.ts";
 export { SharedList, SharedMap, SharedSet };
 

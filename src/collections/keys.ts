@@ -1,27 +1,85 @@
-/** A key of a SharedMap, or a member of a SharedSet. */
-export type Key = string | number | bigint;
+import { entryStep, showKey } from "../codec/wire/path.ts";
 
-export function isKey(value: unknown): value is Key {
+/** A key that is not an array, or an element of one that is. */
+export type ScalarKey = string | number | bigint;
+
+/** A key of a SharedMap, or a member of a SharedSet. Arrays are compared element by element. */
+export type Key = ScalarKey | readonly ScalarKey[];
+
+/** A bound of an ordered query. Among arrays it can be any array, such as the leading elements of a key. */
+export type Bound<K extends Key> = K | (K extends ScalarKey ? never : readonly ScalarKey[]);
+
+/** What error messages call a valid key. */
+export const KEY_TYPES = "a string, number or BigInt, or an array of those";
+
+export function isScalarKey(value: unknown): value is ScalarKey {
   return typeof value === "string" || typeof value === "number" || typeof value === "bigint";
 }
 
-/** Whether a Map considers two keys equal. */
-export function isSameKey(a: Key, b: Key): boolean {
-  return a === b || Object.is(a, b);
+export function isKey(value: unknown): value is Key {
+  return isScalarKey(value) || isArrayKey(value);
 }
 
-/** Orders numbers and BigInts by value, then NaN, then strings by UTF-16 code units. `1` and `1n` are tied. */
+export function isArrayKey(value: unknown): value is readonly ScalarKey[] {
+  if (!Array.isArray(value)) return false;
+  // Unlike `every`, this visits holes.
+  for (let i = 0; i < value.length; i++) if (!isScalarKey(value[i])) return false;
+  return true;
+}
+
+/** Whether a Map considers two scalars equal, or each pair of elements of two arrays. */
+export function isSameKey(a: Key, b: Key): boolean {
+  if (a === b || Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a.length !== b.length) return false;
+  return a.every((element, i) => isSameKey(element, b[i]!));
+}
+
+/** Returns a primitive that stands for a key in an ordinary Map or Set: it is the same exactly if `isSameKey`. */
+export function identityOf(key: Key): ScalarKey {
+  // Arrays become strings that start with "\0[". No string becomes one, because a leading "\0" is doubled.
+  if (typeof key === "object") return `\0[${key.map(literalOf).join()}`;
+  return typeof key === "string" && key.charCodeAt(0) === 0 ? `\0${key}` : key;
+}
+
+function literalOf(key: ScalarKey): string {
+  return typeof key === "string" ? JSON.stringify(key) : typeof key === "bigint" ? `${key}n` : String(key);
+}
+
+/**
+ * Orders numbers and BigInts by value, then NaN, then strings by UTF-16 code units, then arrays element by element, with
+ * a prefix before its extensions. `1` and `1n` are tied.
+ */
 export function compareKeys(a: Key, b: Key): number {
   const byRank = rankOf(a) - rankOf(b);
   if (byRank !== 0) return byRank;
+  if (typeof a === "object") return compareArrays(a, b as typeof a);
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Whether two keys are both strings, both NaN, or both other numbers or BigInts. */
+function compareArrays(a: readonly ScalarKey[], b: readonly ScalarKey[]): number {
+  for (let i = 0; i < a.length && i < b.length; i++) {
+    const order = compareKeys(a[i]!, b[i]!);
+    if (order !== 0) return order;
+  }
+  return a.length - b.length;
+}
+
+/** Whether a string starts with a string, or an array's leading elements are tied with those of an array. */
+export function hasPrefix(key: Key, prefix: string | readonly ScalarKey[]): boolean {
+  if (typeof prefix === "string") return typeof key === "string" && key.startsWith(prefix);
+  return typeof key === "object" && compareArrays(key.slice(0, prefix.length), prefix) === 0;
+}
+
+/** Whether two keys are both arrays, both strings, both NaN, or both other numbers or BigInts. */
 export function isSameKind(a: Key, b: Key): boolean {
   return rankOf(a) === rankOf(b);
 }
 
 function rankOf(key: Key): number {
-  return typeof key === "string" ? 2 : Number.isNaN(key) ? 1 : 0;
+  return typeof key === "string" ? 2 : typeof key === "object" ? 3 : Number.isNaN(key) ? 1 : 0;
+}
+
+/** The path of a key's value, for error messages. */
+export function pathOfKey(key: unknown): string {
+  return isArrayKey(key) ? `$.get([${key.map(showKey).join(", ")}])` : `$${entryStep(1, key)}`;
 }

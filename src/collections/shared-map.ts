@@ -5,10 +5,20 @@ import { canonicalOrder, contentsProperty } from "./contents.ts";
 import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { mapJson } from "./json.ts";
-import type { Key } from "./keys.ts";
+import type { Bound, Key, ScalarKey } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { Entries, WHOLE } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
+import {
+  ceilingPosition,
+  floorPosition,
+  iterate,
+  lengthOf,
+  prefixSpan,
+  type RangeOptions,
+  rangeSpan,
+  type Span,
+} from "./read/ranges.ts";
 import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
@@ -16,7 +26,8 @@ const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort
 
 /**
  * An immutable map that every process reads in place. A lookup decodes one value, or one field of it, and returns a
- * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them.
+ * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them, or arrays of
+ * those, compared element by element.
  *
  * Reads throw a DecodeError if the bytes are damaged, or a value's class is not registered.
  *
@@ -48,9 +59,10 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
   static from<K, V>(
-    entries: Iterable<readonly [K, V]> & Iterable<readonly [Key, unknown]>,
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey, unknown]>,
     options?: CollectionOptions,
-  ): SharedMap<K & Key, V>;
+  ): SharedMap<K & ScalarKey, V>;
+  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
   static from<K extends string | number, V>(
     object: Readonly<Record<K, V>> & { [Symbol.iterator]?: never; [Symbol.toStringTag]?: never },
     options?: CollectionOptions,
@@ -68,10 +80,15 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
-  static async fromAsync<K, V>(
-    entries: Stream<readonly [K, V]> & Stream<readonly [Key, unknown]>,
+  static fromAsync<K, V>(
+    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey, unknown]>,
     options?: CollectionOptions,
-  ): Promise<SharedMap<K & Key, V>> {
+  ): Promise<SharedMap<K & ScalarKey, V>>;
+  static fromAsync<K extends Key, V>(
+    entries: Stream<readonly [K, V]>,
+    options?: CollectionOptions,
+  ): Promise<SharedMap<K, V>>;
+  static async fromAsync(entries: unknown, options?: CollectionOptions): Promise<SharedMap> {
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const entry of asyncIterable(entriesOf(entries))) builder.addEntry(entry);
@@ -80,7 +97,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /** Whether the map was built with `{ sorted: true }`. */
   get sorted(): boolean {
-    return this.#entries.layout.sorted === true;
+    return this.#entries.sorted;
   }
 
   /** The size of the map's data in bytes, which is about what it takes in a store. */
@@ -140,7 +157,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `SharedMap.from({ apple: 3, pear: 4 }).entries().take(1).toArray() // [["apple", 3]]`
    */
   entries(): MapIterator<[K, V]> {
-    return this.#between(0, this.size);
+    return this.#entries.each(position => this.#entryAt(position));
   }
 
   [Symbol.iterator](): MapIterator<[K, V]> {
@@ -160,32 +177,53 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * Iterates over the entries whose keys are at least `from` and less than `to`. An undefined bound is open.
    * Yields nothing if no key is of the same kind as a bound (see `floor`).
    *
-   * @throws InvalidArgumentError if the map is not sorted.
+   * @throws InvalidArgumentError if the map is not sorted, or an option is invalid.
    * @example `[...SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).range("a", "c")] // [["a", 1], ["b", 2]]`
    */
-  range(from?: K, to?: K): MapIterator<[K, V]> {
-    return this.#between(...this.#entries.range(from, to));
+  range(from?: Bound<K>, to?: Bound<K>, options?: RangeOptions): MapIterator<[K, V]> {
+    return this.#within(rangeSpan(this.#entries, from, to, "range"), options);
   }
 
   /**
-   * Iterates over the entries whose keys are strings that start with `prefix`.
+   * Iterates over the entries whose keys start with `prefix`: strings for a string, and for an array, arrays with
+   * those leading elements.
    *
-   * @throws InvalidArgumentError if the map is not sorted.
+   * @throws InvalidArgumentError if the map is not sorted, or an option is invalid.
    * @example `[...SharedMap.from({ pear: 4, apple: 3 }, { sorted: true }).withPrefix("ap")] // [["apple", 3]]`
    */
-  withPrefix(prefix: string): MapIterator<[K, V]> {
-    return this.#between(...this.#entries.withPrefix(prefix));
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): MapIterator<[K, V]> {
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
+  }
+
+  /**
+   * Counts the entries that `range(from, to)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from({ a: 1, b: 2, c: 3 }, { sorted: true }).count("b") // 2`
+   */
+  count(from?: Bound<K>, to?: Bound<K>): number {
+    return lengthOf(rangeSpan(this.#entries, from, to, "count"));
+  }
+
+  /**
+   * Counts the entries that `withPrefix(prefix)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the map is not sorted.
+   * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).countWithPrefix("ap") // 1`
+   */
+  countWithPrefix(prefix: string | readonly ScalarKey[]): number {
+    return lengthOf(prefixSpan(this.#entries, prefix, "countWithPrefix"));
   }
 
   /**
    * Returns the entry with the greatest key that is at most `key`, or undefined. Only keys of the same
-   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
+   * kind count: strings for a string, arrays for an array, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from([[0, "low"], [100, "high"]], { sorted: true }).floor(42) // [0, "low"]`
    */
-  floor(key: K): [K, V] | undefined {
-    const position = this.#entries.floor(key);
+  floor(key: Bound<K>): [K, V] | undefined {
+    const position = floorPosition(this.#entries, key);
     return position < 0 ? undefined : this.#entryAt(position);
   }
 
@@ -195,8 +233,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws InvalidArgumentError if the map is not sorted.
    * @example `SharedMap.from({ apple: 3, pear: 4 }, { sorted: true }).ceiling("b") // ["pear", 4]`
    */
-  ceiling(key: K): [K, V] | undefined {
-    const position = this.#entries.ceiling(key);
+  ceiling(key: Bound<K>): [K, V] | undefined {
+    const position = ceilingPosition(this.#entries, key);
     return position < 0 ? undefined : this.#entryAt(position);
   }
 
@@ -215,8 +253,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
     return this.#entries.entryAt(position) as [K, V];
   }
 
-  #between(start: number, end: number): MapIterator<[K, V]> {
-    return this.#entries.each(position => this.#entryAt(position), start, end);
+  #within(span: Span, options: RangeOptions | undefined): MapIterator<[K, V]> {
+    return iterate(span, options, position => this.#entryAt(position));
   }
 
   /** @internal */

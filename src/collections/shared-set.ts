@@ -4,9 +4,19 @@ import { canonicalOrder, contentsProperty } from "./contents.ts";
 import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
-import type { Key } from "./keys.ts";
+import type { Bound, Key, ScalarKey } from "./keys.ts";
 import { Entries } from "./read/entries.ts";
 import { byteLengthOf } from "./read/layout.ts";
+import {
+  ceilingPosition,
+  floorPosition,
+  iterate,
+  lengthOf,
+  prefixSpan,
+  type RangeOptions,
+  rangeSpan,
+  type Span,
+} from "./read/ranges.ts";
 import { asyncIterable, type CollectionOptions, isSorted, iterable, type Stream } from "./source.ts";
 import { Builder } from "./write/builder.ts";
 
@@ -20,8 +30,8 @@ interface SetLike<T> {
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
 
 /**
- * An immutable set of strings, numbers or BigInts that every process reads in place. Methods that return a set, such as
- * `union`, return an ordinary Set.
+ * An immutable set of strings, numbers, BigInts, or arrays of those, that every process reads in place. Arrays are
+ * compared element by element. Methods that return a set, such as `union`, return an ordinary Set.
  *
  * Reads throw a DecodeError if the bytes are damaged.
  *
@@ -45,11 +55,13 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /**
    * Builds a set. A repeated member keeps its first position.
    *
-   * @throws InvalidArgumentError if a member is not a string, number or BigInt.
+   * @throws InvalidArgumentError if a member is not a string, number or BigInt, or an array of those.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K>(members: Iterable<K> & Iterable<Key>, options?: CollectionOptions): SharedSet<K & Key> {
-    // `K extends Key` would infer literal types, and `from([2, 3]).has(4)` would not compile. SharedMap does the same.
+  static from<K>(members: Iterable<K> & Iterable<ScalarKey>, options?: CollectionOptions): SharedSet<K & ScalarKey>;
+  // For scalars, this would infer literal types, and `from([2, 3]).has(4)` would not compile. SharedMap does the same.
+  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
+  static from(members: unknown, options?: CollectionOptions): SharedSet {
     const sorted = isSorted(options);
     const builder = new Builder();
     for (const member of iterable(members)) builder.addKey(member);
@@ -62,10 +74,12 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws (rejects) as `from`, and with any error of the stream.
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
-  static async fromAsync<K>(
-    members: Stream<K> & Stream<Key>,
+  static fromAsync<K>(
+    members: Stream<K> & Stream<ScalarKey>,
     options?: CollectionOptions,
-  ): Promise<SharedSet<K & Key>> {
+  ): Promise<SharedSet<K & ScalarKey>>;
+  static fromAsync<K extends Key>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
+  static async fromAsync(members: unknown, options?: CollectionOptions): Promise<SharedSet> {
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const member of asyncIterable(members)) builder.addKey(member);
@@ -74,7 +88,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 
   /** Whether the set was built with `{ sorted: true }`. */
   get sorted(): boolean {
-    return this.#entries.layout.sorted === true;
+    return this.#entries.sorted;
   }
 
   /** The size of the set's data in bytes, which is about what it takes in a store. */
@@ -97,7 +111,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `[...SharedSet.from([2, 3]).values()] // [2, 3]`
    */
   values(): SetIterator<K> {
-    return this.#between(0, this.size);
+    return this.#entries.each(position => this.#entries.keyAt(position) as K);
   }
 
   /**
@@ -138,32 +152,52 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * Iterates over the members that are at least `from` and less than `to`. An undefined bound is open.
    * Yields nothing if no member is of the same kind as a bound (see `floor`).
    *
-   * @throws InvalidArgumentError if the set is not sorted.
+   * @throws InvalidArgumentError if the set is not sorted, or an option is invalid.
    * @example `[...SharedSet.from([5, 2, 3], { sorted: true }).range(2, 5)] // [2, 3]`
    */
-  range(from?: K, to?: K): SetIterator<K> {
-    return this.#between(...this.#entries.range(from, to));
+  range(from?: Bound<K>, to?: Bound<K>, options?: RangeOptions): SetIterator<K> {
+    return this.#within(rangeSpan(this.#entries, from, to, "range"), options);
   }
 
   /**
-   * Iterates over the strings that start with `prefix`.
+   * Iterates over the strings that start with a string, or the arrays that start with the elements of an array.
    *
-   * @throws InvalidArgumentError if the set is not sorted.
+   * @throws InvalidArgumentError if the set is not sorted, or an option is invalid.
    * @example `[...SharedSet.from(["pear", "apple"], { sorted: true }).withPrefix("ap")] // ["apple"]`
    */
-  withPrefix(prefix: string): SetIterator<K> {
-    return this.#between(...this.#entries.withPrefix(prefix));
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): SetIterator<K> {
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
+  }
+
+  /**
+   * Counts the members that `range(from, to)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from([2, 3, 5], { sorted: true }).count(3) // 2`
+   */
+  count(from?: Bound<K>, to?: Bound<K>): number {
+    return lengthOf(rangeSpan(this.#entries, from, to, "count"));
+  }
+
+  /**
+   * Counts the members that `withPrefix(prefix)` yields, without visiting them.
+   *
+   * @throws InvalidArgumentError if the set is not sorted.
+   * @example `SharedSet.from([["DE", 1], ["DE", 2], ["FR", 3]], { sorted: true }).countWithPrefix(["DE"]) // 2`
+   */
+  countWithPrefix(prefix: string | readonly ScalarKey[]): number {
+    return lengthOf(prefixSpan(this.#entries, prefix, "countWithPrefix"));
   }
 
   /**
    * Returns the greatest member that is at most `key`, or undefined. Only members of the same
-   * kind count: strings for a string, numbers and BigInts for either of those, and NaN for NaN.
+   * kind count: strings for a string, arrays for an array, numbers and BigInts for either of those, and NaN for NaN.
    *
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).floor(4) // 3`
    */
-  floor(key: K): K | undefined {
-    const position = this.#entries.floor(key);
+  floor(key: Bound<K>): K | undefined {
+    const position = floorPosition(this.#entries, key);
     return position < 0 ? undefined : (this.#entries.keyAt(position) as K);
   }
 
@@ -173,8 +207,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if the set is not sorted.
    * @example `SharedSet.from([2, 3, 5], { sorted: true }).ceiling(4) // 5`
    */
-  ceiling(key: K): K | undefined {
-    const position = this.#entries.ceiling(key);
+  ceiling(key: Bound<K>): K | undefined {
+    const position = ceilingPosition(this.#entries, key);
     return position < 0 ? undefined : (this.#entries.keyAt(position) as K);
   }
 
@@ -258,8 +292,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
     return common as IteratorObject<K & U>;
   }
 
-  #between(start: number, end: number): SetIterator<K> {
-    return this.#entries.each(position => this.#entries.keyAt(position) as K, start, end);
+  #within(span: Span, options: RangeOptions | undefined): SetIterator<K> {
+    return iterate(span, options, position => this.#entries.keyAt(position) as K);
   }
 
   /** @internal */

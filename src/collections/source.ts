@@ -5,8 +5,9 @@ import { OptionNames } from "../base/option-names.ts";
 /** The options for building a SharedMap or SharedSet. */
 export interface CollectionOptions {
   /**
-   * Iterates in key order, and enables `range`, `floor`, `ceiling` and `withPrefix`. Numbers and BigInts come first, by
-   * value; then NaN; then strings, in the order of `<`. Default: false, which keeps the order of insertion.
+   * Iterates in key order, and enables `range`, `floor` and the other ordered queries. Numbers and BigInts come first, by
+   * value; then NaN; then strings, in the order of `<`; then arrays, element by element. Default: false, which keeps the
+   * order of insertion.
    */
   sorted?: boolean;
 }

@@ -12,14 +12,14 @@ export const elementStep: Step = index => `[${index}]`;
 /** The segment for an object's property. A key has no segment, so its errors are reported at the object. */
 export const memberStep: Step = (index, key) => {
   if (index % 2 === 0) return "";
-  return typeof key === "string" && IDENTIFIER.test(key) ? `.${key}` : `[${show(key)}]`;
+  return typeof key === "string" && IDENTIFIER.test(key) ? `.${key}` : `[${showKey(key)}]`;
 };
 
 /** The segment for a Map's key or value. */
 export const entryStep: Step = (index, key) => {
   if (index % 2 === 0) return `.keys()[${index / 2}]`;
   const plain = key === null || ["string", "number", "boolean", "bigint"].includes(typeof key);
-  return plain ? `.get(${show(key)})` : `.values()[${(index - 1) / 2}]`;
+  return plain ? `.get(${showKey(key)})` : `.values()[${(index - 1) / 2}]`;
 };
 
 /** The segment for a Set's member. */
@@ -34,7 +34,7 @@ export function formatPath(allSteps: readonly string[]): string {
   return `$${left}…(${steps.length - SHOWN_STEPS} steps)…${steps.slice(-half).join("")}`;
 }
 
-function show(key: unknown): string {
+export function showKey(key: unknown): string {
   if (typeof key !== "string") return String(key);
   return JSON.stringify(key.length <= MAX_KEY_LENGTH ? key : `${key.slice(0, MAX_KEY_LENGTH)}…`);
 }

@@ -3,7 +3,7 @@ import { DecodeError } from "../../codec/wire/errors.ts";
 import { latin1Slice, readText } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
-import { isKey, isSameKey, type Key } from "../keys.ts";
+import { isSameKey, isScalarKey, type Key, type ScalarKey } from "../keys.ts";
 
 /** The heap size of a short key. */
 export const KEY_BYTES = 48;
@@ -169,10 +169,24 @@ export class Cursor {
 
   readKey(): Key {
     const tag = this.peek();
+    return tag === f.ARRAY_KEY ? this.#readArrayKey() : this.#readScalarKey(tag);
+  }
+
+  #readArrayKey(): ScalarKey[] {
+    const { end } = this;
+    this.p++;
+    this.end = this.readEnd();
+    const elements: ScalarKey[] = [];
+    while (this.p < this.end) elements.push(this.#readScalarKey(this.peek()));
+    this.end = end;
+    return elements;
+  }
+
+  #readScalarKey(tag: number): ScalarKey {
     const start = this.pass(tag);
     noteGarbage(KEY_BYTES + this.p - start);
     const key = this.scalar(tag, start);
-    return isKey(key) ? key : this.fail("a key is not a string, number or BigInt");
+    return isScalarKey(key) ? key : this.fail("a key is not a string, number or BigInt");
   }
 
   /** Reads a key and returns whether it is `key`. Allocates no string if the key is ASCII. */

@@ -1,12 +1,10 @@
-import { showValue, throwPrivateConstructor } from "../../base/arguments.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { throwPrivateConstructor } from "../../base/arguments.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import { withPath } from "../../codec/wire/errors.ts";
-import { entryStep } from "../../codec/wire/path.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import type { Layout } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
-import { compareKeys, isKey, isSameKind, type Key } from "../keys.ts";
+import { isKey, type Key, pathOfKey } from "../keys.ts";
 import type { Step } from "../path.ts";
 import { failReleased, Items, KEY_BYTES } from "./cursor.ts";
 import { layoutProblem } from "./layout.ts";
@@ -40,6 +38,10 @@ export class Entries {
     this.#index = layout.index ?? NO_INDEX;
     this.#seed = layout.seed ?? 0;
     this.#reader = new ValueReader(layout, options);
+  }
+
+  get sorted(): boolean {
+    return this.layout.sorted === true;
   }
 
   /** Whether a key exists. If it does, the reader is left at its value. */
@@ -76,7 +78,7 @@ export class Entries {
     try {
       return this.find(key) ? this.#reader.readAt(path) : undefined;
     } catch (error) {
-      throw withPath(error, "$", `$${entryStep(1, key)}`);
+      throw withPath(error, "$", pathOfKey(key));
     }
   }
 
@@ -86,7 +88,7 @@ export class Entries {
     try {
       return [key, this.#reader.readAt(WHOLE)];
     } catch (error) {
-      throw withPath(error, "$", `$${entryStep(1, key)}`);
+      throw withPath(error, "$", pathOfKey(key));
     }
   }
 
@@ -103,76 +105,5 @@ export class Entries {
   /** Yields `read(position)` for each position from `start` up to `end`. */
   each<T>(read: (position: number) => T, start = 0, end = this.count): PositionIterator<T> {
     return new PositionIterator(read, start, end);
-  }
-
-  /**
-   * The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open, as is a start of
-   * -Infinity. There are none if no key is of a bound's kind: that is a parsing mistake, and would act as an open bound.
-   */
-  range(from: Key | undefined, to: Key | undefined): [start: number, end: number] {
-    this.#checkSorted("range");
-    const start = from === undefined || from === -Infinity ? 0 : this.#rangeBound(from);
-    const end = to === undefined ? this.count : this.#rangeBound(to);
-    return start < 0 || end < 0 ? [0, 0] : [start, end];
-  }
-
-  /** The positions of the keys that start with `prefix`. */
-  withPrefix(prefix: string): [start: number, end: number] {
-    if (typeof prefix !== "string")
-      throw new InvalidArgumentError(`the prefix is ${showValue(prefix)}`, {}, "pass a string");
-    const start = this.#lowerBound(prefix, "withPrefix");
-    return [start, this.#search(key => typeof key === "string" && key > prefix && !key.startsWith(prefix))];
-  }
-
-  /** The position of the greatest key of the same kind that is at most `bound`, or -1. */
-  floor(bound: Key): number {
-    this.#checkBound(bound, "floor");
-    const position = this.#search(key => compareKeys(key, bound) > 0) - 1;
-    return this.#hasKindAt(position, bound) ? position : -1;
-  }
-
-  /** The position of the least key of the same kind that is at least `bound`, or -1. */
-  ceiling(bound: Key): number {
-    const position = this.#lowerBound(bound, "ceiling");
-    return this.#hasKindAt(position, bound) ? position : -1;
-  }
-
-  /** Like `#lowerBound`, but returns -1 if no key is of the bound's kind. Keys of one kind are adjacent. */
-  #rangeBound(bound: Key): number {
-    const position = this.#lowerBound(bound, "range");
-    return this.#hasKindAt(position, bound) || this.#hasKindAt(position - 1, bound) ? position : -1;
-  }
-
-  #hasKindAt(position: number, bound: Key): boolean {
-    return position >= 0 && position < this.count && isSameKind(this.keyAt(position), bound);
-  }
-
-  /** The position of the least key that is at least `bound`, or `count`. */
-  #lowerBound(bound: Key, method: string): number {
-    this.#checkBound(bound, method);
-    return this.#search(key => compareKeys(key, bound) >= 0);
-  }
-
-  /** Binary search: returns the first position whose key satisfies `isBeyond`, or `count`. */
-  #search(isBeyond: (key: Key) => boolean): number {
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (isBeyond(this.keyAt(middle))) high = middle;
-      else low = middle + 1;
-    }
-    return low;
-  }
-
-  #checkBound(bound: unknown, method: string): void {
-    this.#checkSorted(method);
-    if (isKey(bound)) return;
-    throw new InvalidArgumentError(`${method}() was given ${showValue(bound)}`, {}, "pass a string, number or BigInt");
-  }
-
-  #checkSorted(method: string): void {
-    if (this.layout.sorted === true) return;
-    throw new InvalidArgumentError(`${method}() needs a sorted ${this.name}`, {}, "build it with { sorted: true }");
   }
 }

@@ -3,8 +3,8 @@ import * as f from "../format.ts";
 
 /** Returns what is wrong with a decoded layout, or null. Takes constant time: the bytes are checked as they are read. */
 export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null {
-  if (layout.version !== f.VERSION) {
-    return `it has format version ${String(layout.version)}, but this release reads ${f.VERSION}; upgrade plasmid-store`;
+  if (layout.version !== 1 && layout.version !== f.VERSION) {
+    return `it has format version ${String(layout.version)}, but this release reads 1 and ${f.VERSION}; upgrade plasmid-store`;
   }
   const { entries, index, seed, strings, shapes, buffers, refs } = layout;
   const isValid =

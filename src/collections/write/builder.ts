@@ -2,9 +2,9 @@ import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { withPath } from "../../codec/wire/errors.ts";
-import { elementStep, entryStep } from "../../codec/wire/path.ts";
-import * as f from "../format.ts";
-import { isKey } from "../keys.ts";
+import { elementStep } from "../../codec/wire/path.ts";
+import type * as f from "../format.ts";
+import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { IndexBuilder, type Keys } from "./index-builder.ts";
@@ -34,7 +34,7 @@ export class Builder {
     try {
       this.#add(this.#writer.writeValue(value, p, this.#entries.count));
     } catch (error) {
-      throw withPath(error, "$", `$${entryStep(1, key)}`);
+      throw withPath(error, "$", pathOfKey(key));
     }
   }
 
@@ -57,7 +57,7 @@ export class Builder {
     throw new InvalidArgumentError(
       `the key of entry ${this.#entries.count} is ${showValue(key)}`,
       {},
-      "use a string, number or BigInt",
+      `use ${KEY_TYPES}`,
     );
   }
 
@@ -67,7 +67,7 @@ export class Builder {
   }
 
   finishList(): f.Layout {
-    return { version: f.VERSION, entries: this.#entries.area(), ...this.#writer.tables() };
+    return { version: this.#writer.version, entries: this.#entries.area(), ...this.#writer.tables() };
   }
 
   /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */

@@ -2,7 +2,7 @@ import { EncodeError } from "../../codec/wire/errors.ts";
 import type { SizeLimit } from "../../codec/wire/output.ts";
 import { utf8Length, utf8Write } from "../../codec/wire/text.ts";
 import * as f from "../format.ts";
-import type { Key } from "../keys.ts";
+import type { Key, ScalarKey } from "../keys.ts";
 import { free } from "./free.ts";
 
 const utf16Write = Buffer.prototype.ucs2Write as (this: Uint8Array, text: string, offset: number) => number;
@@ -24,6 +24,8 @@ export const ENTRY_LIMIT: SizeLimit = {
 export class ByteWriter {
   bytes: Uint8Array = new Uint8Array(256);
   view: DataView = new DataView(this.bytes.buffer);
+  /** The format version that the output so far needs. Earlier releases read only version 1. */
+  version = 1;
 
   /** Makes room for `count` bytes at `p`, and for a header after them. */
   ensure(p: number, count: number): void {
@@ -86,8 +88,17 @@ export class ByteWriter {
 
   writeKey(key: Key, p: number): number {
     if (typeof key === "string") return this.writeString(key, p);
+    if (typeof key === "object") return this.#writeArrayKey(key, p);
     // A Map turns the key -0 into 0.
     return typeof key === "number" ? this.writeNumber(key + 0, p) : this.writeBigInt(key, p);
+  }
+
+  #writeArrayKey(elements: readonly ScalarKey[], p: number): number {
+    this.version = 2;
+    const start = this.open(f.ARRAY_KEY, p);
+    let end = start;
+    for (let i = 0; i < elements.length; i++) end = this.writeKey(elements[i]!, end);
+    return this.close(start, end);
   }
 
   writeNumber(value: number, p: number): number {
