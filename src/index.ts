@@ -30,6 +30,7 @@ export { Lease } from "./store/read/lease.ts";
 export { Store } from "./store/store.ts";
 export type { StructureName } from "./store/structure-name.ts";
 export type { Target, ValueOf } from "./store/target.ts";
+export type { UpdateOptions } from "./store/update/update-options.ts";
 export type { DeathEvent, GapEvent, ObjectEvent, StoreEvent } from "./store/wait/events.ts";
 export { type SubscribeOptions, Subscription } from "./store/wait/subscription.ts";
 export type { GetOptions, WaitOptions } from "./store/wait/wait-options.ts";

@@ -1025,6 +1025,27 @@ export declare class Store implements Disposable {
    */
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>>;
   /**
+   * Atomically replaces the value of a name with the result of `change`, and returns the stored value. `change` gets
+   * the current value, or undefined if the name is unbound. It runs again if another writer got there first, so it
+   * should have no side effects. If it throws, nothing changes. The name keeps its pin.
+   *
+   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts spoil every attempt for 3 seconds.
+   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+   */
+  update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T;
+  /**
+   * Like `update`, but `change` may be asynchronous, and all waits are. `timeoutMs` and `signal` apply to the whole
+   * call. Without `timeoutMs`, `change` may take any time, and the wait for space is limited to 10 seconds.
+   *
+   * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
+   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeoutMs: 1000 });`
+   */
+  updateAsync<T>(
+    name: string,
+    change: (old: T | undefined) => T | PromiseLike<T>,
+    options?: UpdateOptions & WaitOptions,
+  ): Promise<T>;
+  /**
    * Creates a draft: a zero-filled typed array in the store, to be filled in place. With a layout, creates an object of
    * several arrays that share one buffer of at most 4 GiB.
    *
@@ -1554,6 +1575,19 @@ export type Target<T = unknown> = ObjectRef<T> | string;
 export declare class TimedOutError extends StoreError {
   readonly code: "ERR_PLASMID_TIMED_OUT";
   constructor(what: string, context?: FailureContext, advice?: string);
+}
+
+/**
+ * Options for `store.update`.
+ *
+ * @example `store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+ */
+export interface UpdateOptions extends Pick<PutOptions, "identity"> {
+  /**
+   * Pins a name that has no pin yet, as for `put`. Without any pin, the value can be evicted as soon as it is stored.
+   * Default: false.
+   */
+  pin?: boolean | "name";
 }
 
 /** Totals for the objects that one process holds in one way, such as through leases or through refs. */

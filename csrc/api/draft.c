@@ -9,6 +9,7 @@
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
 #include "object/holders/holder_bits.h"
+#include "object/holders/inherited_pins.h"
 #include "segment/lock.h"
 #include "segment/map_for_write.h"
 #include "platform/atomic.h"
@@ -241,6 +242,8 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 			pm_handle_add(client, slot);
 			if (pm_oversize(client, pm_entry_at(client, slot)))
 				pm_oversize_finish(client, slot);
+			if (conditional && store->condition.updates)
+				pm_inherit_pins(client, slot, claim.replaces);
 			pm_create_commit(client, slot, &claim);
 			if (at->promised != 0)
 				end_promised(client, slot);

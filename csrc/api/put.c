@@ -10,6 +10,7 @@
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
+#include "object/holders/inherited_pins.h"
 #include "object/table/payload_sum.h"
 #include "object/table/name_index.h"
 #include "segment/lock.h"
@@ -316,23 +317,49 @@ static int32_t check_word(const plasmid_store *store) {
 	return pm_load(&words[condition->word]) <= condition->max ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
 }
 
+/* Checks the name part of the condition, given the slot of the object that has the name, or 0. */
+static int32_t check_owner(const plasmid_store *store, uint32_t owner) {
+	const plasmid_ref *seen = &store->condition.owner;
+	bool same = owner == 0 ? !store->condition.bound
+	                       : owner == seen->slot && pm_id_equal(pm_entry_at(store->client, owner)->id, seen->id);
+	/* The bindings recognize a failed condition by this message. */
+	return same ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+}
+
 int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes) {
 	const pm_client *client = store->client;
-	const pm_put_condition *condition = &store->condition;
-	int32_t r = condition->structure != 0 ? check_word(store) : 0;
-	if (r != 0)
-		return r;
-	uint32_t owner = pm_index_find_name(client, name, bytes, pm_name_hash(client, name, bytes));
-	const plasmid_ref *seen = &condition->owner;
-	bool same = owner == 0
-	                ? !condition->bound
-	                : owner == seen->slot && memcmp(pm_entry_at(client, owner)->id, seen->id, sizeof seen->id) == 0;
-	return same ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+	int32_t r = store->condition.structure != 0 ? check_word(store) : 0;
+	return r != 0 ? r : check_owner(store, pm_index_find_name(client, name, bytes, pm_name_hash(client, name, bytes)));
 }
 
 static int32_t check_condition(const plasmid_store *store, const plasmid_item *item) {
 	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
 	return store->condition.given ? pm_check_put_condition(store, name, item->name_bytes) : 0;
+}
+
+static bool is_update(const plasmid_store *store) {
+	return store->condition.given && store->condition.updates;
+}
+
+/* Call before an update allocates. Fails at once if it has lost already, so that it neither evicts nor copies in vain.
+ * Otherwise retains the previous version, whose eviction would make the update start again from nothing. */
+static __attribute__((noinline)) int32_t begin_update(plasmid_store *store, const plasmid_item *item) {
+	pm_client *client = store->client;
+	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
+	const uint32_t owner =
+			pm_index_find_name(client, name, item->name_bytes, pm_name_hash(client, name, item->name_bytes));
+	/* A draft that has reserved the name is reported later, or aborted if its creator has died. */
+	if (owner != 0 && pm_state_of(pm_entry_at(client, owner)) == PLASMID_CREATED)
+		return 0;
+	int32_t r = check_owner(store, owner);
+	if (r != 0 || owner == 0 || store->condition.owner_token != 0 || !pm_evictable(pm_entry_at(client, owner)))
+		return r;
+	store->condition.owner_token = pm_token_take(client, PM_TOKEN_HANDLE, owner, store->index);
+	if (store->condition.owner_token == 0)
+		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
+	pm_handle_add(client, owner);
+	pm_update_retention(client, owner);
+	return 0;
 }
 
 /* Returns whether a batch may be sealed in several critical sections. One that replaces names may not, because
@@ -357,6 +384,8 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 		r = claim_all(client, items, count, &claim);
 	if (r == 0)
 		r = check_condition(store, items);
+	if (r == 0 && is_update(store))
+		pm_inherit_pins(client, items->ref.slot, claim.replaces);
 	if (r == 0)
 		locked = commit_all(client, items, count, &claim, divisible);
 	else
@@ -386,7 +415,10 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = begin_all(store, items, count, &bytes, &locked);
+	if (is_update(store))
+		r = begin_update(store, items);
+	if (r == 0)
+		r = begin_all(store, items, count, &bytes, &locked);
 	if (r == 0 && bytes <= COPY_LOCKED_BYTES && count <= PM_ITEMS_PER_SECTION)
 		return finish(store, items, count, false, write_all(store->client, items, count));
 	if (locked)
@@ -394,10 +426,11 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	return r != 0 ? r : write_unlocked(store, items, count);
 }
 
-/* Checks the put condition and allocates the handle's token. */
+/* Checks the put condition and allocates the handle's token, if the object is to have one. */
 static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	int32_t r = check_condition(store, item);
-	if (r != 0)
+	item->token = 0;
+	if (r != 0 || is_update(store))
 		return r;
 	item->token = pm_token_take(store->client, PM_TOKEN_HANDLE, slot, store->index);
 	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
@@ -406,7 +439,7 @@ static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 /* Returns 0, PM_LANE_DECLINED or an error. */
 static __attribute__((noinline)) int32_t put_in_lane(plasmid_store *store, plasmid_item *item, uint32_t granules,
                                                      uint32_t hash) {
-	if (granules > PM_PREALLOCATION_MAX_SIZE || store->condition.given)
+	if (granules > PM_PREALLOCATION_MAX_SIZE)
 		return PM_LANE_DECLINED;
 	int32_t r = pm_usable(store);
 	if (r == 0)
@@ -429,21 +462,28 @@ static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	if (item->status != 0)
 		return item->status;
 	pm_name_claim claim = {.hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes)};
-	const bool tries_lane = pm_lane_wanted(store);
+	const bool tries_lane = pm_lane_wanted(store) && !(store->condition.given && store->condition.structure != 0);
 	int32_t r = tries_lane ? put_in_lane(store, item, layout.granules, claim.hash) : PM_LANE_DECLINED;
 	if (r != PM_LANE_DECLINED)
 		return r;
 	r = pm_enter_call(store);
-	if (r == 0 && tries_lane && !store->condition.given)
+	if (r == 0 && tries_lane)
 		r = pm_preallocation_refill(store, layout.granules, &locked);
 	if (r != 0)
 		return r;
-	r = item->status = pm_create_place(client, item, &layout, &claim, &slot, &node, &locked);
+	if (is_update(store) && !pm_space_is_ample(client, layout.granules, layout.align))
+		r = begin_update(store, item);
+	if (r == 0)
+		r = item->status = pm_create_place(client, item, &layout, &claim, &slot, &node, &locked);
 	if (r == 0 && (r = admit(store, item, slot)) != 0)
 		pm_space_return(client, slot, node);
 	if (r == 0) {
 		pm_create_write_small(client, slot, node, item);
-		add_handle(client, slot, &item->ref);
+		pm_ref_of(client, slot, &item->ref);
+		if (is_update(store))
+			pm_inherit_pins(client, slot, claim.replaces);
+		else
+			pm_handle_add(client, slot);
 		pm_create_commit(client, slot, &claim);
 	}
 	if (locked)
@@ -456,16 +496,27 @@ static bool is_small(const plasmid_item *item) {
 }
 
 PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uint32_t word, uint64_t most,
-                                   uint32_t bound, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
+                                   uint32_t flags, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
 		store->condition = (pm_put_condition){.given = true,
 		                                      .structure = structure,
 		                                      .word = word,
 		                                      .max = most,
-		                                      .bound = bound != 0,
+		                                      .bound = (flags & PLASMID_IF_BOUND) != 0,
+		                                      .updates = (flags & PLASMID_IF_UPDATE) != 0,
 		                                      .owner = {.slot = slot, .id = {a, b, c, d}}};
 	return r;
+}
+
+/* Releases the handles that an update no longer needs. `r` is its result. */
+static __attribute__((noinline)) void end_update(plasmid_store *store, plasmid_item *item, int32_t r) {
+	if (store->condition.owner_token != 0)
+		plasmid_forget(store, store->condition.owner_token);
+	if (r == 0 && item->token != 0 && (item->buffer_count | item->reference_count) == 0) {
+		plasmid_forget(store, item->token);
+		item->token = 0;
+	}
 }
 
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count) {
@@ -476,6 +527,8 @@ PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, 
 		r = put_many(store, items, count);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)
 		r = put_many(store, items, count);
+	if (is_update(store))
+		end_update(store, items, r);
 	store->condition.given = false;
 	return r;
 }

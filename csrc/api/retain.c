@@ -3,6 +3,7 @@
 #include "object/lanes/lane.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
+#include "object/holders/inherited_pins.h"
 #include "segment/lock.h"
 #include "object/table/lookup.h"
 #include "object/eviction/expiry.h"
@@ -45,19 +46,30 @@ PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t
 	return r;
 }
 
-PLASMID_API int32_t plasmid_pin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
-	const uint32_t id[4] = {a, b, c, d};
+static int32_t pin(plasmid_store *store, uint32_t slot, const uint32_t id[4], bool by_ref) {
 	uint32_t found;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = pm_locate_retainable(store->client, slot, id, &found);
 	if (r == 0) {
-		pm_store(&pm_entry_at(store->client, found)->pins, pm_entry_at(store->client, found)->pins + 1);
+		pm_entry *entry = pm_entry_at(store->client, found);
+		if (by_ref)
+			pm_version_pin_note(entry);
+		pm_store(&entry->pins, entry->pins + 1);
 		pm_update_retention(store->client, found);
 	}
 	pm_exit_call(store);
 	return r;
+}
+
+PLASMID_API int32_t plasmid_pin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
+	return pin(store, slot, (const uint32_t[]){a, b, c, d}, true);
+}
+
+PLASMID_API int32_t plasmid_pin_named(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                      uint32_t d) {
+	return pin(store, slot, (const uint32_t[]){a, b, c, d}, false);
 }
 
 PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {

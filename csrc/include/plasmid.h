@@ -277,16 +277,41 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
  * once. A batch of over 1,024 lets other threads in regularly, except while it seals objects that replace names. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
+enum plasmid_if_flag {
+	PLASMID_IF_BOUND = 1,
+	/* The object is the name's next version. It inherits the name's pins, if there are any, in place of those in its
+	 * flags. plasmid_put_many then never evicts the previous version, and gives an object without buffers or refs no
+	 * handle: its token is 0. */
+	PLASMID_IF_UPDATE = 2
+};
+
 /* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
  * and fails with NAME_TAKEN if:
  *
- * - the name is bound to an object other than the given ref, or `bound` is set and the name is unbound; or
+ * - the name is bound to an object other than the given ref, or it is unbound and `flags` has PLASMID_IF_BOUND; or
  * - `structure` is not 0, and the 64-bit word at index `word` of that shared structure is greater than `most`.
  *
  * Both are checked in the critical section that binds the name, so a value computed from stale inputs never replaces
  * a newer one. */
 PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uint32_t word, uint64_t most,
-                                   uint32_t bound, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
+                                   uint32_t flags, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
+
+/* Turns keep a slow updater from losing to fast ones forever. Each updater calls plasmid_turn_wait until it returns 1
+ * before it reads the name, and once more before it puts. One that has lost too often takes a ticket. Updaters with
+ * tickets go in order, and before all others. Plain puts ignore turns. These functions are lock-free. */
+
+/* Returns a new ticket, which is positive. */
+PLASMID_API int32_t plasmid_turn_ticket(plasmid_store *store);
+
+/* Returns 1 if no other updater of exchange.name is ahead of `ticket` (0: none), else 0. A turn lasts for `hold_ms` from
+ * the last such call, or until its process dies or is stopped. Before it returns 0, sleeps for up to `block_ms` until
+ * some turn ends. An asynchronous caller passes -1; only then does it wait for turns of its own thread. A waiter keeps
+ * its place by calling at least every 100 ms. */
+PLASMID_API int32_t plasmid_turn_wait(plasmid_store *store, uint32_t name_bytes, uint32_t ticket, uint32_t hold_ms,
+                                      int32_t block_ms);
+
+/* Ends the ticket's turn, or its wait for one. */
+PLASMID_API int32_t plasmid_turn_end(plasmid_store *store, uint32_t ticket);
 
 /* Creates a draft, copying its in-band bytes and every buffer that has an address. Returns the draft's token. An
  * object larger than the heap can also fail with NO_VIEW (see plasmid_lease). Errors for a promised object:
@@ -412,6 +437,9 @@ PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token);
 /* Adds a pin, which retains the object until plasmid_unpin or plasmid_free, even after this process exits. Errors:
  * NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_pin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
+/* Like plasmid_pin, for an object that the caller was given by name. An update moves this pin to the next version. */
+PLASMID_API int32_t plasmid_pin_named(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                      uint32_t d);
 /* Removes one pin. Errors: NOT_PINNED, NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 

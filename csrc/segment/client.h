@@ -363,7 +363,9 @@ typedef struct pm_put_condition {
 	uint32_t word;
 	uint64_t max;
 	bool bound;
+	bool updates; /* PLASMID_IF_UPDATE */
 	plasmid_ref owner;
+	uint32_t owner_token; /* a handle that keeps the put from evicting `owner`, or 0 */
 } pm_put_condition;
 
 struct plasmid_store {

@@ -78,6 +78,14 @@ bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch) {
 	return !pm_file_is(probe, pm_client_file_id(client)) || runs_without_lock(client, &client->records[slot]);
 }
 
+bool pm_word_stopped(const pm_client *client, uint32_t word) {
+	const uint32_t record = (word >> 20) - 1;
+	if (record >= client->plan.max_clients)
+		return false;
+	const pm_process process = process_of(&client->records[record]);
+	return pm_process_is_stopped(&process);
+}
+
 void pm_refuse(pm_client *client) {
 	uint32_t none = 0;
 	pm_cas(&client->refused, &none, PM_REFUSED_TRUNCATED);
@@ -386,8 +394,7 @@ static bool is_stuck(const pm_client *client, uint32_t owner, uint64_t held_ns) 
 	uint32_t record = (owner >> 20) - 1;
 	if ((owner == client->lock_word && pm_is_server_loop(client)) || record >= client->plan.max_clients)
 		return false;
-	const pm_process process = process_of(&client->records[record]);
-	return held_ns >= stuck_after_ns(client) || pm_process_is_stopped(&process);
+	return held_ns >= stuck_after_ns(client) || pm_word_stopped(client, owner);
 }
 
 static pm_stuck_lock *finding_of(pm_client *client) {

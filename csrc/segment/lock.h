@@ -149,6 +149,9 @@ static inline uint32_t pm_lock_word(uint32_t slot, uint32_t epoch) {
 	return (slot + 1) << 20 | (epoch & 0xfffff);
 }
 
+/* Returns true if a signal has stopped the process of the client that a lock word identifies. */
+bool pm_word_stopped(const pm_client *client, uint32_t word);
+
 /* Returns true if the client identified by a lock word is alive. */
 static inline bool pm_word_alive(const pm_client *client, uint32_t word) {
 	return word == client->lock_word || (word != 0 && pm_client_alive(client, (word >> 20) - 1, word));

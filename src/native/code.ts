@@ -45,6 +45,9 @@ export const ItemFlag = {
   ON_DISK: 128,
 } as const;
 
+/** The values of the C enum `plasmid_if_flag` in plasmid.h. */
+export const IfFlag = { BOUND: 1, UPDATE: 2 } as const;
+
 /** The values of the C enum `plasmid_export_flag` in plasmid.h. */
 export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
 

@@ -3,7 +3,14 @@ import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import type { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
-import type { ExportOptions, ObjectRef, Origin, PinName, RefHome } from "../object/ref.ts";
+import {
+  type ExportOptions,
+  isRefText,
+  type ObjectRef,
+  type Origin,
+  type PinName,
+  type RefHome,
+} from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
 import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
 import type { ServerAccess } from "./admin/server-access.ts";
@@ -17,6 +24,7 @@ import { Refs } from "./refs.ts";
 import { Origins } from "./remote/origins.ts";
 import { SharedStructures } from "./shared/structures.ts";
 import type { Target } from "./target.ts";
+import type { Updater } from "./update/updater.ts";
 import { GcTrigger } from "./wait/gc-trigger.ts";
 import { LockGate } from "./wait/lock-gate.ts";
 import { Readiness } from "./wait/readiness.ts";
@@ -61,6 +69,7 @@ export class StoreInternals implements RefHome {
   readonly #origins: Origins;
   #node: NodeAccess | undefined;
   #structures: SharedStructures | undefined;
+  #updater: Updater | undefined;
 
   constructor(store: object, segment: Segment, settings: StoreSettings) {
     const { fullTimeoutMs, privateViews } = settings;
@@ -122,6 +131,11 @@ export class StoreInternals implements RefHome {
     return this.#node;
   }
 
+  get updater(): Updater {
+    this.#updater ??= new (require("./update/updater.ts") as typeof import("./update/updater.ts")).Updater(this);
+    return this.#updater;
+  }
+
   /** Access to the mutable shared memory in which locks, channels and caches keep their state. */
   get structures(): SharedStructures {
     this.#structures ??= new SharedStructures(this.segment, this.codec, this.refs, this.waits, this.#reclaimer);
@@ -150,7 +164,8 @@ export class StoreInternals implements RefHome {
   }
 
   pin(target: Target): void {
-    this.refs.call(target, this.segment.core.plasmid_pin);
+    const { plasmid_pin, plasmid_pin_named } = this.segment.core;
+    this.refs.call(target, typeof target === "string" && !isRefText(target) ? plasmid_pin_named : plasmid_pin);
   }
 
   pinFor(target: ObjectRef, options: ExportOptions): PinName {

@@ -168,10 +168,12 @@ const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>(
 const PUT_NAMES = { replace: 1, pin: 1, anywhere: 1, identity: 1 } as const;
 const WAIT_NAMES = { timeoutMs: 1, signal: 1 } as const;
 
-const NO_TTL = { ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache." };
+export const NO_TTL = {
+  ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache.",
+};
 
 /** The hints of a synchronous method whose asynchronous counterpart is `other`. */
-function syncHints(other: string): Record<string, string> {
+export function syncHints(other: string): Record<string, string> {
   const advice = `To wait for space, use ${other}.`;
   return { ...NO_TTL, timeout: advice, signal: advice };
 }

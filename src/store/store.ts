@@ -44,6 +44,7 @@ import { ReadMode, type Resolver } from "./read/resolver.ts";
 import type { Refs } from "./refs.ts";
 import type { Target, ValueOf } from "./target.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
+import type { UpdateOptions } from "./update/update-options.ts";
 import { SUBSCRIBE_OPTION_NAMES, type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import type { GetOptions } from "./wait/wait-options.ts";
 import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
@@ -264,6 +265,38 @@ export class Store implements Disposable {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /**
+   * Atomically replaces the value of a name with the result of `change`, and returns the stored value. `change` gets
+   * the current value, or undefined if the name is unbound. It runs again if another writer got there first, so it
+   * should have no side effects. If it throws, nothing changes. The name keeps its pin.
+   *
+   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts spoil every attempt for 3 seconds.
+   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+   */
+  update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T {
+    const { value, ref } = this.#internals.updater.update(name, change, options);
+    this.#callSites?.recordCaller(localText(ref), this.update);
+    return value as T;
+  }
+
+  /**
+   * Like `update`, but `change` may be asynchronous, and all waits are. `timeoutMs` and `signal` apply to the whole
+   * call. Without `timeoutMs`, `change` may take any time, and the wait for space is limited to 10 seconds.
+   *
+   * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
+   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeoutMs: 1000 });`
+   */
+  async updateAsync<T>(
+    name: string,
+    change: (old: T | undefined) => T | PromiseLike<T>,
+    options?: UpdateOptions & WaitOptions,
+  ): Promise<T> {
+    const site = this.#callSites && callerOf(this.updateAsync);
+    const { value, ref } = await this.#internals.updater.updateAsync(name, change, options);
+    if (site !== undefined) this.#recordSite(ref, site);
+    return value as T;
   }
 
   /**

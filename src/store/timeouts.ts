@@ -3,6 +3,21 @@
 /** Default time for which `putAsync` and drafts wait for space. */
 export const PUT_ASYNC_TIMEOUT_MS = 10_000;
 
+/** How long a synchronous update keeps trying if even its own turns are spoilt, by plain puts or by its function. */
+export const UPDATE_RETRY_MS = 3000;
+
+/** The timing of an update's turn; see `update/turn.ts`. */
+export const TURN_MS = {
+  /** An update queues for a turn once its lost attempts have taken this long. */
+  wasted: 1,
+  /** It also queues after it has waited this long. If it queued at once, the queue of a busy name would never empty. */
+  patience: 50,
+  /** A turn lasts this much longer than twice the update's longest attempt. */
+  slack: 50,
+  /** The longest pause between two polls. A waiter then notices a turn that has expired or whose process is dead. */
+  poll: 10,
+} as const;
+
 /** Default timeout of `getSync`. */
 export const GET_SYNC_TIMEOUT_MS = 60_000;
 

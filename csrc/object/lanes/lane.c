@@ -186,7 +186,7 @@ bool pm_lane_drain_all(plasmid_store *store) {
 
 /* Writes the item into a claimed entry, and seals it. Writes every field that the checksum covers, because the entry may
  * have been corrupted since it was preallocated. */
-static void seal(pm_client *client, const pm_token *at, const plasmid_item *item, uint64_t name_order) {
+static void seal(pm_client *client, const pm_token *at, const plasmid_item *item, uint32_t flags, uint64_t name_order) {
 	const uint32_t slot = at->slot, bytes = item->inband_bytes;
 	const uint64_t offset = pm_to_bytes(client, pm_packed_extent_start(at->extent));
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -198,9 +198,10 @@ static void seal(pm_client *client, const pm_token *at, const plasmid_item *item
 	pm_store_relaxed(&entry->name_bytes, (uint16_t)item->name_bytes);
 	entry->name_capacity = (uint16_t)item->name_bytes;
 	entry->name_order = name_order;
-	entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;
-	entry->name_pins = (item->flags & PLASMID_ITEM_PIN_NAME) != 0;
-	entry->transient = item->name_bytes > 0 || (item->flags & PLASMID_ITEM_TRANSIENT) != 0;
+	entry->pins = (flags & PLASMID_ITEM_PIN) != 0;
+	entry->version_pins = 0;
+	entry->name_pins = (flags & PLASMID_ITEM_PIN_NAME) != 0;
+	entry->transient = item->name_bytes > 0 || (flags & PLASMID_ITEM_TRANSIENT) != 0;
 	entry->named = item->name_bytes > 0;
 	entry->made_s = pm_unix_seconds();
 	pm_map_page_ahead(client, offset, bytes);
@@ -217,13 +218,13 @@ static void seal(pm_client *client, const pm_token *at, const plasmid_item *item
 }
 
 /* Seals the item in a preallocated entry. Returns false if there is none. */
-static bool put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint64_t name_order) {
+static bool put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t flags, uint64_t name_order) {
 	pm_client *client = store->client;
 	uint32_t token = pm_preallocation_claim(store, granules);
 	if (token == 0)
 		return false;
 	pm_token *at = pm_token_at(client, token);
-	seal(client, at, item, name_order);
+	seal(client, at, item, flags, name_order);
 	pm_preallocation_used(client, at);
 	pm_ref_of(client, at->slot, &item->ref);
 	item->token = token;
@@ -237,7 +238,10 @@ static bool put_named(plasmid_store *store, plasmid_item *item, uint32_t granule
 	pm_entry *replaced = pm_entry_at(client, old);
 	/* The order has to exceed only that of the replaced object, the only other one that has the name. */
 	uint64_t order = old != 0 ? replaced->name_order + 1 : 1;
-	if (!put(store, item, granules, order))
+	const bool inherits = old != 0 && store->condition.given && store->condition.updates;
+	if (inherits && pm_entry_plain_pins(replaced) != 0)
+		return false; /* moving counted pins takes the lock */
+	if (!put(store, item, granules, inherits && replaced->name_pins ? PLASMID_ITEM_PIN_NAME : item->flags, order))
 		return false;
 	lane->order = order > lane->order ? order : lane->order;
 	if (old != 0) {
@@ -256,17 +260,24 @@ bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, ui
 	if (!pm_lane_drain(store, granules, 1))
 		return false;
 	if (item->name_bytes == 0)
-		return put(store, item, granules, 0);
+		return put(store, item, granules, item->flags, 0);
 	if (!pm_chain_lock(client, hash))
 		return false;
 	uint32_t old = pm_index_find_name(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes, hash);
-	bool latched = old != 0 && (item->flags & PLASMID_ITEM_REPLACE) != 0 && latch(client, old, NULL);
-	bool done = (old == 0 || latched) && put_named(store, item, granules, hash, old);
+	const pm_put_condition *condition = store->condition.given ? &store->condition : NULL;
+	bool latched = old != 0 && (item->flags & PLASMID_ITEM_REPLACE) != 0 &&
+	               latch(client, old, condition != NULL ? condition->owner.id : NULL);
+	bool may_bind = old != 0 ? latched : condition == NULL || !condition->bound;
+	bool done = may_bind && put_named(store, item, granules, hash, old);
 	pm_chain_unlock(client, hash);
 	if (latched && done)
 		update_and_unlatch(store, old);
 	else if (latched)
 		unlatch(pm_entry_at(client, old));
+	if (done && condition != NULL && condition->updates && pm_lane_end_token(store, item->token)) {
+		pm_token_recycle(client, item->token);
+		item->token = 0;
+	}
 	return done;
 }
 

@@ -57,7 +57,8 @@ bool pm_lane_drain(plasmid_store *store, uint32_t granules, uint32_t entries);
 /* Ends all released handles. Returns false if there are many, or if one needs the lock. */
 bool pm_lane_drain_all(plasmid_store *store);
 
-/* Puts an item without buffers or refs, and sets its ref and token. `hash` is the hash of its name, if it has one. */
+/* Puts an item without buffers or refs, and sets its ref and token. `hash` is the hash of its name, if it has one.
+ * Checks the name against the store's put condition, which must not involve a structure. */
 bool pm_lane_put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t hash);
 
 /* Frees a sealed object. Call pm_lane_prepare_free before entering the lane. */

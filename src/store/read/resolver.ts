@@ -1,4 +1,4 @@
-import { ObjectLostError } from "../../base/errors.ts";
+import { FreedError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
@@ -41,6 +41,15 @@ export interface Spilled {
   readonly spilled: true;
   readonly ref: ObjectRef;
   readonly value?: undefined;
+}
+
+/** The value of a name, and the object that it was read from. */
+export interface Version {
+  /** Doesn't retain the object. Undefined if the name is unbound. */
+  readonly ref: ObjectRef | undefined;
+  readonly value?: unknown;
+  /** True if there is no value because the object must be restored first. */
+  readonly spilled?: boolean;
 }
 
 /** Shared, so that a miss allocates nothing. */
@@ -109,6 +118,32 @@ export class Resolver {
   peekSmall(ref: ObjectRef): Found | undefined {
     const code = this.#codec.busy ? Code.LARGE : this.#copyOut(ref);
     return code >= 0 ? { value: this.#codec.peeked(code) } : undefined;
+  }
+
+  /** Like `resolve` for a name, but also identifies the object. @throws BadNameError for a ref string too. */
+  resolveVersion(name: string, mode: typeof ReadMode.BLOCKING | typeof ReadMode.NON_BLOCKING): Version {
+    if (this.#codec.busy) return this.#resolveVersionReentrant(name, mode);
+    for (;;) {
+      const code = this.#core.plasmid_peek_name(this.#at, this.#refs.writeName(name));
+      if (code === Code.NOT_FOUND || code === Code.NOT_SEALED) return { ref: undefined, value: undefined };
+      if (code < 0 && code !== Code.LARGE && code !== Code.SPILLED) throw targetFailure(this.#segment, code, name);
+      const ref = this.#refs.bare(0);
+      if (code >= 0) return { ref, value: this.#codec.peeked(code) };
+      try {
+        return { ...this.#resolveInPlace(code, ref, ref, mode), ref };
+      } catch (error) {
+        if (!this.isSuperseded(error, name, ref)) throw error;
+      }
+    }
+  }
+
+  #resolveVersionReentrant(name: string, mode: typeof ReadMode.BLOCKING | typeof ReadMode.NON_BLOCKING): Version {
+    return this.#codec.reentrant(() => this.resolveVersion(name, mode));
+  }
+
+  /** Whether reading `ref` failed with `error` only because it is no longer the object of that name. */
+  isSuperseded(error: unknown, name: string, ref: ObjectRef): boolean {
+    return (error instanceof FreedError || error instanceof ObjectLostError) && !this.#refs.lookUp(name)?.equals(ref);
   }
 
   /** Copies a small object to the exchange buffer. Returns its size or a negative `Code` (BAD_NAME for ref strings). */

@@ -25,9 +25,10 @@ export class CachedObjects {
    */
   put(value: unknown, name: string, ttlMs: number, condition?: PutCondition): void {
     const { core, at } = this.#segment;
-    const [slot, a, b, c, d] = this.#writer.putEvictable(value, { name, replace: true }, condition);
+    const { token, slot, a, b, c, d } = this.#writer.putIf(value, { name, replace: true }, condition);
+    if (token !== 0) core.plasmid_forget(at, token);
     // Ignore the result: the object may already have been evicted.
-    if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot!, a!, b!, c!, d!, Math.max(0, ttlMs));
+    if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot, a, b, c, d, Math.max(0, ttlMs));
   }
 
   /** Looks up a name without retaining its object. */

@@ -1,3 +1,5 @@
+import { NameTakenError } from "../../base/errors.ts";
+import { IfFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
@@ -8,6 +10,8 @@ export interface PutCondition {
   readonly owner: ObjectRef | undefined;
   /** If true, an unbound name fails the condition. Default: false. */
   readonly isBound?: boolean;
+  /** If true, the object is the name's next version; see `PLASMID_IF_UPDATE`. Default: false. */
+  readonly isUpdate?: boolean;
   /** Identifies a shared structure whose `word` is checked too, or is 0 if only the name is checked. */
   readonly structure: number;
   /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `max`. */
@@ -18,6 +22,11 @@ export interface PutCondition {
 /** Requires that the name is still bound to `owner`, or still unbound if `owner` is undefined. */
 export function stillBoundTo(owner: ObjectRef | undefined): PutCondition {
   return { owner, isBound: owner !== undefined, structure: 0, word: 0, max: 0 };
+}
+
+/** Like `stillBoundTo`, for the version that follows `owner`. */
+export function updateOf(owner: ObjectRef | undefined): PutCondition {
+  return { owner, isBound: owner !== undefined, isUpdate: true, structure: 0, word: 0, max: 0 };
 }
 
 /** A condition that never holds. */
@@ -31,10 +40,16 @@ export interface ConditionalPutOptions extends PutOptions {
   readonly [CONDITION]?: (() => PutCondition) | undefined;
 }
 
+/** Whether a put failed because of its condition, and not because a draft has reserved the name. */
+export function isConflict(error: unknown): boolean {
+  return error instanceof NameTakenError && error.message.startsWith("The name has changed");
+}
+
 /** Attaches the condition, if any, to the next put or seal. */
 export function setCondition(segment: Segment, condition: PutCondition | undefined): void {
   if (condition === undefined) return;
-  const { owner, isBound, structure, word, max } = condition;
+  const { owner, isBound, isUpdate, structure, word, max } = condition;
   const { slot = 0, a = 0, b = 0, c = 0, d = 0 } = owner ?? {};
-  segment.core.plasmid_put_if(segment.at, structure, word, max, isBound ? 1 : 0, slot, a, b, c, d);
+  const flags = (isBound ? IfFlag.BOUND : 0) | (isUpdate ? IfFlag.UPDATE : 0);
+  segment.core.plasmid_put_if(segment.at, structure, word, max, flags, slot, a, b, c, d);
 }

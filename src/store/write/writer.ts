@@ -5,6 +5,7 @@ import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
@@ -91,24 +92,22 @@ export class Writer {
   }
 
   /**
-   * Stores a named value without retaining it, so it is immediately evictable. Returns its slot and id.
+   * Stores a named value. The result has no handle: the caller must release its token, unless that is 0.
    *
    * @throws NameTakenError if the condition fails.
    */
-  putEvictable(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): Int32Array {
+  putIf(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): BareRef {
     const codec = this.codec;
-    if (codec.busy) return codec.reentrant(() => this.putEvictable(value, options, condition));
+    if (codec.busy) return codec.reentrant(() => this.putIf(value, options, condition));
     this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value, undefined, options.identity);
     if (typeof bytes !== "number") {
       const object = { ...bytes, flags: flagsOf(options), name: nameOf(options) };
       const items = this.#createObjects([object], options.name, condition);
-      this.#core.plasmid_forget(this.#at, items.token(0));
-      return items.signed.subarray(items.refAt(0), items.refAt(0) + 5);
+      return this.#refs.bare(items.token(0), items.signed, items.refAt(0));
     }
     const item = this.#createSmall(bytes, options, condition);
-    this.#core.plasmid_forget(this.#at, item.token);
-    return item.words.subarray(SmallItem.refAt, SmallItem.refAt + 5);
+    return this.#refs.bare(item.token, item.words, SmallItem.refAt);
   }
 
   /**
@@ -213,7 +212,7 @@ export class Writer {
     }
   }
 
-  async putAsync(value: unknown, options: PutOptions & WaitOptions): Promise<ObjectRef> {
+  async putAsync(value: unknown, options: ConditionalPutOptions & WaitOptions): Promise<ObjectRef> {
     const { ref, bytes } = await this.#putMeasured(value, options, { keepsBuffers: true, flags: 0 });
     if (bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(bytes);
     return ref;
@@ -330,7 +329,10 @@ export class Writer {
 
   #adoptFirst(items: Items, code: number, name?: string): ObjectRef {
     if (code < 0) throw this.#failed(code, name);
-    return this.#refs.adopt(items.token(0), items.signed, items.refAt(0));
+    const token = items.token(0);
+    // An update of a plain value gets no handle.
+    if (token === 0) return this.#refs.bare(token, items.signed, items.refAt(0));
+    return this.#refs.adopt(token, items.signed, items.refAt(0));
   }
 
   #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {

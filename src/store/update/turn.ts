@@ -1,0 +1,158 @@
+import { now } from "../../base/clock.ts";
+import { TimedOutError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
+import type { Segment } from "../../native/segment.ts";
+import type { Refs } from "../refs.ts";
+import { TURN_MS } from "../timeouts.ts";
+import type { GcTrigger } from "../wait/gc-trigger.ts";
+import { BlockingCall, countAsWait } from "../wait/thread-waits.ts";
+import { aborted, type WaitOptions, within } from "../wait/wait-options.ts";
+
+/** The `block_ms` of `plasmid_turn_wait` for an asynchronous update. */
+const ASYNC = -1;
+
+/** An update that has lost this many attempts in its own turn may give up. */
+const MAX_LOST_TURNS = 10;
+
+/** The asynchronous updates of one Store that are queued for a name. Only the first has a ticket, and polls. */
+interface LocalQueue {
+  /** Resolves when the last of them has got its turn or has given up. */
+  last: Promise<unknown>;
+  /** Makes the first one poll now. */
+  wake?: () => void;
+}
+
+/** What the turns of one Store share. */
+export class Turns {
+  readonly queues = new Map<string, LocalQueue>();
+
+  constructor(
+    readonly segment: Segment,
+    readonly refs: Refs,
+    readonly gc: GcTrigger,
+  ) {}
+}
+
+/**
+ * Decides when one update may make an attempt. Updates race freely until one has wasted too much time. That one queues
+ * for a turn, during which the name's other updates wait. See `plasmid_turn_wait`.
+ */
+export class Turn implements Disposable {
+  readonly #turns: Turns;
+  readonly #name: string;
+  /** 0 unless this update is in the core's queue. */
+  #ticket = 0;
+  #attemptAt = 0;
+  #wastedMs = 0;
+  #longestMs = 0;
+  #lostTurns = 0;
+
+  constructor(turns: Turns, name: string) {
+    this.#turns = turns;
+    this.#name = name;
+  }
+
+  /** Blocks until an attempt may begin. */
+  wait(): void {
+    if (this.#wastedMs >= TURN_MS.wasted) this.#enqueue();
+    if (!this.#isNext(0)) this.#block();
+    this.#attemptAt = now();
+  }
+
+  /** Like `wait`, but returns a promise if it has to wait. `deadline` is a `now()` time. */
+  waitAsync(options: WaitOptions, deadline: number): Promise<void> | undefined {
+    const mayGo = (this.#ticket !== 0 || this.#wastedMs < TURN_MS.wasted) && this.#isNext(ASYNC);
+    if (!mayGo) return countAsWait(this.#poll(options, deadline));
+    this.#attemptAt = now();
+    return undefined;
+  }
+
+  /** Whether the attempt may store its result: false if another update's turn has begun meanwhile. */
+  mayPut(isAsync = false): boolean {
+    return this.#isNext(isAsync ? ASYNC : 0);
+  }
+
+  /** Records a failed attempt. @throws TimedOutError if turns don't help, and `limitMs` have been wasted. */
+  lost(limitMs: number): void {
+    const ms = now() - this.#attemptAt;
+    this.#wastedMs += ms;
+    this.#longestMs = Math.max(this.#longestMs, ms);
+    if (this.#ticket === 0 || ++this.#lostTurns < MAX_LOST_TURNS || this.#wastedMs < limitMs) return;
+    throw new TimedOutError(
+      "the name changed during every attempt to update it",
+      { store: this.#turns.segment.name, object: JSON.stringify(this.#name) },
+      "Don't write to the name from within the function, and let the other writers use update instead of put.",
+    );
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#ticket === 0) return;
+    const { segment, queues } = this.#turns;
+    segment.core.plasmid_turn_end(segment.at, this.#ticket);
+    queues.get(this.#name)?.wake?.();
+  }
+
+  #enqueue(): void {
+    const { segment } = this.#turns;
+    this.#ticket ||= segment.check(segment.core.plasmid_turn_ticket(segment.at));
+  }
+
+  #isNext(blockMs: number): boolean {
+    const { segment, refs } = this.#turns;
+    const holdMs = this.#ticket === 0 ? 0 : Math.ceil(2 * this.#longestMs + TURN_MS.slack);
+    const nameBytes = refs.writeName(this.#name);
+    return segment.check(segment.core.plasmid_turn_wait(segment.at, nameBytes, this.#ticket, holdMs, blockMs)) === 1;
+  }
+
+  #block(): void {
+    using call = new BlockingCall();
+    const enqueueAt = now() + TURN_MS.patience;
+    while (!this.#isNext(Math.ceil(call.nextSleepMs(now() + TURN_MS.poll)))) {
+      // The update whose turn it is may be waiting for space.
+      this.#turns.gc.serveRequest();
+      if (now() >= enqueueAt) this.#enqueue();
+    }
+  }
+
+  async #poll(options: WaitOptions, deadline: number): Promise<void> {
+    const enqueueAt = this.#wastedMs < TURN_MS.wasted ? now() + TURN_MS.patience : 0;
+    let mayGo = false;
+    while (this.#ticket === 0 && now() < enqueueAt && !mayGo) {
+      await this.#pause(1, options, deadline);
+      mayGo = this.#isNext(ASYNC);
+    }
+    if (!mayGo) await this.#pollInQueue(options, deadline);
+    this.#attemptAt = now();
+  }
+
+  async #pollInQueue(options: WaitOptions, deadline: number): Promise<void> {
+    const { queues, segment } = this.#turns;
+    const queue = queues.getOrInsertComputed(this.#name, () => ({ last: Promise.resolve() }));
+    const { promise: left, resolve: leave } = Promise.withResolvers<void>();
+    const before = queue.last;
+    const last = before.then(() => left);
+    queue.last = last;
+    void last.then(() => queue.last === last && queues.delete(this.#name));
+    try {
+      // An update that has a ticket already is ahead of the others, which would wait for it.
+      if (this.#ticket === 0) await within(before, "waiting for other updates", options, deadline, segment.name);
+      this.#enqueue();
+      for (const begin = now(); !this.#isNext(ASYNC); )
+        await this.#pause(Math.min(1 + (now() - begin) / 16, TURN_MS.poll), options, deadline, queue);
+    } finally {
+      leave();
+    }
+  }
+
+  #pause(ms: number, { signal }: WaitOptions, deadline: number, queue?: LocalQueue): Promise<void> {
+    const store = this.#turns.segment.name;
+    if (now() >= deadline) throw new TimedOutError("waiting for other updates took longer than timeoutMs", { store });
+    const woken = new Promise<void>(resolve => {
+      if (queue !== undefined) queue.wake = resolve;
+    });
+    const onAbort = (signal: AbortSignal) => {
+      throw aborted(signal, store);
+    };
+    return race(woken, { timeoutMs: ms, signal, onAbort });
+  }
+}

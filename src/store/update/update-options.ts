@@ -1,0 +1,55 @@
+import { checkOptionsStrict, showValue } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import { isThenable } from "../../base/race.ts";
+import { NO_TTL, type PutOptions, syncHints } from "../options.ts";
+import type { WaitOptions } from "../wait/wait-options.ts";
+
+/**
+ * Options for `store.update`.
+ *
+ * @example `store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+ */
+export interface UpdateOptions extends Pick<PutOptions, "identity"> {
+  /**
+   * Pins a name that has no pin yet, as for `put`. Without any pin, the value can be evicted as soon as it is stored.
+   * Default: false.
+   */
+  pin?: boolean | "name";
+}
+
+export const UPDATE_OPTION_NAMES = new OptionNames<UpdateOptions>(
+  "update",
+  { pin: 1, identity: 1 },
+  syncHints("updateAsync"),
+);
+export const UPDATE_ASYNC_OPTION_NAMES = UPDATE_OPTION_NAMES.extend<UpdateOptions & WaitOptions>(
+  "updateAsync",
+  { timeoutMs: 1, signal: 1 },
+  NO_TTL,
+);
+
+/** @throws InvalidArgumentError */
+export function checkUpdate(change: unknown, options: object | undefined, names: OptionNames, store: string): void {
+  if (typeof change !== "function") {
+    const advice = "pass a function that returns the new value, given the old one";
+    throw new InvalidArgumentError(`the function of the update is ${showValue(change)}`, { store }, advice);
+  }
+  if ((options as PutOptions | undefined)?.anywhere) {
+    const advice = "update the name on one node, and publish its value with put() and `anywhere`";
+    throw new InvalidArgumentError(
+      "`anywhere` is not supported: an update is atomic on one machine",
+      { store },
+      advice,
+    );
+  }
+  checkOptionsStrict(options, '{ pin: "name" }', names);
+}
+
+/** Returns the result of a synchronous update's function. @throws InvalidArgumentError if it is a promise. */
+export function checkResult<T>(result: T, store: string, advice: string): T {
+  if (!isThenable(result)) return result;
+  // Nobody will await it, and its rejection would end the process.
+  if (result instanceof Promise) result.catch(() => {});
+  throw new InvalidArgumentError("the function of a synchronous update returned a promise", { store }, advice);
+}

@@ -1,0 +1,173 @@
+import { nextTurn, now } from "../../base/clock.ts";
+import { PlasmidError, TimedOutError } from "../../base/errors.ts";
+import { isThenable } from "../../base/race.ts";
+import type { Segment } from "../../native/segment.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { PutOptions } from "../options.ts";
+import type { PendingReads } from "../read/pending-reads.ts";
+import { ReadMode, type Resolver, type Version } from "../read/resolver.ts";
+import type { Refs } from "../refs.ts";
+import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
+import type { GcTrigger } from "../wait/gc-trigger.ts";
+import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import { CONDITION, isConflict, updateOf } from "../write/put-condition.ts";
+import type { Writer } from "../write/writer.ts";
+import { Turn, Turns } from "./turn.ts";
+import {
+  checkResult,
+  checkUpdate,
+  UPDATE_ASYNC_OPTION_NAMES,
+  UPDATE_OPTION_NAMES,
+  type UpdateOptions,
+} from "./update-options.ts";
+
+/** The components of a Store that an update uses. */
+interface Parts {
+  readonly segment: Segment;
+  readonly refs: Refs;
+  readonly resolver: Resolver;
+  readonly pendingReads: PendingReads;
+  readonly writer: Writer;
+  readonly gc: GcTrigger;
+}
+
+/** The outcome of an update. `ref` doesn't retain the new version. */
+export interface Updated {
+  readonly value: unknown;
+  readonly ref: ObjectRef;
+}
+
+type NamedPutOptions = PutOptions & { name: string };
+type Change = (old: never) => unknown;
+
+/** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
+export class Updater {
+  readonly #parts: Parts;
+  readonly #turns: Turns;
+  readonly #store: string;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#turns = new Turns(parts.segment, parts.refs, parts.gc);
+    this.#store = parts.segment.name;
+  }
+
+  /** Returns the turn for one update of the name. The caller must dispose of it. */
+  turnFor(name: string): Turn {
+    return new Turn(this.#turns, name);
+  }
+
+  update(name: string, change: Change, options: UpdateOptions | undefined): Updated {
+    checkUpdate(change, options, UPDATE_OPTION_NAMES, this.#store);
+    const { resolver, writer } = this.#parts;
+    const putOptions = putOptionsOf(name, options);
+    using turn = this.turnFor(name);
+    for (; ; turn.lost(UPDATE_RETRY_MS)) {
+      turn.wait();
+      const old = resolver.resolveVersion(name, ReadMode.BLOCKING);
+      const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
+      if (!turn.mayPut()) continue;
+      let ref: BareRef;
+      try {
+        ref = writer.putIf(value, putOptions, updateOf(old.ref));
+      } catch (error) {
+        if (isConflict(error)) continue;
+        throw error;
+      }
+      if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
+      return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
+    }
+  }
+
+  async updateAsync(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
+    checkUpdate(change, given, UPDATE_ASYNC_OPTION_NAMES, this.#store);
+    const options = { ...putOptionsOf(name, given), signal: given?.signal };
+    const deadline = now() + timeoutOf(given);
+    const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));
+    using turn = this.turnFor(name);
+    for (; ; await this.#lost(turn, deadline)) {
+      checkSignal(options, this.#store);
+      const waiting = turn.waitAsync(options, deadline);
+      if (waiting !== undefined) await waiting;
+      const old = this.#parts.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
+      const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
+      if (current === undefined) continue;
+      let value = change(current.value as never);
+      if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+      // The value is final here, so this is the place to prepare it for the put.
+      if (!turn.mayPut(true)) continue;
+      const ref = await this.#putAsync(value, old, { ...options, timeoutMs: timeLeft() });
+      if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
+    }
+  }
+
+  // Returns undefined if the name has changed.
+  async #putAsync(
+    value: unknown,
+    old: Version,
+    options: NamedPutOptions & WaitOptions,
+  ): Promise<ObjectRef | undefined> {
+    const { refs, writer } = this.#parts;
+    let attempts = 0;
+    let held: ObjectRef | undefined;
+    const condition = () => {
+      // The put has to wait. Meanwhile, other puts must not take the space of the value that it is based on.
+      if (attempts++ > 0) held ??= refs.find(options.name);
+      return updateOf(old.ref);
+    };
+    try {
+      return await writer.putAsync(value, { ...options, [CONDITION]: condition });
+    } catch (error) {
+      if (isConflict(error)) return undefined;
+      throw error;
+    } finally {
+      held?.[Symbol.dispose]();
+    }
+  }
+
+  async #lost(turn: Turn, deadline: number): Promise<void> {
+    if (now() >= deadline)
+      throw new TimedOutError("the name kept changing until timeoutMs had passed", { store: this.#store });
+    turn.lost(deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Infinity);
+    // Attempts that never wait must not keep the event loop from running.
+    await nextTurn();
+  }
+
+  // Reads a spilled version without blocking. Returns undefined if the name has lost that version meanwhile.
+  async #restored(
+    name: string,
+    { ref }: Version,
+    options: WaitOptions,
+    deadline: number,
+  ): Promise<Version | undefined> {
+    const { pendingReads, resolver } = this.#parts;
+    try {
+      const timeoutMs = Math.max(0, deadline - now());
+      return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeoutMs }) };
+    } catch (error) {
+      if (resolver.isSuperseded(error, name, ref!)) return undefined;
+      throw error;
+    }
+  }
+
+  // Returns the value to hand to the caller, and releases the ref. A value with buffers or refs is read back, so that
+  // it uses the store's memory. Any other would decode to a mere copy.
+  #stored(ref: ObjectRef, value: unknown, mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY): unknown {
+    if (ref.handle === null) return value;
+    try {
+      const found = this.#parts.resolver.resolve(ref, mode);
+      return "absent" in found ? value : found.value;
+    } catch (error) {
+      // The update has happened, so it must not appear to have failed.
+      if (error instanceof PlasmidError) return value;
+      throw error;
+    } finally {
+      ref[Symbol.dispose]();
+    }
+  }
+}
+
+function putOptionsOf(name: string, options: UpdateOptions | undefined): NamedPutOptions {
+  return { name, replace: true, pin: options?.pin, identity: options?.identity };
+}
