@@ -10,6 +10,7 @@ stores with native Python types, use `python/plasmid_store`.
 """
 
 import contextlib
+import functools
 import struct
 import sys
 
@@ -93,7 +94,7 @@ def entries(collection):
     """Decodes a whole collection: (key, value) pairs, members or elements. Raises DecodeError."""
     with decoding():
         builder, (layout,) = collection.parts
-        if layout["version"] != 1:
+        if layout["version"] not in (1, 2):
             raise DecodeError(f"unsupported collection version {layout['version']}")
         items = [Item(layout, "entries", i).values() for i in range(layout["entries"][0].length)]
         if builder.name == "SharedMap":
@@ -553,12 +554,41 @@ def locate(area, number):
     return bytes_of(chunks[bytes_of(chunk_numbers)[number]])[offset:]
 
 
+def date_of(ms):
+    return JsValue("Date", ms=None if ms != ms else int(ms))
+
+
+def frozen(value):
+    value.lock = 3
+    return value
+
+
+def split_kind(values):
+    """Splits the contents of a shape or object into its kind, and the rest."""
+    size = 0 if not values or isinstance(values[0], str) else 3 if values[0] & 4 else 1
+    return values[:size] or [0], values[size:]
+
+
+@functools.cache
+def class_named(name, module):
+    return JsValue("name", name=name, module=module)
+
+
+def object_of(kind, members):
+    if kind[0] & 4:
+        value = JsValue("instance", entries=[(None, class_named(*kind[1:])), *members])
+    else:
+        value = JsValue("null", members=dict(members)) if kind[0] & 2 else Object(members)
+    return frozen(value) if kind[0] & 1 else value
+
+
 class Item:
     """Reads an item of one of a collection's areas. `data` is what remains of its container."""
 
     def __init__(self, layout, area, number):
         self.layout, self.data = layout, locate(layout[area], number)
         self.data = self.take(self.varint())
+        self.shared = ()
 
     def take(self, size):
         if size > len(self.data):
@@ -592,11 +622,15 @@ class Item:
             return string
         if tag < 0xC4:
             return (None, UNDEFINED, False, True)[tag & 3]
+        if tag == 0xCB:
+            return self.shared[self.take(1)[0]]
+        if tag == 0xCA:
+            return frozen(date_of(*struct.unpack("<d", self.take(8))))
         if tag < 0xE0:
             code = "<" + "hidqd"[tag - 0xC4]
             (number,) = struct.unpack(code, self.take(struct.calcsize(code)))
             if tag == 0xC8:
-                return JsValue("Date", ms=None if number != number else int(number))
+                return date_of(number)
             return BigInt(number) if tag == 0xC7 else number
         self.data, rest = self.take(self.varint()), self.data
         result, self.data = self.payload(tag), rest
@@ -609,12 +643,20 @@ class Item:
             return BigInt(bytes(self.data), 16)
         if tag == 0xE4:
             return self.elements(self.varint())
+        if tag == 0xE8:
+            return frozen(self.elements(self.varint()))
         if tag == 0xE5:
-            names = Item(self.layout, "shapes", self.varint()).values()
-            return Object(zip(names, self.elements(len(names))))
+            kind, names = split_kind(Item(self.layout, "shapes", self.varint()).values())
+            return object_of(kind, list(zip(names, self.elements(len(names)))))
         if tag == 0xE6:
-            values = self.values()
-            return Object((values[i], values[i + 1]) for i in range(0, len(values), 2))
+            kind, values = split_kind(self.values())
+            return object_of(kind, [(values[i], values[i + 1]) for i in range(0, len(values), 2)])
+        if tag == 0xE9:
+            # The repeated objects follow the container that uses them.
+            container_tag = self.take(1)[0]
+            container = self.take(self.varint())
+            self.shared, self.data = self.values(), container
+            return self.payload(container_tag)
         if tag != 0xE7:
             raise DecodeError(f"unknown tag {tag:#x} in the collection")
         buffers = [

@@ -15,10 +15,12 @@ from .types import MAX_SAFE_INTEGER, BigInt, undefined
 
 SHORT_ASCII, FREQUENT_STRING = 0x40, 0x80
 NULL, UNDEFINED, FALSE, TRUE, INT16, INT32, FLOAT64, BIGINT64, DATE = range(0xC0, 0xC9)
+DELETED, FROZEN_DATE, SHARED = range(0xC9, 0xCC)
 ASCII, UTF8, UTF16, BIGINT, ARRAY, RECORD, OBJECT, MESSAGE = range(0xE0, 0xE8)
+FROZEN_ARRAY, SHARING = 0xE8, 0xE9
 
-_PAYLOAD_SIZES = (*[0] * 64, *range(64), *[1] * 64, 0, 0, 0, 0, 2, 4, 8, 8, 8)
-"""The number of bytes that follow each tag up to DATE. Higher tags are followed by a size."""
+_PAYLOAD_SIZES = (*[0] * 64, *range(64), *[1] * 64, 0, 0, 0, 0, 2, 4, 8, 8, 8, 0, 8, 1)
+"""The number of bytes that follow each tag up to SHARED. Higher tags are followed by a size."""
 
 _CONSTANTS = {NULL: None, UNDEFINED: undefined, FALSE: False, TRUE: True}
 _HEX_INTEGER = re.compile(rb"-?[0-9a-f]+")
@@ -80,18 +82,30 @@ class Area:
         return self._chunks[number]
 
 
+class SharedObjects:
+    """The objects that an entry's value repeats, and those of them that one read has decoded."""
+
+    def __init__(self, start: int, end: int) -> None:
+        self.start = start
+        self.end = end
+        self.values: dict[int, Any] = {}
+
+
 class Cursor:
     """A position within an item or container. It never reads beyond `end`.
 
     Every read of a collection creates its own, so threads and signal handlers share no position.
     """
 
-    __slots__ = ("data", "at", "end")
+    __slots__ = ("data", "at", "end", "shared")
 
-    def __init__(self, data: memoryview, at: int, end: int) -> None:
+    def __init__(
+        self, data: memoryview, at: int, end: int, shared: SharedObjects | None = None
+    ) -> None:
         self.data = data
         self.at = at
         self.end = end
+        self.shared = shared
 
     def read_varint(self) -> int:
         """Reads an unsigned LEB128 integer of at most five bytes."""
@@ -118,7 +132,7 @@ class Cursor:
             damaged("a value is missing")
         tag = self.data[self.at]
         self.at += 1
-        end = self.at + _PAYLOAD_SIZES[tag] if tag <= DATE else self.read_end()
+        end = self.at + _PAYLOAD_SIZES[tag] if tag <= SHARED else self.read_end()
         if end > self.end:
             damaged("a value is truncated")
         start, self.at = self.at, end
@@ -126,7 +140,16 @@ class Cursor:
 
     def payload(self, start: int) -> Cursor:
         """Returns the contents of the container that `skip` has just passed."""
-        return Cursor(self.data, start, self.at)
+        return Cursor(self.data, start, self.at, self.shared)
+
+    def shared_object(self, number: int) -> Cursor:
+        """Returns a cursor at a repeated object. Such objects can't refer to each other."""
+        if self.shared is None:
+            damaged("a value refers to a shared object, but has none")
+        cursor = Cursor(self.data, self.shared.start, self.shared.end)
+        for _ in range(number):
+            cursor.skip()
+        return cursor
 
     def seek(self, position: int, count: int) -> None:
         """Moves from the offset table of `count` elements to the element at `position`."""

@@ -13,12 +13,18 @@ from ._collection_cursor import (
     ARRAY,
     DATE,
     FREQUENT_STRING,
+    FROZEN_ARRAY,
+    FROZEN_DATE,
     MESSAGE,
     NULL,
     OBJECT,
     RECORD,
+    SHARED,
+    SHARING,
+    SHORT_ASCII,
     Area,
     Cursor,
+    SharedObjects,
     damaged,
 )
 from ._fault import Fault
@@ -30,6 +36,8 @@ MAX_ITEMS = 1 << 28
 _MAX_DEPTH = 64
 _MAX_STRINGS, _MAX_STRING_BYTES = 1 << 14, 256
 _MAX_SHAPES, _MAX_SHAPE_BYTES = 1 << 12, 1 << 14
+_CONTAINERS = (ARRAY, RECORD, OBJECT, FROZEN_ARRAY)
+_HAS_CLASS, _MAX_TRAITS = 4, 5
 _NO_AREA = [np.empty(0, "<u4"), np.empty(0, "u1"), []]
 
 
@@ -55,19 +63,27 @@ class ValueReader:
         self._shapes: dict[int, dict[str, int]] = {}
 
     def descend(self, cursor: Cursor, path: Sequence[object]) -> tuple[Cursor | None, int]:
-        """Follows `path` through plain objects and arrays, from the last value of an entry.
+        """Follows `path` through objects and arrays, from the last value of an entry.
 
         Returns a cursor at the value that it reached, or None if a step is missing, and the number
         of steps that it took.
         """
         at = cursor.at
-        cursor.skip()
+        tag, start = cursor.skip()
         cursor.expect_end()
+        if tag == SHARING:
+            cursor.at = at = start
+            cursor.skip()
+            cursor.shared = SharedObjects(cursor.at, cursor.end)
         cursor.at = at
         for taken, step in enumerate(path):
             at = cursor.at
             tag, start = cursor.skip()
-            if not ARRAY <= tag <= OBJECT:
+            if tag == SHARED:
+                cursor = cursor.shared_object(cursor.data[start])
+                at = cursor.at
+                tag, start = cursor.skip()
+            if tag not in _CONTAINERS:
                 cursor.at = at
                 return cursor, taken
             cursor = cursor.payload(start)
@@ -77,7 +93,7 @@ class ValueReader:
 
     def _seek(self, cursor: Cursor, tag: int, step: object) -> bool:
         """Moves from the start of a container to one of its values, if it has that value."""
-        if tag == ARRAY:
+        if tag in (ARRAY, FROZEN_ARRAY):
             count = cursor.read_varint()
             position = position_of(step, count)
         elif not isinstance(step, str):
@@ -86,6 +102,7 @@ class ValueReader:
             shape = self._shape(cursor.read_varint())
             count, position = len(shape), shape.get(step)
         else:
+            _skip_kind(cursor)
             while cursor.at < cursor.end:
                 if self._read_name(cursor) == step:
                     return True
@@ -100,20 +117,28 @@ class ValueReader:
         tag, start = cursor.skip()
         if FREQUENT_STRING <= tag < NULL:
             return self._string((tag - FREQUENT_STRING) << 8 | cursor.data[start])
-        if tag == DATE:
+        if tag == SHARED:
+            return self._shared(cursor, cursor.data[start])
+        if tag in (DATE, FROZEN_DATE):
             (ms,) = struct.unpack_from("<d", cursor.data, start)
             return _instant.value_of(int(ms) * 10**6 if ms == ms else None)
         if tag == MESSAGE:
             return self._message(cursor.payload(start))
-        if not ARRAY <= tag <= OBJECT:
+        if tag not in _CONTAINERS:
             return cursor.scalar(tag, start)
         if depth >= _MAX_DEPTH:
             damaged(f"a value is nested deeper than {_MAX_DEPTH}")
         contents = cursor.payload(start)
-        read = self._array if tag == ARRAY else self._record if tag == RECORD else self._object
+        read = self._record if tag == RECORD else self._object if tag == OBJECT else self._array
         value = read(contents, depth + 1)
         contents.expect_end()
         return value
+
+    def _shared(self, cursor: Cursor, number: int) -> Any:
+        values = cursor.shared.values if cursor.shared else {}
+        if number not in values:
+            values[number] = self.read(cursor.shared_object(number), 1)
+        return values[number]
 
     def _array(self, cursor: Cursor, depth: int) -> list[Any]:
         count = cursor.read_varint()
@@ -126,6 +151,7 @@ class ValueReader:
         return {name: self._member(cursor, name, depth) for name in shape}
 
     def _object(self, cursor: Cursor, depth: int) -> dict[str, Any]:
+        _skip_kind(cursor)
         value = {}
         while cursor.at < cursor.end:
             name = self._read_name(cursor)
@@ -162,12 +188,25 @@ class ValueReader:
     def _shape(self, number: int) -> dict[str, int]:
         """Returns the position of each of a shape's names, in order."""
         if number not in self._shapes:
-            names = _read_strings(self._shape_area.item(number), _MAX_SHAPE_BYTES)
+            cursor = self._shape_area.item(number)
+            _skip_kind(cursor)
+            names = _read_strings(cursor, _MAX_SHAPE_BYTES)
             shape = {name: position for position, name in enumerate(names)}
             if len(shape) != len(names):
                 damaged(f"shape {number} repeats a name")
             self._shapes[number] = shape
         return self._shapes[number]
+
+
+def _skip_kind(cursor: Cursor) -> None:
+    """Moves to the names of a shape or object. As in a message, only a class makes a difference."""
+    if cursor.at == cursor.end or cursor.data[cursor.at] >= SHORT_ASCII:
+        return
+    traits = cursor.read_varint()
+    if not 0 < traits <= _MAX_TRAITS:
+        damaged(f"an object has the unknown traits {traits}")
+    if traits & _HAS_CLASS:
+        raise Fault(f"an instance of the class {cursor.read_key()}: put a plain object instead")
 
 
 def _read_strings(cursor: Cursor, max_bytes: int) -> list[str]:

@@ -4,11 +4,12 @@ import { decode, encode } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import { firstSlot, hashOf } from "../../src/collections/hash.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { toVersion1 } from "../../src/collections/version-1.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { DecodeError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { type Random, randomFrom, seeded } from "../support/random.ts";
-import { layoutOf, products } from "./support.ts";
+import { layoutOf, merge, products, ROWS } from "./support.ts";
 
 /** Decodes a collection of this class from any layout. */
 function fromLayout<T>(type: { prototype: T }, layout: unknown): T {
@@ -24,6 +25,7 @@ function mapOf(entries: Iterable<unknown>, sorted = false, newSeed = () => 0x9e3
 
 const mixed: [string | number | bigint, unknown][] = [
   ...products(40),
+  ...Object.values(ROWS).flatMap((create, i) => [0, 1].map((n): [string, unknown] => [`row ${i} ${n}`, create(n)])),
   [1.5, [null, undefined, true, -1, 70_000, 1n, 2n ** 70n, "é", "\ud800", "x".repeat(200)]],
   [2n ** 70n, Array.from({ length: 40 }, (_, i) => ({ [`name ${i}`]: i }))],
   ["é", { map: new Map([[1, [2]]]), nested: SharedList.from([{ a: 1 }]), rows: new Uint8Array(32_768) }],
@@ -32,7 +34,7 @@ const mixed: [string | number | bigint, unknown][] = [
 function mutate(bytes: Uint8Array, random: Random): void {
   for (let count = 1 + random(3); count > 0; count--) {
     const at = random(bytes.length);
-    const tags = [0, 0x7f, 0x80, 0xff, 0xc4 + random(5), 0xe0 + random(9)];
+    const tags = [0, 0x7f, 0x80, 0xff, 0xc4 + random(8), 0xe0 + random(11)];
     bytes[at] = [random(256), bytes[at]! ^ (1 << random(8)), tags[random(tags.length)]!][random(3)]!;
   }
 }
@@ -57,6 +59,8 @@ function readAll(map: SharedMap): boolean {
   const reads = mixed.flatMap(([key]) => [
     () => map.get(key),
     () => map.getIn(key, "price", "currency"),
+    () => map.getIn(key, "notes", "length"),
+    () => map.getIn(key, "total"),
     () => map.getIn(key, 35, "name 35"),
     () => map.getIn(key, "nested", 0, "a"),
   ]);
@@ -76,6 +80,28 @@ test(
       const parts = bytesIn(copy);
       mutate(parts[run % 2 === 0 ? 2 : random(parts.length)]!, random);
       if (readAll(fromLayout(SharedMap, copy))) failures++;
+    }
+    expect(failures).toBeGreaterThan(runs / 3);
+  }),
+  600_000,
+);
+
+test(
+  "copying or converting mutated entries gives a DecodeError or a collection",
+  seeded(3, seed => {
+    const random = randomFrom(seed);
+    const ref = { [Symbol.for("plasmid.ref")]: true };
+    const builder = new Builder();
+    for (const entry of [...mixed.slice(20), ["refs", new Set([ref, [new Date(1), ref]])]]) builder.addEntry(entry);
+    const layout = builder.finishKeyed(false, () => 0x9e3779b1);
+    const runs = scaled(400, 30_000);
+    let failures = 0;
+    for (let run = 0; run < runs; run++) {
+      const copy = { ...structuredClone(layout), refs: layout.refs! };
+      const parts = bytesIn(copy);
+      mutate(parts[run % 3 === 0 ? random(parts.length) : 2]!, random);
+      const rewrite = () => (run % 4 === 0 ? toVersion1(copy) : merge([copy]));
+      if (fails(() => Array.from(Reflect.construct(SharedMap, [rewrite()])))) failures++;
     }
     expect(failures).toBeGreaterThan(runs / 3);
   }),

@@ -1,7 +1,8 @@
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
-import { decode, encode } from "../../src/codec/index.ts";
+import { decode, encode, register } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import type { Key } from "../../src/collections/index.ts";
+import { Builder } from "../../src/collections/write/builder.ts";
 import { bigint, number, text } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
 
@@ -38,3 +39,81 @@ export type Product = ReturnType<typeof product>;
 export function* products(count: number): Generator<[string, Product]> {
   for (let i = 0; i < count; i++) yield [`sku-${i}`, product(i)];
 }
+
+/** Copies all entries of some maps or sets into a new one. */
+export function merge(sources: readonly Layout[]): Layout {
+  const builder = new Builder();
+  for (const source of sources) {
+    const copy = builder.copierFrom(source);
+    for (let item = 0; item < source.entries[0].length; item++) copy(item);
+  }
+  return builder.finishKeyed(false);
+}
+
+export function order(i: number) {
+  return { id: i, customer: `c-${i}`, net: i / 4, created: new Date(i), updated: new Date(i), tags: [], notes: [] };
+}
+
+export class Order {
+  declare readonly net: number;
+  get total(): number {
+    return this.net * 2;
+  }
+}
+register("spec.collections.Order", Order);
+
+/** The rows that version 1 embeds as messages. */
+export const ROWS = {
+  "rows without a prototype": (i: number): object => ({ __proto__: null, ...order(i) }),
+  "frozen rows": (i: number): object => Object.freeze(order(i)),
+  "deeply frozen rows": (i: number): object => Object.freeze(mapValues(order(i), Object.freeze)),
+  "class instances": (i: number): object => Object.assign(new Order(), order(i)),
+  "rows that repeat a Date": (i: number): object => (one => ({ ...one, updated: one.created }))(order(i)),
+  "rows that repeat an array": (i: number): object => (one => ({ ...one, notes: one.tags }))(order(i)),
+};
+
+function mapValues(object: object, convert: (value: unknown) => unknown): object {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, convert(value)]));
+}
+
+const CONTAINERS: readonly (() => object)[] = [
+  () => ({}),
+  () => Object.create(null),
+  () => new Order(),
+  () => [],
+  () => new Date(7),
+  () => new Map(),
+];
+const LOCKS: readonly ((object: object) => unknown)[] = [
+  ...Array(3).fill(() => {}),
+  ...Array(3).fill(Object.freeze),
+  Object.seal,
+  Object.preventExtensions,
+  object => Object.defineProperty(object, "hidden", { value: 1 }),
+  object => Object.freeze(Object.defineProperty(object, Symbol.for("extra"), { value: 1 })),
+];
+
+/** Creates values from objects of every kind, which contain later ones any number of times, and rarely earlier ones. */
+export const row: fc.Arbitrary<() => object> = fc
+  .array(
+    fc.record({
+      create: fc.constantFrom(...CONTAINERS),
+      lock: fc.constantFrom(...LOCKS),
+      fields: fc.array(fc.tuple(fc.constantFrom("net", "b", "__proto__", "7"), fc.nat(12)), { maxLength: 4 }),
+    }),
+    { minLength: 1, maxLength: 6 },
+  )
+  .map(nodes => () => {
+    const objects = nodes.map(({ create }) => create());
+    for (const [i, object] of objects.entries()) {
+      for (const [name, n] of nodes[i]!.fields) {
+        const value = (name === "net" ? n : objects[n === 12 ? i >> 1 : i + 1 + (n >> 2)]) ?? `text ${n}`;
+        const property = { value, writable: true, enumerable: true, configurable: true };
+        if (Array.isArray(object)) object.push(value);
+        else if (object instanceof Map) object.set(name, value);
+        else if (!(object instanceof Date)) Object.defineProperty(object, name, property);
+      }
+      nodes[i]!.lock(object);
+    }
+    return objects[0]!;
+  });

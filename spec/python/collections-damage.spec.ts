@@ -59,7 +59,7 @@ unopened = refused = 0
 for _ in range(${scaled(400, 5000)}):
     data = bytearray(random.choice(messages))
     for _ in range(random.randint(1, 4)):
-        data[random.randrange(len(data))] = random.choice((0, 0x7F, 0x80, 0xFF, random.randrange(0xE0, 0xE9), random.randrange(256)))
+        data[random.randrange(len(data))] = random.choice((0, 0x7F, 0x80, 0xFF, random.randrange(0xE0, 0xEA), 0xCB, random.randrange(256)))
     try:
         shared = Decoder(bytes(data)).decode()
     except DecodeError:
@@ -103,7 +103,10 @@ pythonTest("each kind of damage is reported", async () => {
     [list([0xe0, 9, 0x61]), "9 bytes extend beyond"],
     [list([0xe4, 5, 0xff, 0xff, 0xff, 0xff, 0x0f]), "4294967295 elements has fewer bytes"],
     [list([0xe3, 3, 0x31, 0x5f, 0x30]), "an invalid value with tag 0xe3"],
-    [list([0xe6, 2, 1, 1]), "a property name is not a string"],
+    [list([0xe6, 2, 0xc0, 1]), "a property name is not a string"],
+    [list([0xe6, 1, 6]), "unknown traits 6"],
+    [list([0xe9, 4, 0xcb, 0, 0xcb, 0]), "refers to a shared object, but has none"],
+    [list([0xe9, 3, 0xcb, 1, 0xc0]), "a value is missing"],
     [list(deep), "nested deeper than 64"],
     [list([0x80, 0], { strings: area(0x80, 0) }), "an invalid value with tag 0x80"],
     [list([0xe5, 3, 0, 1, 1], { shapes: area(0x40, 0x40) }), "shape 0 repeats a name"],

@@ -6,6 +6,7 @@ import { encode } from "../../src/codec/index.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { describeValue } from "../codec/describe.ts";
+import { ROWS } from "../collections/support.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
@@ -112,6 +113,20 @@ pythonTest(
   }),
   scaled(60_000, 600_000),
 );
+
+pythonTest("rows of every kind read as they do from a message", async () => {
+  const { "class instances": instance, ...others } = ROWS;
+  const rows = Object.values(others).flatMap(create => range(3, create));
+  const program = `
+*value, instances = value
+${CHECK_ENTRIES}
+store.free("out")
+row = value[0][2][-1]
+assert row["tags"] is row["notes"]
+answer([raises(DecodeError, read) for i in (0, 1) for read in (lambda: instances[i], lambda: instances.get_in(i, "id"))])`;
+  const errors = await inPython([inAllForms([...rows.entries()]), SharedList.from(range(2, instance))], program);
+  expect(errors).toEqual(Array(4).fill(expect.stringContaining("an instance of the class spec.collections.Order")));
+});
 
 pythonTest("shapes, frequent strings, offset tables, messages and several chunks are read", async () => {
   const large = range(8, i => [`large ${i}`, [`${i}`.repeat(300_000), new Float64Array(40_000).fill(i)]] as const);
@@ -339,7 +354,9 @@ for line in lines:
     found = Array(Array(entry) if type(entry) is tuple else entry for entry in entries(collection))
     print(json.dumps(Describer().value(found)))`;
   // In Bun, the large array is a view of a whole chunk, which its description would include.
-  const collections = inAllForms(EVERY_FORM.filter(([key]) => key !== "array")).slice(0, 3) as Iterable<unknown>[];
+  const rows = Object.entries(ROWS).map(([name, create]) => [name, range(2, create)] as const);
+  const entries = [...EVERY_FORM.filter(([key]) => key !== "array"), ...rows];
+  const collections = inAllForms(entries).slice(0, 3) as Iterable<unknown>[];
   const lines = await runPython(program, { stdin: collections.map(each => encode(each).toHex()).join("\n") });
   expect(lines.split("\n").map(line => JSON.parse(line))).toEqual(collections.map(each => describeValue([...each])));
 });

@@ -32,7 +32,7 @@ export interface StoredMessage {
 }
 
 /** Leaves everything but containers and binary data opaque, so it needs no classes and evaluates no code. */
-class InertDecoder extends Decoder {
+export class InertDecoder extends Decoder {
   constructor() {
     super({ code: true, maxResizable: Number.POSITIVE_INFINITY });
   }

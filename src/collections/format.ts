@@ -3,6 +3,9 @@
 /** The latest version. A collection is written as version 1 unless it uses something that only version 2 has. */
 export const VERSION = 2;
 
+/** Under this name, messages refer to the classes of collections. */
+export const MODULE = "plasmid-store/collections";
+
 // Every value starts with a tag. The first three ranges have six bits of payload in the tag itself.
 export const SMALL_INT = 0x00;
 export const SHORT_ASCII = 0x40;
@@ -18,6 +21,11 @@ export const INT32 = 0xc5;
 export const FLOAT64 = 0xc6;
 export const BIGINT64 = 0xc7;
 export const DATE = 0xc8;
+/** Instead of a value, in a layer of changes. Version 2, like the next two. */
+export const DELETED = 0xc9;
+export const FROZEN_DATE = 0xca;
+/** Followed by the number of one of the objects that a `SHARING` lists. */
+export const SHARED = 0xcb;
 
 // These tags are followed by the size of their payload, so that a reader can skip any value in constant time.
 export const ASCII = 0xe0;
@@ -28,6 +36,10 @@ export const ARRAY = 0xe4;
 export const RECORD = 0xe5;
 export const OBJECT = 0xe6;
 export const MESSAGE = 0xe7;
+/** Version 2, like the next one. */
+export const FROZEN_ARRAY = 0xe8;
+/** The value of an entry, followed by the objects that occur in it more than once. */
+export const SHARING = 0xe9;
 /** A key that is an array. Version 2. */
 export const ARRAY_KEY = 0xf0;
 
@@ -36,8 +48,16 @@ export const FIXED_SIZES: Uint8Array = Uint8Array.from({ length: 256 }, (_, tag)
   if (tag < SHORT_ASCII) return 1;
   if (tag < FREQUENT_STRING) return 1 + (tag & TAG_PAYLOAD);
   if (tag < NULL) return 2;
-  return [1, 1, 1, 1, 3, 5, 9, 9, 9][tag - NULL] ?? 0;
+  return [1, 1, 1, 1, 3, 5, 9, 9, 9, 1, 9, 2][tag - NULL] ?? 0;
 });
+
+// The traits of an object that is not plain. They precede the names in its shape or in an `OBJECT`. Version 2.
+export const IS_FROZEN = 1;
+export const HAS_NO_PROTOTYPE = 2;
+export const HAS_CLASS = 4;
+
+/** A value that repeats more objects than this is written as one message. */
+export const MAX_SHARED = 256;
 
 /** Arrays and records store the offset of every 16th element, so that reaching one skips at most 15 others. */
 export const STRIDE_BITS = 4;

@@ -18,7 +18,7 @@ import { isPrototypeOfType } from "./by-prototype.ts";
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
 const SEALED = 2;
-const FROZEN = 3;
+export const FROZEN = 3;
 
 const WRITABLE = 1;
 const ENUMERABLE = 2;

@@ -158,6 +158,11 @@ export class Cursor {
     }
   }
 
+  readScalar(): unknown {
+    const tag = this.peek();
+    return this.scalar(tag, this.pass(tag));
+  }
+
   #bigint(digits: string): bigint {
     try {
       if (HEX_INTEGER.test(digits)) return digits[0] === "-" ? -BigInt(`0x${digits.slice(1)}`) : BigInt(`0x${digits}`);

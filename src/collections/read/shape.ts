@@ -1,8 +1,9 @@
 import { makeCode, quoteKeys } from "../../codec/jit/code.ts";
 import { areSparse } from "../../codec/types/property.ts";
+import type { StoredKind } from "./stored-kind.ts";
 
 /** Generated code that reads the values of a record into an object literal. */
-export type RecordReader = (reader: { read(depth: number): unknown }, depth: number) => object;
+export type RecordReader = (reader: { read(depth: number): unknown }, depth: number) => Record<string, unknown>;
 
 /** Generating code takes as long as it saves on this many records. */
 const USES_BEFORE_CODE = 50;
@@ -11,9 +12,10 @@ const MAX_COMPILED_SHAPES = 256;
 /** Generated code by property names. It outlives collections, because new versions usually have the same shapes. */
 const compiled = new Map<string, RecordReader | null>();
 
-/** The property names that a set of records have in common. */
+/** The property names and the kind that a set of records have in common. */
 export class Shape {
   readonly names: readonly string[];
+  readonly kind: StoredKind | null;
   #code: RecordReader | null = null;
   #uses = 0;
   #positions: Map<string, number> | null = null;
@@ -21,7 +23,8 @@ export class Shape {
   #lastPosition = 0;
 
   /** `names` must not be empty. */
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], kind: StoredKind | null) {
+    this.kind = kind;
     this.names = names;
     this.#lastName = names[0]!;
   }

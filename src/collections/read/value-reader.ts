@@ -7,28 +7,52 @@ import { arrayIndexOf, follow, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
 import { Cursor, failReleased, Items, isReleased } from "./cursor.ts";
 import { Shape } from "./shape.ts";
+import { type Classes, StoredKind } from "./stored-kind.ts";
 
 const NO_ITEMS = new Items([new Uint32Array(0), new Uint8Array(0), []]);
 /** Longer arrays grow as they are read. Otherwise, each level of a damaged value could reserve 8 times its size. */
 const MAX_RESERVED_LENGTH = 1 << 16;
 
+type DecoderClass = new (options: DecoderOptions | undefined, isChecked: true) => Decoder;
+
+/** An embedded message, as views of its collection. */
+export interface Message {
+  readonly bytes: Uint8Array;
+  readonly buffers: readonly Uint8Array[];
+  /** Whether it contains an ArrayBuffer itself. */
+  readonly hasWholeBuffers: boolean;
+}
+
+/** The objects that the current value repeats: where they are, and those that have been decoded. */
+interface SharedObjects {
+  readonly start: number;
+  readonly end: number;
+  readonly values: unknown[];
+}
+
 /** Decodes the values of one collection, whole or along a path. Frequent strings and shapes are cached on first use. */
-export class ValueReader extends Cursor {
+export class ValueReader extends Cursor implements Classes {
   readonly #stringItems: Items;
   readonly #shapeItems: Items;
   readonly #bufferItems: Items;
   readonly #refs: readonly unknown[];
   readonly #options: DecoderOptions | undefined;
+  readonly #decoderClass: DecoderClass;
   readonly #strings: (string | undefined)[];
   readonly #shapes: (Shape | undefined)[];
   readonly #totalBufferBytes: number;
   /** The bytes of buffers that the current read has used. */
   #bufferBytes = 0;
+  #shared: SharedObjects | null = null;
   #borrowedRefs: readonly unknown[] | undefined;
   #decoder: Decoder | undefined;
 
-  /** `options` apply to embedded messages. */
-  constructor({ strings, shapes, buffers, refs }: f.Layout, options: DecoderOptions | undefined) {
+  /** `options` and `decoderClass` apply to embedded messages. */
+  constructor(
+    { strings, shapes, buffers, refs }: f.Layout,
+    options: DecoderOptions | undefined,
+    decoderClass: DecoderClass = Decoder,
+  ) {
     super();
     this.#stringItems = strings === undefined ? NO_ITEMS : new Items(strings);
     this.#shapeItems = shapes === undefined ? NO_ITEMS : new Items(shapes);
@@ -36,6 +60,7 @@ export class ValueReader extends Cursor {
     this.#totalBufferBytes = this.#bufferItems.chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     this.#refs = refs ?? [];
     this.#options = options;
+    this.#decoderClass = decoderClass;
     this.#strings = new Array(this.#stringItems.count);
     this.#shapes = new Array(this.#shapeItems.count);
   }
@@ -46,27 +71,38 @@ export class ValueReader extends Cursor {
     this.skip(1);
     this.expectEnd();
     this.p = p;
+    this.startValue();
+    if (this.bytes[p] === f.SHARING) this.#enterSharing();
     for (let i = 0; i < path.length; i++) {
+      if (this.peek() === f.SHARED) this.#moveToShared(this.#readSharedNumber());
+      const { p: start } = this;
       const tag = this.peek();
       const step = path[i]!;
       if (tag === f.RECORD) {
-        this.#enter();
-        const shape = this.#shape();
-        const position = shape.positionOf(typeof step === "string" ? step : String(step));
+        this.enter();
+        const shape = this.shape(this.readVarint());
+        const name = typeof step === "string" ? step : String(step);
+        const position = shape.positionOf(name);
+        if (shape.kind !== null && this.#needsInstance(shape.kind, name, position >= 0))
+          return this.#followAt(start, path, i);
         if (position < 0) return undefined;
-        this.#seek(position, shape.names.length);
-      } else if (tag === f.ARRAY) {
-        this.#enter();
-        const length = this.#readLength();
+        this.seek(position, shape.names.length);
+      } else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) {
+        this.enter();
+        const length = this.readLength();
         if (step === "length") return follow(length, path, i + 1);
         const position = arrayIndexOf(step);
         if (!(position < length)) return undefined;
-        this.#seek(position, length);
+        this.seek(position, length);
       } else if (tag === f.OBJECT) {
-        this.#enter();
-        if (!this.#seekProperty(String(step))) return undefined;
+        this.enter();
+        const kind = StoredKind.read(this);
+        const name = String(step);
+        const isOwn = this.#seekProperty(name);
+        if (kind !== null && this.#needsInstance(kind, name, isOwn)) return this.#followAt(start, path, i);
+        if (!isOwn) return undefined;
       } else {
-        return follow(this.read(0), path, i);
+        return this.#followAt(start, path, i);
       }
     }
     const start = this.p;
@@ -75,69 +111,128 @@ export class ValueReader extends Cursor {
     return value;
   }
 
+  /** Forgets the state of the previous entry's value. */
+  startValue(): void {
+    this.#bufferBytes = 0;
+    this.#shared = null;
+  }
+
+  /** Whether a step into an object depends on its class: it may name a getter, or the class may be left opaque. */
+  #needsInstance(kind: StoredKind, name: string, isOwn: boolean): boolean {
+    if (kind.className === null) return false;
+    const prototype = kind.prototypeIn(this);
+    return prototype === null || (!isOwn && name in prototype);
+  }
+
+  /** Decodes the value at `start`, and follows the rest of the path through it. */
+  #followAt(start: number, path: readonly Step[], step: number): unknown {
+    this.p = start;
+    return follow(this.read(0), path, step);
+  }
+
   /** Decodes the next value. `depth` is the number of containers that are being decoded around it. */
   read(depth: number): unknown {
     const tag = this.peek();
-    if (tag >= f.ARRAY && tag <= f.MESSAGE) return this.#readContainer(tag, depth);
+    if (tag >= f.ARRAY && tag <= f.FROZEN_ARRAY) return this.#readContainer(tag, depth);
+    if (tag === f.SHARED) return this.#readShared(depth);
     const start = this.pass(tag);
     if ((tag & ~f.TAG_PAYLOAD) === f.FREQUENT_STRING) {
-      const number = ((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!;
-      return this.#strings[number] ?? this.#loadString(number);
+      return this.frequentString(((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!);
     }
-    return tag === f.DATE ? new EngineDate(this.view.getFloat64(start, true)) : this.scalar(tag, start);
+    if (tag !== f.DATE && tag !== f.FROZEN_DATE) return this.scalar(tag, start);
+    const date = new EngineDate(this.view.getFloat64(start, true));
+    return tag === f.DATE ? date : Object.freeze(date);
   }
 
   /** Moves into the container at the cursor. */
-  #enter(): void {
+  enter(): void {
     this.p++;
     this.end = this.readEnd();
+  }
+
+  #enterSharing(): void {
+    this.enter();
+    const { p } = this;
+    this.skip(1);
+    this.#shared = { start: this.p, end: this.end, values: [] };
+    this.end = this.p;
+    this.p = p;
+  }
+
+  #readSharedNumber(): number {
+    if (this.#shared === null) this.fail("a value refers to a shared object, but has none");
+    return this.bytes[this.pass(f.SHARED)]!;
+  }
+
+  /** Shared objects can't refer to each other, which rules out cycles. */
+  #moveToShared(number: number): void {
+    this.p = this.#shared!.start;
+    this.end = this.#shared!.end;
+    this.#shared = null;
+    this.skip(number);
+  }
+
+  #readShared(depth: number): unknown {
+    const number = this.#readSharedNumber();
+    const shared = this.#shared!;
+    if (shared.values[number] === undefined) {
+      const { p, end } = this;
+      this.#moveToShared(number);
+      shared.values[number] = this.read(Math.min(depth, 1));
+      this.#shared = shared;
+      this.p = p;
+      this.end = end;
+    }
+    return shared.values[number];
   }
 
   #readContainer(tag: number, depth: number): unknown {
     if (depth >= f.MAX_DEPTH && tag !== f.MESSAGE) this.fail(`a value is nested deeper than ${f.MAX_DEPTH}`);
     const outerEnd = this.end;
-    this.#enter();
-    if (depth === 0) {
-      allowSlots(this.end - this.p);
-      this.#bufferBytes = 0;
-    }
+    this.enter();
+    if (depth === 0) allowSlots((this.#shared?.end ?? this.end) - this.p);
     let value: unknown;
     if (tag === f.RECORD) value = this.#readRecord(depth + 1);
     else if (tag === f.ARRAY) value = this.#readArray(depth + 1);
     else if (tag === f.OBJECT) value = this.#readObject(depth + 1);
-    else value = this.#readMessage();
+    else if (tag === f.MESSAGE) value = this.decode(this.readMessage());
+    else value = Object.freeze(this.#readArray(depth + 1));
     this.expectEnd();
     this.end = outerEnd;
     return value;
   }
 
   #readRecord(depth: number): object {
-    const shape = this.#shape();
-    const { names } = shape;
-    this.#seek(0, names.length);
+    const shape = this.shape(this.readVarint());
+    const { names, kind } = shape;
+    this.seek(0, names.length);
     const code = shape.code();
-    if (code !== null) return code(this, depth);
+    const record = code === null ? this.#readValues(names, depth) : code(this, depth);
+    return kind === null ? record : kind.apply(record, this);
+  }
+
+  #readValues(names: readonly string[], depth: number): Record<string, unknown> {
     const record = newObject();
     for (let i = 0; i < names.length; i++) setProperty(record, names[i]!, this.read(depth));
     return record;
   }
 
   #readArray(depth: number): unknown[] {
-    const length = this.#readLength();
-    this.#seek(0, length);
+    const length = this.readLength();
+    this.seek(0, length);
     const array = new Array<unknown>(Math.min(length, MAX_RESERVED_LENGTH));
     for (let i = 0; i < length; i++) array[i] = this.read(depth);
     return array;
   }
 
-  #readLength(): number {
+  readLength(): number {
     const length = this.readVarint();
     if (length > this.end - this.p) this.fail(`an array of ${length} elements has fewer bytes`);
     return length;
   }
 
   /** Moves from the offset table of an array or record of `count` elements to the element at `position`. */
-  #seek(position: number, count: number): void {
+  seek(position: number, count: number): void {
     const table = this.p;
     const first = table + 4 * f.offsetCount(count);
     if (first > this.end) this.fail("an offset table is truncated");
@@ -149,9 +244,10 @@ export class ValueReader extends Cursor {
   }
 
   #readObject(depth: number): object {
+    const kind = StoredKind.read(this);
     const object = newObject();
-    while (this.p < this.end) setProperty(object, this.#readName(), this.read(depth));
-    return object;
+    while (this.p < this.end) setProperty(object, this.readName(), this.read(depth));
+    return kind === null ? object : kind.apply(object, this);
   }
 
   #seekProperty(name: string): boolean {
@@ -163,24 +259,32 @@ export class ValueReader extends Cursor {
     return false;
   }
 
-  #readName(): string {
-    const name = this.read(f.MAX_DEPTH);
+  readName(): string {
+    const isFrequent = (this.peek() & ~f.TAG_PAYLOAD) === f.FREQUENT_STRING;
+    const name = isFrequent ? this.read(0) : this.readScalar();
     return typeof name === "string" ? name : this.fail("a property name is not a string");
   }
 
-  #readMessage(): unknown {
+  /** Locates the message that the cursor has entered. */
+  readMessage(): Message {
     const header = this.readVarint();
     const buffers: Uint8Array[] = [];
-    for (let i = header >>> 1; i > 0; i--) {
-      const buffer = this.#buffer(this.readVarint(), this.readVarint());
-      // A message that contains an ArrayBuffer itself can't use a part of a chunk.
-      buffers.push(header & 1 ? new Uint8Array(buffer) : buffer);
-    }
-    const message = this.bytes.subarray(this.p, this.end);
+    for (let i = header >>> 1; i > 0; i--) buffers.push(this.#buffer(this.readVarint(), this.readVarint()));
+    const bytes = this.bytes.subarray(this.p, this.end);
     this.p = this.end;
-    this.#decoder ??= new Decoder(this.#options, true);
+    return { bytes, buffers, hasWholeBuffers: (header & 1) !== 0 };
+  }
+
+  decode({ bytes, buffers, hasWholeBuffers }: Message): unknown {
+    // A message that contains an ArrayBuffer itself can't use a part of a chunk.
+    const usable = hasWholeBuffers ? buffers.map(buffer => new Uint8Array(buffer)) : buffers;
     this.#borrowedRefs ??= this.#refs.map(borrow);
-    return this.#keepingPosition(() => this.#decoder!.decode(message, buffers, this.#borrowedRefs));
+    return this.withDecoder(decoder => decoder.decode(bytes, usable, this.#borrowedRefs));
+  }
+
+  withDecoder<T>(work: (decoder: Decoder) => T): T {
+    this.#decoder ??= new this.#decoderClass(this.#options, true);
+    return this.#keepingPosition(() => work(this.#decoder!));
   }
 
   #buffer(number: number, size: number): Uint8Array {
@@ -197,44 +301,54 @@ export class ValueReader extends Cursor {
     return chunk.subarray(start, start + size);
   }
 
-  #shape(): Shape {
-    const number = this.readVarint();
+  shape(number: number): Shape {
     return this.#shapes[number] ?? this.#loadShape(number);
   }
 
+  frequentString(number: number): string {
+    return this.#strings[number] ?? this.#loadString(number);
+  }
+
   #loadShape(number: number): Shape {
-    const shape = new Shape(this.#loadStrings(this.#shapeItems, number, f.MAX_SHAPE_BYTES));
+    const shape = this.#keepingPosition(() => {
+      this.#openStrings(this.#shapeItems, number, f.MAX_SHAPE_BYTES);
+      const kind = StoredKind.read(this);
+      const names = [this.#readString()];
+      while (this.p < this.end) names.push(this.#readString());
+      return new Shape(names, kind);
+    });
     this.#shapes[number] = shape;
     return shape;
   }
 
   #loadString(number: number): string {
-    const strings = this.#loadStrings(this.#stringItems, number, f.MAX_FREQUENT_STRING_BYTES);
-    if (strings.length !== 1) this.fail(`frequent string ${number} is not one string`);
-    this.#strings[number] = strings[0];
-    return strings[0]!;
+    const text = this.#keepingPosition(() => {
+      this.#openStrings(this.#stringItems, number, f.MAX_FREQUENT_STRING_BYTES);
+      const text = this.#readString();
+      return this.p === this.end ? text : this.fail(`frequent string ${number} is not one string`);
+    });
+    this.#strings[number] = text;
+    return text;
   }
 
-  #loadStrings(items: Items, number: number, maxBytes: number): string[] {
+  #openStrings(items: Items, number: number, maxBytes: number): void {
     if (number >= items.count) this.fail(`it has no frequent string or shape ${number}`);
-    return this.#keepingPosition(() => {
-      this.open(items, number);
-      const size = this.end - this.p;
-      if (size === 0 || size > maxBytes) this.fail(`a frequent string or shape has ${size} bytes`);
-      const strings: string[] = [];
-      while (this.p < this.end) {
-        const text = this.readKey();
-        strings.push(typeof text === "string" ? text : this.fail("a shape or frequent string contains a number"));
-      }
-      return strings;
-    });
+    this.open(items, number);
+    if (this.end - this.p > maxBytes) this.fail(`a frequent string or shape has ${this.end - this.p} bytes`);
+  }
+
+  #readString(): string {
+    const text = this.readScalar();
+    return typeof text === "string" ? text : this.fail("a shape or frequent string contains another value");
   }
 
   /** Runs `work`, which may move the cursor. A deserializer can do that too, by reading this collection. */
   #keepingPosition<T>(work: () => T): T {
     const { bytes, view, p, end } = this;
     const bufferBytes = this.#bufferBytes;
+    const shared = this.#shared;
     const result = work();
+    this.#shared = shared;
     this.#bufferBytes = bufferBytes;
     this.bytes = bytes;
     this.view = view;

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
+import { copyBytes, type Memory } from "./copy-bytes.ts";
 import { free } from "./free.ts";
 
 /** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
@@ -11,6 +12,8 @@ const MAX_CHUNK_BYTES = 1 << 30;
 /** What iterators, promises and views allocate for each item. */
 const ITEM_GARBAGE_BYTES = 200;
 
+const NO_MEMORY: Memory = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)) };
+
 /** Appends items to an `Area`. */
 export class AreaBuilder {
   count = 0;
@@ -20,6 +23,7 @@ export class AreaBuilder {
   /** The number of bytes in use in each chunk. */
   readonly #used: number[] = [];
   readonly #alignment: number;
+  #last: Memory = NO_MEMORY;
 
   /** Items start at multiples of `alignment`. */
   constructor(alignment = 1) {
@@ -28,17 +32,32 @@ export class AreaBuilder {
 
   /** Copies an item into the area, and returns its number. */
   add(item: Uint8Array): number {
-    const size = Math.ceil(item.length / this.#alignment) * this.#alignment;
-    const chunk = this.#chunkFor(size);
-    const offset = this.#used[chunk]!;
-    this.chunks[chunk]!.set(item, offset);
-    this.#used[chunk] = offset + size;
-    if (this.count === this.offsets.length) this.#resize(Math.max(8, Math.ceil(this.count * 1.5)));
-    this.offsets[this.count] = offset;
-    this.chunkNumbers[this.count] = chunk;
+    const offset = this.#append(item.length);
+    this.#last.bytes.set(item, offset);
     // The original of a streamed item is garbage now.
-    noteGarbage(size * f.HEAP_BYTES_PER_BYTE + ITEM_GARBAGE_BYTES);
-    return this.count++;
+    noteGarbage(item.length * f.HEAP_BYTES_PER_BYTE + ITEM_GARBAGE_BYTES);
+    return this.count - 1;
+  }
+
+  /** Adds the first `size` bytes of `source` as an item, without allocating. */
+  addCopy(source: Memory, size: number): void {
+    const offset = this.#append(size);
+    copyBytes(source, 0, this.#last, offset, size);
+  }
+
+  /** Appends an item that is not filled yet, and returns its offset in the last chunk. */
+  #append(length: number): number {
+    const size = this.#alignment === 1 ? length : Math.ceil(length / this.#alignment) * this.#alignment;
+    const chunk = this.#chunkFor(size);
+    const bytes = this.chunks[chunk]!;
+    if (bytes !== this.#last.bytes) this.#last = { bytes, view: new DataView(bytes.buffer) };
+    const offset = this.#used[chunk]!;
+    this.#used[chunk] = offset + size;
+    if (this.count === this.offsets.length)
+      this.#resize(Math.max(8, Math.ceil(this.count * (this.count < 512 ? 4 : 1.5))));
+    this.offsets[this.count] = offset;
+    this.chunkNumbers[this.count++] = chunk;
+    return offset;
   }
 
   #chunkFor(size: number): number {

@@ -3,10 +3,11 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
-import type * as f from "../format.ts";
+import * as f from "../format.ts";
 import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { AreaBuilder } from "./area-builder.ts";
+import { EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, type Keys } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
@@ -17,8 +18,13 @@ const TIME_SLICE_MS = 2;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
-  readonly #writer = new ValueWriter();
+  readonly #writer: ValueWriter;
   readonly #entries = new AreaBuilder();
+
+  /** Values that would need a later version than `maxVersion` are embedded as messages. */
+  constructor(maxVersion: number = f.VERSION) {
+    this.#writer = new ValueWriter(maxVersion);
+  }
 
   /** Adds a `[key, value]` pair to a map. */
   addEntry(entry: unknown): void {
@@ -50,6 +56,17 @@ export class Builder {
     } catch (error) {
       throw withPath(error, "$", `$${elementStep(this.#entries.count, undefined)}`);
     }
+  }
+
+  /**
+   * Returns a function that adds an entry of a map or set, given its position in `source`, without decoding it. The
+   * function throws a DecodeError if the entry is damaged, after which this builder must not be used.
+   */
+  copierFrom(source: f.Layout): (item: number) => void {
+    const writer = this.#writer;
+    const entries = this.#entries;
+    const copier = new EntryCopier(source, writer);
+    return item => entries.addCopy(writer, writer.close(START, copier.copy(item, START, entries.count)));
   }
 
   #writeKey(key: unknown): number {

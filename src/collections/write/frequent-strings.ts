@@ -2,7 +2,9 @@ import * as f from "../format.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { ByteWriter } from "./byte-writer.ts";
 
-const SLOTS = 1 << 15;
+/** The table starts with 2^9 slots, and grows fourfold whenever it has seen half as many new strings as it has slots. */
+const MIN_SLOT_BITS = 9;
+const MAX_SLOT_BITS = 15;
 /** A small collection gains too little to pay for the table. */
 const STRINGS_BEFORE_TABLE = 64;
 /** Two sightings are not enough, because unique strings often occur twice within one record. */
@@ -18,26 +20,32 @@ export class FrequentStrings {
   readonly #writer = new ByteWriter();
   /** Direct-mapped. A slot has a hash, then the number of sightings, or `SIGHTINGS` plus the string's number. */
   #slots: Int32Array | null = null;
-  #untilTable = STRINGS_BEFORE_TABLE;
+  #slotBits = 0;
+  #untilGrowth = STRINGS_BEFORE_TABLE;
   #totalBytes = 0;
 
-  /** Returns the number of the string that `source` has encoded at `[start, end)`, or -1 if it is not frequent. */
-  numberOf(source: ByteWriter, start: number, end: number): number {
+  /**
+   * Returns the number of the string that `source` has encoded at `[start, end)`, or -1 if it is not frequent. `counts`
+   * says whether this is a sighting.
+   */
+  numberOf(source: ByteWriter, start: number, end: number, counts: boolean): number {
     if (end - start < 2 || end - start > f.MAX_FREQUENT_STRING_BYTES) return -1;
-    if (this.#slots === null) {
-      if (--this.#untilTable > 0) return -1;
-      this.#slots = new Int32Array(SLOTS * 2);
-    }
+    if (this.#untilGrowth === 0) this.#grow();
     const slots = this.#slots;
-    const hash = hashBytes(source, start, end);
-    const slot = (hash >>> 17) * 2;
-    const state = slots[slot + 1]!;
-    if (state >= SIGHTINGS) {
-      return slots[slot] === hash && this.#matches(state - SIGHTINGS, source.bytes, start, end)
-        ? state - SIGHTINGS
-        : -1;
+    if (slots === null) {
+      this.#untilGrowth--;
+      return -1;
     }
-    const sightings = slots[slot] === hash ? state + 1 : 1;
+    const hash = hashBytes(source, start, end);
+    const slot = (hash >>> (32 - this.#slotBits)) * 2;
+    const state = slots[slot + 1]!;
+    const isKnown = slots[slot] === hash;
+    if (!isKnown && this.#untilGrowth > 0) this.#untilGrowth--;
+    if (state >= SIGHTINGS) {
+      return isKnown && this.#matches(state - SIGHTINGS, source.bytes, start, end) ? state - SIGHTINGS : -1;
+    }
+    if (!counts) return -1;
+    const sightings = isKnown ? state + 1 : 1;
     slots[slot] = hash;
     if (sightings < SIGHTINGS) {
       slots[slot + 1] = sightings;
@@ -46,6 +54,22 @@ export class FrequentStrings {
     if (this.items.count === f.MAX_FREQUENT_STRINGS || this.#totalBytes > MAX_TOTAL_BYTES) return -1;
     slots[slot + 1] = SIGHTINGS + this.items.count;
     return this.#add(source.bytes.subarray(start, end));
+  }
+
+  /** The top bits of a hash are its slot, so the strings of a smaller table don't collide in a larger one. */
+  #grow(): void {
+    const old = this.#slots ?? [];
+    const bits = this.#slots === null ? MIN_SLOT_BITS : this.#slotBits + 2;
+    const slots = new Int32Array(2 << bits);
+    for (let i = 0; i < old.length; i += 2) {
+      if (old[i + 1] === 0) continue;
+      const slot = (old[i]! >>> (32 - bits)) * 2;
+      slots[slot] = old[i]!;
+      slots[slot + 1] = old[i + 1]!;
+    }
+    this.#slots = slots;
+    this.#slotBits = bits;
+    this.#untilGrowth = bits === MAX_SLOT_BITS ? -1 : 1 << (bits - 1);
   }
 
   #add(encoded: Uint8Array): number {

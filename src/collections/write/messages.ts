@@ -1,8 +1,13 @@
+import type { Callable } from "../../codec/classes/callable.ts";
+import { nameOf } from "../../codec/classes/names.ts";
 import { SEND_CODE } from "../../codec/classes/unsupported-reasons.ts";
 import { Encoder } from "../../codec/encoder.ts";
+import type { Composite } from "../../codec/extension.ts";
 import { AWAIT_BLOB } from "../../codec/types/blob.ts";
+import { reduced } from "../../codec/types/custom.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
-import type * as f from "../format.ts";
+import * as f from "../format.ts";
+import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
@@ -11,9 +16,22 @@ import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
 const IN_PLACE_BYTES = 32768;
 const BUFFER_ALIGNMENT = 64;
 
+/** Notes the versions of nested collections: a reader that can't read those can't read the outer one either. */
+class PartEncoder extends Encoder {
+  nestedVersion = 1;
+
+  override partsOf(type: Composite, value: object): readonly unknown[] {
+    const parts = super.partsOf(type, value);
+    if (type === reduced && nameOf(parts[0] as Callable)?.module === f.MODULE) {
+      this.nestedVersion = Math.max(this.nestedVersion, (parts[1] as [f.Layout])[0].version);
+    }
+    return parts;
+  }
+}
+
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
 export class Messages {
-  readonly #encoder: Encoder;
+  readonly #encoder: PartEncoder;
   readonly #buffers = new AreaBuilder(BUFFER_ALIGNMENT);
   readonly #refs: unknown[] = [];
   readonly #refNumbers = new WeakMap<object, number>();
@@ -30,7 +48,7 @@ export class Messages {
       this.#newRefs.add(number);
       return number;
     };
-    this.#encoder = new Encoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
+    this.#encoder = new PartEncoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
     this.#encoder.copiesShared = true;
     this.#encoder.sizeLimit = ENTRY_LIMIT;
   }
@@ -43,16 +61,26 @@ export class Messages {
   write(value: unknown, output: ByteWriter, p: number, objects: Set<object> | null): number {
     const encoder = this.#encoder;
     encoder.memo.history = objects;
-    const message = this.#encode(value);
-    const buffers = encoder.buffers.splice(0);
-    p = output.writeVarint(buffers.length * 2 + (encoder.hasWholeBuffers ? 1 : 0), p);
+    encoder.nestedVersion = 1;
+    const bytes = this.#encode(value);
+    output.version = Math.max(output.version, encoder.nestedVersion);
+    return this.copy(
+      { bytes, buffers: encoder.buffers.splice(0), hasWholeBuffers: encoder.hasWholeBuffers },
+      output,
+      p,
+    );
+  }
+
+  /** Writes the payload of a message that is encoded already. The numbers of its refs must be this table's. */
+  copy({ bytes, buffers, hasWholeBuffers }: Message, output: ByteWriter, p: number): number {
+    p = output.writeVarint(buffers.length * 2 + (hasWholeBuffers ? 1 : 0), p);
     for (const buffer of buffers) {
       p = output.writeVarint(this.#buffers.count + this.#newBuffers.push(buffer) - 1, p);
       p = output.writeVarint(buffer.length, p);
     }
-    output.ensure(p, message.length);
-    output.bytes.set(message, p);
-    return p + message.length;
+    output.ensure(p, bytes.length);
+    output.bytes.set(bytes, p);
+    return p + bytes.length;
   }
 
   /** A collection is encoded before it meets a store, so the codec's advice about options and `putAsync` won't help. */

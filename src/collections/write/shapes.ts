@@ -1,4 +1,5 @@
 import * as f from "../format.ts";
+import { isSameKind, type Kind } from "../kind.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { ByteWriter } from "./byte-writer.ts";
 
@@ -9,12 +10,13 @@ const MAX_TOTAL_BYTES = 1 << 20;
 
 interface Shape {
   readonly names: readonly string[];
+  readonly kind: Kind | null;
   readonly number: number;
 }
 
 /**
- * Numbers the lists of property names that occur repeatedly. A list gets a number when it is seen for the second time,
- * so that objects used as dictionaries don't fill the table.
+ * Numbers the lists of property names that occur repeatedly in objects of one kind. A list gets a number when it is seen
+ * for the second time, so that objects used as dictionaries don't fill the table.
  */
 export class Shapes {
   readonly items: AreaBuilder = new AreaBuilder();
@@ -26,23 +28,25 @@ export class Shapes {
   readonly #candidates = new Set<number>();
   #totalBytes = 0;
 
-  /** Returns the number of a list of names, or -1 if it has none. */
-  numberOf(names: readonly string[]): number {
+  /** Returns the number of a list of names, or -1 if it has none. `counts` says whether this is a sighting. */
+  numberOf(names: readonly string[], kind: Kind | null, counts: boolean): number {
     const count = names.length;
     if (count === 0 || count > MAX_NAMES) return -1;
-    let slot = count;
+    let slot = count + (kind?.traits ?? 0);
     for (let i = 0; i < count; i++) slot = (slot * 31 + names[i]!.length) & 0xffffff;
     slot = (slot + (names[0]!.charCodeAt(0) | 0)) % RECENT_SLOTS;
     const recent = this.#recent[slot];
-    if (recent !== undefined && areEqual(recent.names, names)) return recent.number;
-    const id = JSON.stringify(names);
-    const shape = this.#known.get(id) ?? this.#consider(id, names);
+    if (recent !== undefined && areEqual(recent.names, names) && isSameKind(recent.kind, kind)) return recent.number;
+    const id = JSON.stringify(
+      kind === null ? names : [kind.traits, kind.className?.name, kind.className?.module, names],
+    );
+    const shape = this.#known.get(id) ?? (counts ? this.#consider(id, names, kind) : undefined);
     if (shape === undefined) return -1;
     this.#recent[slot] = shape;
     return shape.number;
   }
 
-  #consider(id: string, names: readonly string[]): Shape | undefined {
+  #consider(id: string, names: readonly string[], kind: Kind | null): Shape | undefined {
     if (this.items.count === f.MAX_SHAPES || this.#totalBytes > MAX_TOTAL_BYTES) return undefined;
     const hash = Bun.hash.xxHash32(id);
     if (!this.#candidates.has(hash)) {
@@ -51,15 +55,25 @@ export class Shapes {
       return undefined;
     }
     const writer = this.#writer;
-    let end = 1;
+    let end = writeKind(writer, kind, 1);
     for (const name of names) end = writer.writeString(name, end);
     if (end - 1 > f.MAX_SHAPE_BYTES) return undefined;
     end = writer.close(1, end);
     this.#totalBytes += end;
-    const shape = { names, number: this.items.add(writer.bytes.subarray(0, end)) };
+    const shape = { names, kind, number: this.items.add(writer.bytes.subarray(0, end)) };
     this.#known.set(id, shape);
     return shape;
   }
+}
+
+/** Writes what precedes the names of an object that is not plain. */
+export function writeKind(writer: ByteWriter, kind: Kind | null, p: number): number {
+  if (kind === null) return p;
+  p = writer.writeByte(f.SMALL_INT | kind.traits, p);
+  if (kind.className === null) return p;
+  const { name, module } = kind.className;
+  p = writer.writeString(name, p);
+  return module === null ? writer.writeByte(f.NULL, p) : writer.writeString(module, p);
 }
 
 function areEqual(a: readonly string[], b: readonly string[]): boolean {

@@ -1,6 +1,7 @@
 import * as types from "node:util/types";
 import { isSerialized } from "../../codec/classes/serializers.ts";
 import { stringsExceed } from "../../codec/graph/string-bytes.ts";
+import { isReference } from "../../codec/graph/unsupported-value.ts";
 import { isPlainArray } from "../../codec/registry/select.ts";
 import { Memo } from "../../codec/tables/memo.ts";
 import { isOrdinaryMember } from "../../codec/types/builtin-objects.ts";
@@ -9,46 +10,90 @@ import { undefinedOrHole } from "../../codec/types/sparse-array.ts";
 import { CONSTANT_HOLE } from "../../codec/wire/constants.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import * as f from "../format.ts";
+import type { Kind } from "../kind.ts";
+import type { Message } from "../read/value-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { FrequentStrings } from "./frequent-strings.ts";
+import { isOnlyFrozen, kindOf } from "./kind-of.ts";
 import { Messages } from "./messages.ts";
-import { Shapes } from "./shapes.ts";
+import { Shapes, writeKind } from "./shapes.ts";
 
-/** Thrown when the parts of a value can't be written separately, because they share an object. */
+type Row = Record<string, unknown>;
+
+/** Thrown when the parts of a value can't be written separately, because of the objects that they share. */
 const INSEPARABLE = Symbol("inseparable");
 
 /**
- * Writes values so that each part can be read alone. Plain objects, arrays, Dates and primitives have forms of their
- * own, and any other part is embedded as a codec message. A value with shared objects or cycles is one message.
+ * Writes values so that each part can be read alone. Objects that consist of properties, arrays, Dates and primitives
+ * have forms of their own, and any other part is embedded as a codec message.
+ *
+ * A value that repeats objects is written a second time, with those listed after it. It is one message if it has cycles,
+ * if its repeated objects contain repeated objects, or if a message shares an object with another part.
  */
 export class ValueWriter extends ByteWriter {
   readonly #strings = new FrequentStrings();
   readonly #shapes = new Shapes();
-  /** The objects of the current value. */
+  readonly #allowsVersion2: boolean;
+  /** The objects of the current value. In the second pass, the repeated ones have the first numbers. */
   readonly #seen = new Memo();
+  /** The objects that the first pass has met more than once. */
+  #repeated: Set<object> | null = null;
+  #isFirstPass = true;
+  /** The number of objects that the second pass may refer to at this point. */
+  #sharedCount = 0;
   #messages: Messages | null = null;
   /** The current value, until it has been measured. */
   #unmeasured: unknown;
 
+  /** Values that would need a later version than `maxVersion` are embedded as messages. */
+  constructor(maxVersion: number) {
+    super();
+    this.#allowsVersion2 = maxVersion >= 2;
+  }
+
   /** Writes the value of entry number `entry`. @throws EncodeError; any error thrown by a getter */
   writeValue(value: unknown, p: number, entry: number): number {
+    const { version } = this;
     let end: number;
     this.#unmeasured = value;
     try {
       end = this.#write(value, p, 0);
+      if (this.#repeated !== null) end = this.#writeSharing(value, this.#repeated, p);
     } catch (error) {
       // The error of a part has a path relative to that part. Encoding the whole value gives the full path.
       if (error !== INSEPARABLE && !(error instanceof EncodeError)) throw error;
       this.#messages?.discard();
+      this.version = version;
       // A message stores repeated strings once, so it may fit. Its encoder has the same limit.
       this.#unmeasured = undefined;
       this.shrink(p);
-      end = this.#writeMessage(value, p, null);
+      end = this.writeMessage(value, p, null);
     }
     this.#unmeasured = undefined;
     this.#seen.clear();
-    this.#messages?.commit(entry);
+    this.#repeated = null;
+    this.#isFirstPass = true;
+    this.commit(entry);
     return end;
+  }
+
+  #writeSharing(value: unknown, repeated: ReadonlySet<object>, p: number): number {
+    this.#messages?.discard();
+    this.#seen.clear();
+    for (const object of repeated) this.#seen.add(object);
+    this.#isFirstPass = false;
+    this.version = 2;
+    const start = this.open(f.SHARING, p);
+    this.#sharedCount = repeated.size;
+    p = this.#write(value, start, 0);
+    this.#sharedCount = 0;
+    for (const object of repeated) p = this.#writeObject(object, p, 1);
+    return this.close(start, p);
+  }
+
+  /** Stores the buffers and refs of the messages that were written for entry number `entry`. */
+  commit(entry: number): void {
+    this.#messages?.commit(entry);
   }
 
   protected override willPassLimit(): boolean {
@@ -72,96 +117,134 @@ export class ValueWriter extends ByteWriter {
   }
 
   #write(value: unknown, p: number, depth: number): number {
-    if (typeof value === "string") return this.#writeText(value, p);
+    if (typeof value === "string") return this.writeText(value, p);
     if (typeof value === "number") return this.writeNumber(value, p);
-    if (typeof value === "object")
-      return value === null ? this.writeByte(f.NULL, p) : this.#writeObject(value, p, depth);
+    if (typeof value === "object") {
+      if (value === null) return this.writeByte(f.NULL, p);
+      const number = this.#seen.add(value);
+      return number < 0 ? this.#writeObject(value, p, depth) : this.#writeRepeated(value, number, p);
+    }
     if (typeof value === "boolean") return this.writeByte(value ? f.TRUE : f.FALSE, p);
     if (typeof value === "bigint") return this.writeBigInt(value, p);
-    return value === undefined ? this.writeByte(f.UNDEFINED, p) : this.#writeMessage(value, p, null);
+    return value === undefined ? this.writeByte(f.UNDEFINED, p) : this.writeMessage(value, p, null);
   }
 
-  #writeText(text: string, p: number): number {
-    const end = this.writeString(text, p);
-    const number = this.#strings.numberOf(this, p, end);
-    if (number < 0) return end;
-    this.bytes[p] = f.FREQUENT_STRING | (number >> 8);
+  /** Writes a string, or its number if it is frequent. */
+  writeText(text: string, p: number): number {
+    return this.shorten(p, this.writeString(text, p));
+  }
+
+  /** Replaces the string that was just written at `[p, end)` with its number, if it is frequent. Returns its end. */
+  shorten(p: number, end: number): number {
+    const number = this.#strings.numberOf(this, p, end, this.#isFirstPass);
+    return number < 0 ? end : this.writeFrequent(number, p);
+  }
+
+  writeFrequent(number: number, p: number): number {
+    this.writeByte(f.FREQUENT_STRING | (number >> 8), p);
     this.bytes[p + 1] = number;
     return p + 2;
+  }
+
+  /** Returns the number of the shape for an object that is about to be written, or -1 if it has none. */
+  shapeOf(names: readonly string[], kind: Kind | null): number {
+    if (kind !== null) this.version = 2;
+    return this.#shapes.numberOf(names, kind, this.#isFirstPass);
+  }
+
+  /** Writes an object that the value already contains, as its object number `number`. */
+  #writeRepeated(object: object, number: number, p: number): number {
+    // All messages of a collection have the same table of refs.
+    if (isReference(object)) return this.writeMessage(object, p, null);
+    if (!this.#isFirstPass) {
+      if (number >= this.#sharedCount) throw INSEPARABLE;
+      return this.writeByte(number, this.writeByte(f.SHARED, p));
+    }
+    this.#repeated ??= new Set();
+    // Number 0 is the value itself, so this is a cycle.
+    if (!this.#allowsVersion2 || number === 0 || this.#repeated.add(object).size > f.MAX_SHARED) throw INSEPARABLE;
+    return p;
   }
 
   #writeObject(object: object, p: number, depth: number): number {
     if (depth >= f.MAX_DEPTH) return this.#writePart(object, p);
     if (Array.isArray(object)) {
-      return isPlainArray(object) && !hasHoles(object)
-        ? this.#writeArray(object, p, depth + 1)
-        : this.#writePart(object, p);
+      if (isPlainArray(object) && !hasHoles(object)) return this.#writeArray(f.ARRAY, object, p, depth + 1);
+      return this.#writeSpecial(object, p, depth);
     }
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (prototype === Object.prototype) {
       const names = Object.keys(object);
-      if (isOrdinaryMember(object, names))
-        return this.#writeRecord(object as Record<string, unknown>, names, p, depth + 1);
-    } else if (
-      prototype === EngineDate.prototype &&
-      types.isDate(object) &&
-      date.isBare!(object) &&
-      !isSerialized(prototype)
-    ) {
-      this.#visit(object);
+      if (isOrdinaryMember(object, names)) return this.#writeRecord(object as Row, names, null, p, depth + 1);
+    } else if (isDate(object, prototype) && date.isBare!(object) && !isSerialized(prototype!)) {
       return this.writeDouble(f.DATE, object.getTime(), p);
+    }
+    return this.#writeSpecial(object, p, depth);
+  }
+
+  /** Writes an object that is not plain data. */
+  #writeSpecial(object: object, p: number, depth: number): number {
+    if (!this.#allowsVersion2) return this.#writePart(object, p);
+    const prototype = Object.getPrototypeOf(object) as object | null;
+    if (Array.isArray(object)) {
+      if (prototype === Array.prototype && isOnlyFrozen(object, object.length + 1) && !hasHoles(object)) {
+        this.version = 2;
+        return this.#writeArray(f.FROZEN_ARRAY, object, p, depth + 1);
+      }
+    } else if (isDate(object, prototype)) {
+      if (isOnlyFrozen(object, 0)) {
+        this.version = 2;
+        return this.writeDouble(f.FROZEN_DATE, object.getTime(), p);
+      }
+    } else {
+      const kind = kindOf(object, prototype);
+      if (kind !== null) return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
     }
     return this.#writePart(object, p);
   }
 
-  #visit(object: object): void {
-    if (this.#seen.add(object) >= 0) throw INSEPARABLE;
-  }
-
-  #writeArray(array: readonly unknown[], p: number, depth: number): number {
-    this.#visit(array);
+  #writeArray(tag: number, array: readonly unknown[], p: number, depth: number): number {
     const { length } = array;
-    const start = this.open(f.ARRAY, p);
+    const start = this.open(tag, p);
     const table = this.writeVarint(length, start);
-    const first = this.#reserveOffsets(table, length);
+    const first = this.reserveOffsets(table, length);
     p = first;
-    for (let i = 0; i < length; i++) p = this.#write(array[i], this.#mark(i, table, first, p), depth);
+    for (let i = 0; i < length; i++) p = this.#write(array[i], this.mark(i, table, first, p), depth);
     return this.close(start, p);
   }
 
-  #writeRecord(record: Record<string, unknown>, names: readonly string[], p: number, depth: number): number {
-    this.#visit(record);
-    const shape = this.#shapes.numberOf(names);
+  #writeRecord(record: Row, names: readonly string[], kind: Kind | null, p: number, depth: number): number {
+    const shape = this.shapeOf(names, kind);
     if (shape < 0) {
       const start = this.open(f.OBJECT, p);
-      p = start;
-      for (const name of names) p = this.#write(record[name], this.#writeText(name, p), depth);
+      p = writeKind(this, kind, start);
+      for (const name of names) p = this.#write(record[name], this.writeText(name, p), depth);
       return this.close(start, p);
     }
     const start = this.open(f.RECORD, p);
     const table = this.writeVarint(shape, start);
-    const first = this.#reserveOffsets(table, names.length);
+    const first = this.reserveOffsets(table, names.length);
     p = first;
     // for-in reads properties several times faster than `record[names[i]]`, but it includes inherited properties and
     // skips those that a getter deletes. So it is used only while it matches `names`.
     let i = 0;
     for (const name in record) {
       if (name !== names[i]) break;
-      p = this.#write(record[name], this.#mark(i++, table, first, p), depth);
+      p = this.#write(record[name], this.mark(i++, table, first, p), depth);
     }
-    for (; i < names.length; i++) p = this.#write(record[names[i]!], this.#mark(i, table, first, p), depth);
+    for (; i < names.length; i++) p = this.#write(record[names[i]!], this.mark(i, table, first, p), depth);
     return this.close(start, p);
   }
 
   /** Reserves the offset table of a container, and returns the position of its first element. */
-  #reserveOffsets(table: number, count: number): number {
+  reserveOffsets(table: number, count: number): number {
     const size = 4 * f.offsetCount(count);
     this.ensure(table, size);
     return table + size;
   }
 
   /** Records that element `i` starts at `p`, if the offset table has a place for it. Returns `p`. */
-  #mark(i: number, table: number, first: number, p: number): number {
+  mark(i: number, table: number, first: number, p: number): number {
     const strides = i >> f.STRIDE_BITS;
     if (strides > 0 && strides << f.STRIDE_BITS === i) this.view.setUint32(table + 4 * (strides - 1), p - first, true);
     return p;
@@ -171,21 +254,33 @@ export class ValueWriter extends ByteWriter {
   #writePart(part: object, p: number): number {
     // The encoder's fast path for a lone Uint8Array does not report its buffer.
     const objects = new Set<object>(types.isUint8Array(part) ? [part.buffer] : []);
-    const end = this.#writeMessage(part, p, objects);
+    const end = this.writeMessage(part, p, objects);
     for (const object of objects) {
       // It may belong to a URL elsewhere in the value, a link that only one message can keep.
       if (object instanceof URLSearchParams) throw INSEPARABLE;
       // Classes and functions are written by name, so all parts can refer to the same one.
-      if (typeof object !== "function") this.#visit(object);
+      if (object !== part && typeof object !== "function" && this.#seen.add(object) >= 0) throw INSEPARABLE;
     }
     return end;
   }
 
-  #writeMessage(value: unknown, p: number, objects: Set<object> | null): number {
+  /** Embeds a value as a message. Adds every object that it contains to `objects`, if given. */
+  writeMessage(value: unknown, p: number, objects: Set<object> | null): number {
     this.#messages ??= new Messages();
     const start = this.open(f.MESSAGE, p);
     return this.close(start, this.#messages.write(value, this, start, objects));
   }
+
+  /** Embeds a message of another collection. It must not contain refs. */
+  copyMessage(message: Message, p: number): number {
+    this.#messages ??= new Messages();
+    const start = this.open(f.MESSAGE, p);
+    return this.close(start, this.#messages.copy(message, this, start));
+  }
+}
+
+function isDate(object: object, prototype: object | null): object is Date {
+  return prototype === EngineDate.prototype && types.isDate(object);
 }
 
 function hasHoles(array: readonly unknown[]): boolean {

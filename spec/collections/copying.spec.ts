@@ -1,0 +1,148 @@
+// Entries are copied between collections, and converted to version 1, without their classes.
+import { describe, expect, test } from "bun:test";
+import { encode, register, unregister } from "../../src/codec/index.ts";
+import { REFERENCE_MARK } from "../../src/codec/wire/constants.ts";
+import { DELETED, type Layout } from "../../src/collections/format.ts";
+import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { byteLengthOf } from "../../src/collections/read/layout.ts";
+import { toVersion1 } from "../../src/collections/version-1.ts";
+import { Builder } from "../../src/collections/write/builder.ts";
+import { InvalidArgumentError } from "../../src/index.ts";
+import { graph } from "../codec/arbitraries.ts";
+import { expectSame } from "../codec/same.ts";
+import { anything } from "../codec/values.ts";
+import fc from "../support/fast-check.ts";
+import { scaled } from "../support/long.ts";
+import { copyOf, key, layoutOf, merge, product, products, ROWS, row } from "./support.ts";
+
+const runs = { numRuns: scaled(100, 5000) };
+const value = fc.oneof(
+  anything,
+  row.map(create => create()),
+  graph.map(recipe => recipe.build()),
+);
+
+function open(layout: Layout): SharedMap {
+  return Reflect.construct(SharedMap, [layout]);
+}
+
+function layoutFrom(entries: Iterable<readonly [string | number, unknown]>): Layout {
+  return layoutOf(SharedMap.from(entries));
+}
+
+function numbered(length: number, create: (i: number) => unknown): [number, unknown][] {
+  return Array.from({ length }, (_, i) => [i, create(i)]);
+}
+
+/** Runs `work` while the class of `entries` is not registered. */
+function expectNoClassNeeded(work: (layout: Layout) => Layout): void {
+  class Private {
+    constructor(readonly part: unknown) {}
+  }
+  const ref = { [REFERENCE_MARK]: true };
+  const entries = numbered(3, i => new Private(new Map([[new Private(i), ref]])));
+  register("spec.Private", Private);
+  const layout = layoutFrom(entries);
+  unregister("spec.Private");
+  const result = work(layout);
+  register("spec.Private", Private);
+  expect([...open(result)]).toEqual(entries);
+  unregister("spec.Private");
+}
+
+describe("copying", () => {
+  test("keeps any entries of several collections", () => {
+    fc.assert(
+      fc.property(fc.array(fc.array(fc.tuple(key, value), { maxLength: 3 }), { maxLength: 3 }), lists => {
+        const maps = [...lists, ...lists].map(entries => SharedMap.from(entries));
+        const merged = open(merge(maps.map(layoutOf)));
+        const expected = new Map(maps.flatMap(map => [...map]));
+        expect([...merged.keys()]).toEqual([...expected.keys()]);
+        for (const [one, part] of expected) expectSame(merged.get(one), part);
+      }),
+      runs,
+    );
+  });
+
+  test("needs no classes", () => expectNoClassNeeded(layout => merge([layout])));
+
+  test("keeps long containers readable by position", () => {
+    const wide = (i: number) =>
+      Object.fromEntries(numbered(40, n => [`text ${n % 7}`, i]).map(([n, v]) => [`n${n}`, v]));
+    const merged = open(
+      merge([layoutFrom([["one", wide(0)]]), layoutFrom(numbered(3, i => numbered(40, () => wide(i))))]),
+    );
+    expect([merged.getIn(2, 35, 1, "n33"), merged.getIn("one", "n39", 0)]).toEqual([["text 5", 2], "text 4"]);
+  });
+
+  test.each(Object.entries({ plain: product, ...ROWS }))("%s: is as compact as a new build", (_, create) => {
+    const entries = numbered(300, create);
+    let merged = layoutFrom([]);
+    for (let i = 0; i < 300; i += 10)
+      merged = merge([merged, ...entries.slice(i, i + 10).map(one => layoutFrom([one]))]);
+    expectSame([...open(merged)], [...open(layoutFrom(entries))]);
+    expect(byteLengthOf(merged)).toBeLessThan(byteLengthOf(layoutFrom(entries)) * 1.01);
+    expect(merged.version).toBe(layoutFrom(entries).version);
+  });
+
+  test("leaves behind the strings, shapes, buffers, refs and version that the copied entries don't use", () => {
+    const refs = numbered(300, id => ({ [REFERENCE_MARK]: true, id })).map(([, ref]) => ref);
+    const rows = (i: number) => new Float64Array(5000).fill(i);
+    const kept = { rows: rows(2), whole: rows(3).buffer, refs: new Set([refs[299], rows(4)]), ref: refs[7] };
+    const source = layoutFrom([...products(100), ["dropped", Object.freeze([refs, rows(1)])], ["kept", kept]]);
+    const builder = new Builder();
+    builder.copierFrom(source)(101);
+    const copy = builder.finishKeyed(false);
+    expect(open(copy).get("kept")).toEqual(kept);
+    expect(copy).toMatchObject({ version: 1, refs: [refs[299], refs[7]] });
+    expect([copy.strings, copy.shapes, copy.buffers![0].length]).toEqual([undefined, undefined, 3]);
+    // Here, the numbers of the refs need more bytes than in their source.
+    expect(open(merge([layoutFrom([["all", refs.map(ref => ({ ...(ref as object) }))]]), copy])).get("kept")).toEqual(
+      kept,
+    );
+  });
+
+  test("keeps members of sets, tombstones, and the version of array keys and nested collections", () => {
+    const set = merge([layoutOf(SharedSet.from([1, "a"])), layoutOf(SharedSet.from([["b", 2]]))]);
+    expect([set.version, ...Reflect.construct(SharedSet, [set])]).toEqual([2, 1, "a", ["b", 2]]);
+    expect(merge([layoutFrom([[1, SharedSet.from([[1]])]])]).version).toBe(2);
+    const deleted = layoutFrom([[1, null]]);
+    deleted.entries[2][0]![2] = DELETED;
+    expect(merge([deleted])).toMatchObject({ version: 2, entries: deleted.entries });
+  });
+});
+
+describe("conversion to version 1", () => {
+  test("keeps any entries", () => {
+    fc.assert(
+      fc.property(fc.array(fc.tuple(key, value), { maxLength: 4 }), fc.boolean(), (entries, sorted) => {
+        const map = SharedMap.from([...entries, ["new", Object.freeze([])]], { sorted });
+        const converted = toVersion1(layoutOf(map));
+        expect([converted.version, open(converted).sorted]).toEqual([1, sorted]);
+        expect([...open(converted).keys()]).toEqual([...map.keys()]);
+        for (const [one, part] of map) expectSame(open(converted).get(one), part);
+      }),
+      runs,
+    );
+  });
+
+  test("needs no classes", () => expectNoClassNeeded(toVersion1));
+
+  test("converts lists and nested collections, always to the same bytes", () => {
+    const rows = Object.values(ROWS).map(create => create(1));
+    const layout = layoutOf(SharedList.from([{ inner: SharedMap.from({ list: SharedList.from(rows) }) }]));
+    const list: SharedList<{ inner: SharedMap<string, SharedList> }> = Reflect.construct(SharedList, [
+      toVersion1(layout),
+    ]);
+    const { inner } = list.at(0)!;
+    expect([list, inner, inner.get("list")!].map(one => layoutOf(one).version)).toEqual([1, 1, 1]);
+    expectSame(inner.get("list")!.slice(), rows.map(copyOf));
+    expect(encode(toVersion1(layout))).toEqual(encode(toVersion1(layout)));
+  });
+
+  test("refuses array keys", () => {
+    const layout = layoutOf(SharedSet.from([["a", 1]]));
+    expect(() => toVersion1(layout)).toThrow(InvalidArgumentError);
+    expect(() => toVersion1(layoutOf(SharedList.from([SharedSet.from([[1]])])))).toThrow(/arrays as keys/);
+  });
+});

@@ -1,0 +1,194 @@
+import { InertDecoder } from "../../codec/convert.ts";
+import * as c from "../../codec/wire/constants.ts";
+import * as f from "../format.ts";
+import type { Kind } from "../kind.ts";
+import { Items } from "../read/cursor.ts";
+import type { Shape } from "../read/shape.ts";
+import { StoredKind } from "../read/stored-kind.ts";
+import { ValueReader } from "../read/value-reader.ts";
+import { copyBytes } from "./copy-bytes.ts";
+import { writeKind } from "./shapes.ts";
+import type { ValueWriter } from "./value-writer.ts";
+
+/** A message that contains a collection contains the name of its module. */
+const COLLECTION_MARK = Buffer.from(f.MODULE);
+
+/**
+ * Copies encoded entries from one collection into another, without decoding them or needing their classes. Strings and
+ * shapes are counted as if the values were written anew, so the result is as compact as a collection built from them.
+ */
+export class EntryCopier {
+  readonly #writer: ValueWriter;
+  readonly #reader: ValueReader;
+  readonly #entries: Items;
+  readonly #hasRefs: boolean;
+  readonly #version: number;
+  /** One more than the writer's number for each frequent string and shape of the source, or 0 while it has none. */
+  readonly #stringNumbers: number[];
+  readonly #shapeNumbers: number[];
+
+  constructor(source: f.Layout, writer: ValueWriter) {
+    this.#writer = writer;
+    this.#reader = new ValueReader(source, undefined, InertDecoder);
+    this.#entries = new Items(source.entries);
+    this.#hasRefs = source.refs !== undefined;
+    this.#version = source.version;
+    this.#stringNumbers = new Array(source.strings?.[0].length ?? 0).fill(0);
+    this.#shapeNumbers = new Array(source.shapes?.[0].length ?? 0).fill(0);
+  }
+
+  /**
+   * Writes the key of an item of the source, and its value if it has one, at `p` as entry number `entry`.
+   *
+   * @throws DecodeError if the source is damaged
+   */
+  copy(item: number, p: number, entry: number): number {
+    const reader = this.#reader;
+    reader.open(this.#entries, item);
+    reader.startValue();
+    const tag = reader.peek();
+    if (tag === f.ARRAY_KEY) this.#writer.version = 2;
+    p = this.#copyAsIs(tag, p);
+    if (reader.p < reader.end) p = reader.peek() === f.SHARING ? this.#copySharing(p) : this.#copy(p, 0);
+    reader.expectEnd();
+    this.#writer.commit(entry);
+    return p;
+  }
+
+  #copy(p: number, depth: number): number {
+    const tag = this.#reader.peek();
+    if (tag >= f.ARRAY) return this.#copyContainer(tag, p, depth);
+    if ((tag & ~f.TAG_PAYLOAD) === f.FREQUENT_STRING) return this.#copyFrequentString(tag, p);
+    const end = this.#copyAsIs(tag, p);
+    if (tag < f.SHORT_ASCII) return end;
+    if (tag < f.FREQUENT_STRING || (tag >= f.ASCII && tag <= f.UTF16)) return this.#writer.shorten(p, end);
+    if (tag > f.DATE && tag < f.ASCII) this.#writer.version = 2;
+    return end;
+  }
+
+  #copyAsIs(tag: number, p: number): number {
+    const reader = this.#reader;
+    const writer = this.#writer;
+    const start = reader.p;
+    reader.pass(tag);
+    const size = reader.p - start;
+    writer.ensure(p, size);
+    copyBytes(reader, start, writer, p, size);
+    return p + size;
+  }
+
+  #copyFrequentString(tag: number, p: number): number {
+    const reader = this.#reader;
+    const writer = this.#writer;
+    const old = ((tag & f.TAG_PAYLOAD) << 8) | reader.bytes[reader.pass(tag)]!;
+    const known = this.#stringNumbers[old] ?? 0;
+    if (known > 0) return writer.writeFrequent(known - 1, p);
+    const end = writer.writeText(reader.frequentString(old), p);
+    const written = writer.bytes[p]!;
+    if ((written & ~f.TAG_PAYLOAD) === f.FREQUENT_STRING) {
+      this.#stringNumbers[old] = 1 + (((written & f.TAG_PAYLOAD) << 8) | writer.bytes[p + 1]!);
+    }
+    return end;
+  }
+
+  #copySharing(p: number): number {
+    const reader = this.#reader;
+    const writer = this.#writer;
+    const outerEnd = reader.end;
+    reader.enter();
+    writer.version = 2;
+    const start = writer.open(f.SHARING, p);
+    for (p = start; reader.p < reader.end; ) p = this.#copy(p, 0);
+    reader.end = outerEnd;
+    return writer.close(start, p);
+  }
+
+  #copyContainer(tag: number, p: number, depth: number): number {
+    if (tag === f.MESSAGE) return this.#copyMessage(p);
+    const reader = this.#reader;
+    if (depth >= f.MAX_DEPTH) reader.fail(`a value is nested deeper than ${f.MAX_DEPTH}`);
+    const outerEnd = reader.end;
+    reader.enter();
+    if (tag === f.RECORD) p = this.#copyRecord(p, depth + 1);
+    else if (tag === f.OBJECT) p = this.#copyObject(p, depth + 1);
+    else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) p = this.#copyArray(tag, p, depth + 1);
+    else reader.fail(`unexpected tag 0x${tag.toString(16)}`);
+    reader.expectEnd();
+    reader.end = outerEnd;
+    return p;
+  }
+
+  #copyArray(tag: number, p: number, depth: number): number {
+    const length = this.#reader.readLength();
+    if (tag === f.FROZEN_ARRAY) this.#writer.version = 2;
+    this.#reader.seek(0, length);
+    return this.#copyElements(tag, length, length, false, p, depth);
+  }
+
+  #copyRecord(p: number, depth: number): number {
+    const old = this.#reader.readVarint();
+    const shape: Shape = this.#reader.shape(old);
+    const { names, kind } = shape;
+    this.#reader.seek(0, names.length);
+    if (this.#shapeNumbers[old] === 0) this.#shapeNumbers[old] = 1 + this.#writer.shapeOf(names, kind);
+    const number = this.#shapeNumbers[old]! - 1;
+    if (number < 0) return this.#copyUnshaped(names, kind, false, p, depth);
+    return this.#copyElements(f.RECORD, number, names.length, false, p, depth);
+  }
+
+  /** An object had no shape because it was the first with its names. In the new collection, it may not be. */
+  #copyObject(p: number, depth: number): number {
+    const reader = this.#reader;
+    const kind = StoredKind.read(reader);
+    const first = reader.p;
+    const names: string[] = [];
+    for (; reader.p < reader.end; reader.skip(1)) names.push(reader.readName());
+    reader.p = first;
+    const number = this.#writer.shapeOf(names, kind);
+    if (number < 0) return this.#copyUnshaped(names, kind, true, p, depth);
+    return this.#copyElements(f.RECORD, number, names.length, true, p, depth);
+  }
+
+  /** Writes an array or record. `head` is its length or shape. If `hasNames`, a name precedes each value of the source. */
+  #copyElements(tag: number, head: number, count: number, hasNames: boolean, p: number, depth: number): number {
+    const writer = this.#writer;
+    const start = writer.open(tag, p);
+    const table = writer.writeVarint(head, start);
+    const first = writer.reserveOffsets(table, count);
+    p = first;
+    for (let i = 0; i < count; i++) {
+      if (hasNames) this.#reader.skip(1);
+      p = this.#copy(writer.mark(i, table, first, p), depth);
+    }
+    return writer.close(start, p);
+  }
+
+  #copyUnshaped(names: readonly string[], kind: Kind | null, hasNames: boolean, p: number, depth: number): number {
+    const writer = this.#writer;
+    const start = writer.open(f.OBJECT, p);
+    p = writeKind(writer, kind, start);
+    for (const name of names) {
+      if (hasNames) this.#reader.skip(1);
+      p = this.#copy(writer.writeText(name, p), depth);
+    }
+    return writer.close(start, p);
+  }
+
+  #copyMessage(p: number): number {
+    const reader = this.#reader;
+    const writer = this.#writer;
+    const outerEnd = reader.end;
+    reader.enter();
+    const message = reader.readMessage();
+    reader.end = outerEnd;
+    if (this.#version > 1 && Buffer.prototype.includes.call(message.bytes, COLLECTION_MARK)) writer.version = 2;
+    // A new number may need more bytes than the old one, which changes the size of everything around it.
+    if (this.#hasRefs && mayHaveRefs(message.bytes)) return writer.writeMessage(reader.decode(message), p, null);
+    return writer.copyMessage(message, p);
+  }
+}
+
+function mayHaveRefs(message: Uint8Array): boolean {
+  for (let i = 1; i < message.length; i++) if (message[i] === c.EXT_REFERENCE && c.isExt(message[i - 1]!)) return true;
+  return false;
+}
