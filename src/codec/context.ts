@@ -3,6 +3,7 @@
 import type { Name } from "./classes/callable.ts";
 import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
 import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
+import type { Destination } from "./wire/parts.ts";
 
 /** The encoder options that affect which type is chosen for an object. */
 export interface TypeOptions {
@@ -31,6 +32,8 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly hidden: HiddenProperties | null;
   /** Data that the caller supplies to an extension type, such as the bytes of Blobs. It can outlive the message. */
   readonly attachment: object | null;
+  /** The store that the message is for, if any. */
+  readonly destination: Destination | null;
   /** Returns the current message's instance of `type`, creating it on first use. */
   stateOf<T extends MessageState>(type: new () => T): T;
   /** Throws an EncodeError that explains why `value` can't be encoded, with its path. */

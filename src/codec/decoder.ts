@@ -20,6 +20,7 @@ import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, set
 import { readWideText } from "./types/scalars.ts";
 import { failPart, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
+import { envelopeOf } from "./wire/envelope.ts";
 import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
 import type { PathContext } from "./wire/locate.ts";
 import { isAsciiAt } from "./wire/text.ts";
@@ -171,7 +172,7 @@ export class Decoder extends CompositeReader {
   }
 
   /** Reads the `EXT_GRAPH` header, if present, which sets the format and enables back references. */
-  private readHeader(): void {
+  private readHeader(isEnclosed = false): void {
     const start = this.p;
     const size = this.readExtSize(this.readByte());
     if (this.p >= this.end || this.bytes[this.p] !== c.EXT_GRAPH) {
@@ -182,8 +183,13 @@ export class Decoder extends CompositeReader {
     if (size !== this.end - this.p)
       this.fail(`the graph header declares ${size} bytes, but ${this.end - this.p} remain`, start);
     const version = this.readByte();
+    if (version === c.ENVELOPE_FORMAT && !isEnclosed) {
+      this.p = envelopeOf(this.bytes, start, this.end)?.start ?? this.fail("the envelope has the wrong header", start);
+      if (this.bytes[this.p]! >= c.EXT8 && this.bytes[this.p]! <= c.EXT32) this.readHeader(true);
+      return;
+    }
     if (version !== 1 && version !== 2) {
-      this.fail(`format version ${version}; this decoder supports 1 and 2`, this.p - 1);
+      this.fail(`format version ${version}; this decoder supports 1 to 3`, this.p - 1);
     }
     this.format = version;
     const flags = version === 1 ? c.FLAG_GRAPH : this.readByte();

@@ -12,6 +12,8 @@ export interface EncodedValue {
   buffers: readonly Uint8Array[];
   /** The refs that the value contains. */
   references: readonly ObjectRef[];
+  /** The refs among them that were acquired for parts. They should be released once the object is stored. */
+  parts?: ObjectRef[];
 }
 
 /** An object to create, from which a `plasmid_item` is built. */

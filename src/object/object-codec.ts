@@ -2,7 +2,11 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import type { Blobs } from "../codec/blobs.ts";
 import { provideModule } from "../codec/classes/module-name.ts";
 import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
-import { Decoder, Encoder, type MessageFormat } from "../codec/index.ts";
+import { Decoder, type DecoderOptions, Encoder } from "../codec/index.ts";
+import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
+import { enclose, envelopeOf } from "../codec/wire/envelope.ts";
+import type { StoredFormat } from "../codec/wire/header.ts";
+import { type FromStore, Part } from "../codec/wire/parts.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
@@ -10,6 +14,7 @@ import { type EncodedObject, type EncodedValue, payloadBytes } from "./item.ts";
 import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases } from "./lease-rows.ts";
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
+import { Unassembled, withPartValues } from "./parts.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
 import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
@@ -39,7 +44,7 @@ export interface CodecSettings {
   readonly mode: CodecMode;
   /** The default of the option `identity`. */
   readonly identity: boolean;
-  readonly format: MessageFormat;
+  readonly format: StoredFormat;
 }
 
 /** A decoded value and its buffers, each of which holds a lease. */
@@ -63,6 +68,8 @@ export class ObjectCodec {
   busy = false;
   /** If true, leasing a long string returns a `LongText` instead of decoding it. */
   returnsLongText = false;
+  /** Replaces the `Part`s among the references of a value with refs. The store sets this. */
+  writeParts: (encoded: EncodedValue) => void = () => {};
   #runsNoCode = false;
   readonly #segment: Segment;
   /** Counts this process's writes through views; see `Segment.privatized`. */
@@ -70,6 +77,9 @@ export class ObjectCodec {
   readonly #home: RefHome;
   readonly #mode: CodecMode;
   readonly #identity: boolean;
+  readonly #format: StoredFormat;
+  /** See `Destination.store`. */
+  readonly #store: string;
   #encoder: Encoder;
   #decoder: Decoder;
   #cloneDecoder: CloneDecoder | undefined;
@@ -81,8 +91,10 @@ export class ObjectCodec {
     this.#home = home;
     this.#mode = mode;
     this.#identity = identity;
-    this.#encoder = newEncoder(mode, format);
-    this.#decoder = newDecoder(mode, false);
+    this.#format = format;
+    this.#store = `${segment.directory}/${segment.name}`;
+    this.#encoder = newEncoder(mode, format, this.#store);
+    this.#decoder = newDecoder(mode, false, this.#store);
   }
 
   /**
@@ -91,7 +103,7 @@ export class ObjectCodec {
    */
   disallowUserCode(): void {
     this.#runsNoCode = true;
-    this.#decoder = newDecoder(this.#mode, true);
+    this.#decoder = newDecoder(this.#mode, true, this.#store);
   }
 
   /** True if any call is using the exchange buffer, including an outer call that is suspended in a getter. */
@@ -106,8 +118,8 @@ export class ObjectCodec {
     const savedCounts = counts.slice();
     const encoder = this.#encoder;
     const decoder = this.#decoder;
-    this.#encoder = newEncoder(this.#mode, encoder.format);
-    this.#decoder = newDecoder(this.#mode, this.#runsNoCode);
+    this.#encoder = newEncoder(this.#mode, this.#format, this.#store);
+    this.#decoder = newDecoder(this.#mode, this.#runsNoCode, this.#store);
     this.busy = false;
     this.#depth++;
     try {
@@ -133,7 +145,7 @@ export class ObjectCodec {
     try {
       const encoded = encoder.encodeIntoOwn(value, target);
       if (typeof encoded !== "number") return this.#takeOutput(encoded);
-      if (encoder.buffers.length === 0 && encoder.references.length === 0) return encoded;
+      if (encoder.buffers.length === 0 && encoder.references.length === 0 && !encoder.needsEnvelope) return encoded;
       return this.#takeOutput(encoder.copyStart(encoded));
     } finally {
       this.busy = false;
@@ -157,7 +169,12 @@ export class ObjectCodec {
   /** Decodes a snapshot. The result has its own buffers. */
   decodeSnapshot({ inband, buffers, references }: Snapshot): unknown {
     const copies = buffers.map(bytes => bytes.slice());
-    return this.#decoder.decode(inband, copies, references);
+    return this.#decoder.decode(inband, copies, withPartValues(references));
+  }
+
+  /** Decodes a message that is not in the exchange area. */
+  decode(inband: Uint8Array, buffers: readonly ArrayBuffer[], references: readonly unknown[]): unknown {
+    return this.#decoder.decode(inband, buffers, references);
   }
 
   /** Records a value's current state, so that later mutations don't affect a deferred put that includes the value. */
@@ -182,7 +199,7 @@ export class ObjectCodec {
       // The value has changed, for example because its buffer was detached.
     }
     this.#cloneDecoder ??= new CloneDecoder(this.cloneOptions);
-    return this.#cloneDecoder.decode(snapshot.inband, snapshot.buffers, snapshot.references);
+    return this.#cloneDecoder.decode(snapshot.inband, snapshot.buffers, withPartValues(snapshot.references));
   }
 
   get cloneOptions(): CloneOptions {
@@ -191,7 +208,7 @@ export class ObjectCodec {
 
   /**
    * Encodes into new memory. Out-of-band buffers are the value's own, not copies. With `blobs`, the value may contain
-   * Blobs. With `keep`, a large message is encoded into scratch memory and passed to `keep` to be retained.
+   * Blobs, and the caller must write its parts. With `keep`, a large message is encoded into scratch memory and passed to `keep` to be retained.
    */
   encode(
     value: unknown,
@@ -205,9 +222,9 @@ export class ObjectCodec {
     this.busy = true;
     encoder.attachment = blobs;
     try {
-      const inband = keep === null ? encoder.encode(value) : this.#encodeAndKeep(value, keep);
-      const { buffers, references } = this.#takeOutput(inband);
-      return { inband, buffers, references, flags, name };
+      const message = keep === null ? encoder.encode(value) : this.#encodeAndKeep(value, keep);
+      const { inband, buffers, references, parts } = this.#takeOutput(message, blobs === null);
+      return { inband, buffers, references, parts, flags, name };
     } finally {
       encoder.attachment = null;
       this.busy = false;
@@ -227,14 +244,33 @@ export class ObjectCodec {
   }
 
   /** Moves the buffers and refs that the encoder collected for `inband` out of the encoder and into the result. */
-  #takeOutput(inband: Uint8Array): EncodedValue {
+  #takeOutput(inband: Uint8Array, writesParts = true): EncodedValue {
     const encoder = this.#encoder;
+    if (encoder.needsEnvelope) return this.#takeEnclosed(inband, writesParts);
     if (encoder.buffers.length === 0 && encoder.references.length === 0)
       return { inband, buffers: NONE, references: NONE };
     const buffers = encoder.buffers.slice();
     const references = encoder.references.slice() as ObjectRef[];
     clearOutput(encoder);
-    if (references.every(isRef)) return { inband, buffers, references };
+    if (!references.every(isRef)) this.#refuseForeignRef();
+    return { inband, buffers, references };
+  }
+
+  #takeEnclosed(message: Uint8Array, writesParts: boolean): EncodedValue {
+    const buffers = this.#encoder.buffers.splice(0);
+    const references = this.#encoder.references.splice(0);
+    const indexes = references.flatMap((ref, i) =>
+      ref instanceof Part ? i : isRef(ref) ? [] : this.#refuseForeignRef(),
+    );
+    const encoded: EncodedValue = { inband: enclose(message, indexes), buffers, references: references as ObjectRef[] };
+    if (indexes.length === 0) return encoded;
+    encoded.parts = [];
+    // The caller may have other data in the exchange area.
+    if (writesParts) this.reentrant(() => this.writeParts(encoded));
+    return encoded;
+  }
+
+  #refuseForeignRef(): never {
     throw new InvalidArgumentError(
       "the value contains a ref of another copy of plasmid-store",
       { store: this.#home.name },
@@ -299,15 +335,15 @@ export class ObjectCodec {
 
   /**
    * Decodes the object that `plasmid_lease` just leased. If `remember` is given, later gets may share the buffers:
-   * `remember` is called with the views if they are worth caching.
+   * `remember` is called with the views if they are worth caching. The value is `Unassembled` if the object has parts.
    */
   leased(remember?: (views: CachedViews) => void): ValueWithBuffers {
     return this.#leased(leasedBuffers, remember);
   }
 
   /** Decodes the object that was just leased, using copies of its buffers, and releases the leases. */
-  leasedCopy(): unknown {
-    return this.#leased(copiedLeases).value;
+  leasedCopy(): ValueWithBuffers {
+    return this.#leased(copiedLeases);
   }
 
   #leased(buffersOf: typeof leasedBuffers, remember?: (views: CachedViews) => void): ValueWithBuffers {
@@ -332,6 +368,9 @@ export class ObjectCodec {
         const value = this.#mode === "messages" ? messageOf(view, buffers, references) : new LongText(view);
         return { value, buffers: [...buffers, view.buffer], contexts: [...contexts, context], references };
       }
+      const parts = references.length === 0 || this.#mode === "messages" ? NONE : envelopeOf(source, 0, inband)?.parts;
+      if (parts?.length)
+        return { value: new Unassembled(source.slice(0, inband), parts), buffers, contexts, references };
       const views =
         remember !== undefined && CachedViews.fits(inband, buffers.length, references.length)
           ? new CachedViews(self, source.slice(0, inband), buffers, privatized)
@@ -366,24 +405,27 @@ function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedV
 }
 
 /** Creates a decoder without limits against malicious input, because only this user can write to the store. */
-function newDecoder(mode: CodecMode, keepsUnknown: boolean): Decoder {
+function newDecoder(mode: CodecMode, keepsUnknown: boolean, store: string): Decoder {
   if (mode === "messages") return new MessageDecoder();
-  return new Decoder({
+  const options: DecoderOptions & FromStore = {
+    store,
     code: mode === "code",
     ...(keepsUnknown && { unknown: "keep" }),
     maxWorkMs: Number.POSITIVE_INFINITY,
     maxResizable: Number.POSITIVE_INFINITY,
-  });
+  };
+  return new Decoder(options, true);
 }
 
-function newEncoder(mode: CodecMode, format: MessageFormat): Encoder {
+function newEncoder(mode: CodecMode, format: StoredFormat, store: string): Encoder {
   if (mode === "messages") return new MessageEncoder();
   const encoder = new Encoder({
     bufferThreshold: BUFFER_THRESHOLD,
     acceptReferences: true,
     code: mode === "code",
-    format,
+    format: format === 1 ? 1 : 2,
   });
+  encoder.destination = { store, allowsEnvelope: format === ENVELOPE_FORMAT };
   encoder.copiesShared = true;
   return encoder;
 }

@@ -4,8 +4,8 @@ import { type Duration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { parseSize, type Size } from "../base/size.ts";
-import { FORMAT_VERSION } from "../codec/wire/constants.ts";
-import type { MessageFormat } from "../codec/wire/header.ts";
+import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
+import type { StoredFormat } from "../codec/wire/header.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
@@ -98,10 +98,11 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Use 1 while a Python package older than 0.3 reads the
-   * store. Default: `PLASMID_MESSAGE_FORMAT`, or 2.
+   * The newest message format that this Store writes. Use 2 while processes of 0.3 read collections from the
+   * store, and 1 for a Python package older than 0.3. Versions of a collection share their bytes only in format 3.
+   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
    */
-  format?: MessageFormat;
+  format?: StoredFormat;
   /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
@@ -288,14 +289,15 @@ function defaultPrivateViews(): number {
 }
 
 /** Only warns about an invalid `format`, because earlier releases ignored a property with this name. */
-export function messageFormatOf({ format }: OpenOptions): MessageFormat {
-  const given = format ?? (process.env.PLASMID_MESSAGE_FORMAT || FORMAT_VERSION);
+export function messageFormatOf({ format }: OpenOptions): StoredFormat {
+  const given = format ?? (process.env.PLASMID_MESSAGE_FORMAT || ENVELOPE_FORMAT);
   if (given === 1 || given === "1") return 1;
-  if (given !== 2 && given !== "2") {
+  if (given === 2 || given === "2") return 2;
+  if (given !== 3 && given !== "3") {
     const name = format === undefined ? "PLASMID_MESSAGE_FORMAT" : "format";
-    warnOnce(name, () => `${name} is ${showValue(given)}, and is ignored. Use 1 or 2.`);
+    warnOnce(name, () => `${name} is ${showValue(given)}, and is ignored. Use 1, 2 or 3.`);
   }
-  return FORMAT_VERSION;
+  return ENVELOPE_FORMAT;
 }
 
 /** Returns 0 if the option is not set. @throws InvalidArgumentError if it is out of range. */

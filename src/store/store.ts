@@ -40,7 +40,8 @@ import {
   STORE_OPTION_NAMES,
 } from "./options.ts";
 import { Lease } from "./read/lease.ts";
-import { ReadMode, type Resolver } from "./read/resolver.ts";
+import { ReadMode } from "./read/read-mode.ts";
+import type { Resolver } from "./read/resolver.ts";
 import type { Refs } from "./refs.ts";
 import type { Target, ValueOf } from "./target.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";

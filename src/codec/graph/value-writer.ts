@@ -23,6 +23,7 @@ import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts
 import { writeSymbol } from "../types/symbols.ts";
 import { isBareBuffer } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
+import type { Destination } from "../wire/parts.ts";
 import { writeIteratively } from "./iterative-writer.ts";
 import { explainUnsupported, isReference } from "./unsupported-value.ts";
 
@@ -49,6 +50,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   copiesShared = false;
   hidden: HiddenProperties | null = null;
   attachment: object | null = null;
+  /** @internal */
+  destination: Destination | null = null;
   /** The current message's state objects, by class. Null until `stateOf` is called, and reset after each message. */
   protected states: Map<new () => MessageState, MessageState> | null = null;
   /** @internal */

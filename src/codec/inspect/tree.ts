@@ -1,5 +1,6 @@
 import { definesShape } from "../shapes/keys.ts";
 import * as c from "../wire/constants.ts";
+import { envelopeOf } from "../wire/envelope.ts";
 import { DecodeError, withPath } from "../wire/errors.ts";
 import { formatOf } from "../wire/header.ts";
 import { formatPath } from "../wire/path.ts";
@@ -68,9 +69,10 @@ interface Reading extends TreeOptions {
 export function readTree(message: Uint8Array, options: TreeOptions): MessageTree {
   const bytes = new Bytes(message);
   if (message.length === 0) bytes.fail("the message is empty");
+  bytes.p = envelopeOf(message)?.start ?? 0;
+  const tables = formatOf(message, bytes.p) === 1 ? null : new Tables();
   const isGraph = openGraph(bytes);
   const stack: Level[] = [];
-  const tables = formatOf(message) === 1 ? null : new Tables();
   const reading = { ...options, depth: Math.min(options.depth, MAX_DEPTH), tables };
   try {
     const root = enter(bytes, stack, "", reading);
@@ -85,13 +87,14 @@ export function readTree(message: Uint8Array, options: TreeOptions): MessageTree
 }
 
 function openGraph(bytes: Bytes): boolean {
-  const lead = bytes.bytes[0] ?? 0;
+  const start = bytes.p;
+  const lead = bytes.bytes[start] ?? 0;
   if (lead < c.EXT8 || lead > c.EXT32) return false;
-  bytes.p = 1;
+  bytes.p++;
   const size = bytes.extSize(lead);
   const available = bytes.bytes.length - bytes.p - 1;
   if (bytes.bytes[bytes.p] !== c.EXT_GRAPH) {
-    bytes.p = 0;
+    bytes.p = start;
     return false;
   }
   if (size > available) bytes.fail(`the message is cut off: ${size} bytes declared, ${available} present`);
@@ -99,7 +102,7 @@ function openGraph(bytes: Bytes): boolean {
   bytes.p++;
   const version = bytes.uint(1);
   if (version !== 1 && version !== 2)
-    bytes.fail(`format version ${version}; this decoder supports 1 and 2`, bytes.p - 1);
+    bytes.fail(`format version ${version}; this decoder supports 1 to 3`, bytes.p - 1);
   return version === 1 || bytes.uint(1) === c.FLAG_GRAPH;
 }
 

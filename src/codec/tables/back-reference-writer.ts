@@ -57,6 +57,8 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal Whether the last message contains an ArrayBuffer itself, rather than only views of buffers. */
   hasWholeBuffers = false;
+  /** @internal Whether a store must put the last message in an envelope. */
+  needsEnvelope = false;
 
   /** @internal */
   readonly memo = new Memo();
@@ -91,6 +93,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     this.shortUntil = SHORT_BYTES;
     this.minFixint = MIN_FIXINT;
     this.hasWholeBuffers = false;
+    this.needsEnvelope = false;
     if (this.uncreated.length > 0) this.uncreated.length = 0;
   }
 

@@ -5,8 +5,10 @@ import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { type Class, customOf, DECODES_LAZILY, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
 import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";
+import type { EncodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
+import { REDUCE_FOR_STORE } from "../wire/parts.ts";
 import type { Step } from "../wire/path.ts";
 import { keepParts } from "./instance.ts";
 import { setProperty } from "./property.ts";
@@ -34,8 +36,12 @@ export const reduced: Composite = {
   isCustom: true,
   partsToCreate: 2,
 
-  parts(value) {
-    const result = callUser("reduce", () => (value as Record<typeof REDUCE, () => unknown>)[REDUCE]());
+  parts(value, encoder) {
+    const result = callUser("reduce", () =>
+      encoder.destination !== null && REDUCE_FOR_STORE in value
+        ? (value[REDUCE_FOR_STORE] as (encoder: EncodeContext) => unknown)(encoder)
+        : (value as Record<typeof REDUCE, () => unknown>)[REDUCE](),
+    );
     const problem = describeInvalid(result);
     if (problem !== null)
       throw new UnsupportedValue(`its reduce method returned ${problem}; return [build, args] or [build, args, state]`);

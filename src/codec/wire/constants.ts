@@ -122,8 +122,10 @@ export const EXT_TIMESTAMP = 0xff;
 export const CONSTANT_UNDEFINED = 0;
 export const CONSTANT_HOLE = 1;
 
-/** The newest message format. `EXT_GRAPH` carries the version. */
+/** The newest format that `encode` writes. `EXT_GRAPH` carries the version. */
 export const FORMAT_VERSION = 2;
+/** The format of an envelope, which only stores write. It encloses a message of an earlier format. */
+export const ENVELOPE_FORMAT = 3;
 /** In the flags that follow version 2: the message contains back references. */
 export const FLAG_GRAPH = 1;
 

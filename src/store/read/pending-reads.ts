@@ -13,7 +13,8 @@ import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts";
-import { type Absent, type Found, ReadMode, type Resolver, type Spilled } from "./resolver.ts";
+import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
+import type { Resolver } from "./resolver.ts";
 import { Restore } from "./restore.ts";
 
 /** Number of event loop iterations for which a get retries in a full store before it fails. */
@@ -34,6 +35,8 @@ interface PendingRead {
   readonly restore: Restore;
   /** The spilled object that `restore` is loading from disk. */
   spilled: ObjectRef | undefined;
+  /** The result of the last attempt, which retains the parts that it read. */
+  incomplete: Absent | Spilled | undefined;
   /** How many reads had completed when this object last failed to fit in the store; initially -1. */
   completedWhenFull: number;
   /** Number of event loop iterations in which the object did not fit. */
@@ -151,6 +154,7 @@ export class PendingReads {
       group: 0,
       restore: new Restore(this.#segment),
       spilled: undefined,
+      incomplete: undefined,
       completedWhenFull: -1,
       fullRetries: 0,
       isDone: false,
@@ -206,7 +210,7 @@ export class PendingReads {
   // narrow mask avoids polling thousands of unrelated gets whenever one name changes.
   #groupsOf(pending: readonly PendingRead[]): number {
     const [read] = pending;
-    if (pending.length !== 1 || read!.restore.isRunning) return ALL_GROUPS;
+    if (pending.length !== 1 || read!.restore.isRunning || read!.incomplete?.held !== undefined) return ALL_GROUPS;
     if (read!.group === 0) read!.group = this.#readiness.groupOf(read!.target);
     return read!.group;
   }
@@ -234,12 +238,15 @@ export class PendingReads {
         if (!isFull || !(error instanceof StoreFullError) || ++read.fullRetries === MAX_FULL_RETRIES) throw error;
         return this.#scheduleRetry(read);
       }
+      read.incomplete = "spilled" in found || "absent" in found ? found : undefined;
       if ("spilled" in found) {
         read.spilled = found.ref;
         code = restore.begin(found.ref);
       } else if ("absent" in found) {
+        // Watching a part on another node also requests it.
+        if (found.parts !== undefined) this.#readiness.watchMany(found.parts);
         // If the object was sealed since the read, loop and read it again.
-        if (!this.#readiness.watch(target)) return false;
+        if (!this.#readiness.watch(found.parts?.[0] ?? target)) return false;
         code = 0;
       } else {
         restore.end();
@@ -262,12 +269,13 @@ export class PendingReads {
   #block(target: Target, deadline: number, call: BlockingCall): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {
-      for (;;) {
+      for (let absent: Absent | undefined; ; ) {
         if (now() >= deadline) throw this.#timedOut(target);
         this.#gc.serveRequest();
-        this.#readiness.block(target, call.nextSleepMs(deadline));
+        this.#readiness.block(absent?.parts?.[0] ?? target, call.nextSleepMs(deadline));
         const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
         if (!("absent" in found)) return found.value;
+        absent = found;
       }
     } finally {
       this.#segment.core.plasmid_lookup_done(this.#segment.at);

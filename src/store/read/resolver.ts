@@ -4,44 +4,15 @@ import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
 import { refWords } from "../../object/item.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
+import { Unassembled } from "../../object/parts.ts";
 import { isRefText, type ObjectRef, type RefHome, refAt } from "../../object/ref.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Refs } from "../refs.ts";
 import { type Target, targetFailure, targetOf } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
+import type { PartReader } from "./part-reader.ts";
+import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
-
-/** How `resolve` reads an object. LEASE and COPY must come last: only lower modes reuse an earlier read's buffers. */
-export const ReadMode = {
-  /** Restores a spilled object synchronously. */
-  BLOCKING: 0,
-  /** Returns `{ spilled, ref }` for a spilled object. */
-  NON_BLOCKING: 1,
-  /** Returns `{ absent }` for a spilled object. */
-  IN_MEMORY: 2,
-  /** Like BLOCKING, but returns a `ValueWithBuffers` and throws if the object is absent. */
-  LEASE: 3,
-  /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
-  COPY: 4,
-} as const;
-export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
-
-export interface Found {
-  readonly value: unknown;
-}
-
-/** The object is not sealed yet, or the name is unbound. */
-export interface Absent {
-  readonly absent: true;
-  readonly value?: undefined;
-}
-
-/** The object must be restored from disk first. */
-export interface Spilled {
-  readonly spilled: true;
-  readonly ref: ObjectRef;
-  readonly value?: undefined;
-}
 
 /** The value of a name, and the object that it was read from. */
 export interface Version {
@@ -62,6 +33,7 @@ const ABSENT: Absent = Object.freeze({ absent: true });
  * 2. A large object, or one that contains refs, reuses the buffers of an earlier read if they are still alive.
  * 3. Otherwise it is leased: its buffers become ArrayBuffers over the mapping.
  * 4. A spilled object is restored first. If the store is full or no view can be mapped, it is copied to private memory.
+ * 5. If the object has parts, they are resolved in the same way before it is decoded.
  */
 export class Resolver {
   readonly #segment: Segment;
@@ -74,6 +46,7 @@ export class Resolver {
   readonly #cache = new ViewCache();
   readonly #spilled: SpilledObjects;
   readonly #gc: GcTrigger;
+  #parts: PartReader | undefined;
 
   constructor(
     segment: Segment,
@@ -130,7 +103,10 @@ export class Resolver {
       const ref = this.#refs.bare(0);
       if (code >= 0) return { ref, value: this.#codec.peeked(code) };
       try {
-        return { ...this.#resolveInPlace(code, ref, ref, mode), ref };
+        const found = this.#resolveInPlace(code, ref, ref, mode);
+        // A part is on another node. The caller must not mistake that for an unbound name.
+        if ("absent" in found && mode === ReadMode.BLOCKING) throw targetFailure(this.#segment, Code.NOT_SEALED, name);
+        return { ref, value: found.value, spilled: "absent" in found || "spilled" in found };
       } catch (error) {
         if (!this.isSuperseded(error, name, ref)) throw error;
       }
@@ -213,6 +189,7 @@ export class Resolver {
 
   clear(): void {
     this.#cache.clear();
+    this.#parts = undefined;
   }
 
   // A separate method, because a closure inside `resolve` would allocate its captured variables on every call.
@@ -234,11 +211,9 @@ export class Resolver {
       this.#gc.serveRequest();
       code = this.#lease(target, mode);
       this.#gc.collectable.afterRead();
-      if (code >= 0 && mode === ReadMode.COPY) return { value: this.#codec.leasedCopy() };
+      if (code >= 0 && mode === ReadMode.COPY) return this.#assemble(this.#codec.leasedCopy(), mode);
       if (code >= 0)
-        return isLease
-          ? this.#codec.leased()
-          : { value: this.#codec.leased(views => this.#remember(views, ref)).value };
+        return this.#assemble(this.#codec.leased(isLease ? undefined : views => this.#remember(views, ref)), mode);
       // Include the core's detail message, which may name the spill file.
       if (code === Code.LOST) throw targetFailure(this.#segment, code, target, true);
     }
@@ -248,10 +223,18 @@ export class Resolver {
     if (code === Code.SPILLED || code === Code.NO_VIEW) {
       const copy = this.#restoreOrCopy(code, ref ?? refAt(this.#segment.words), target);
       if (copy === null) return this.resolve(target, mode);
-      return isLease ? copy : { value: copy.value };
+      return this.#assemble(copy, mode);
     }
     if (!isLease && (code === Code.NOT_SEALED || code === Code.NOT_FOUND)) return ABSENT;
     throw targetFailure(this.#segment, code, target);
+  }
+
+  // Finishes a read for which the object has been leased.
+  #assemble(leased: ValueWithBuffers, mode: ReadMode): Found | Absent | Spilled {
+    if (!(leased.value instanceof Unassembled)) return mode === ReadMode.LEASE ? leased : { value: leased.value };
+    const { PartReader } = require("./part-reader.ts") as typeof import("./part-reader.ts");
+    this.#parts ??= new PartReader(this.#segment, this.#codec, (ref, partMode) => this.resolve(ref, partMode));
+    return this.#parts.assemble(leased, mode);
   }
 
   // Restores or copies a spilled object. Returns null if the caller must resolve the target again.

@@ -9,6 +9,7 @@ import type { BareRef } from "../../object/bare-ref.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
+import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { privateCopy, Snapshot } from "../../object/snapshot.ts";
 import { nameOfBytes } from "../name.ts";
@@ -18,6 +19,7 @@ import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
@@ -67,6 +69,13 @@ export class Writer {
     this.#gc = collector;
     this.#lock = lock;
     this.#smallItem = new SmallItem(segment.exchangeAt);
+    codec.writeParts = encoded => this.#partWriter().write(encoded, part => this.#putObjects([part])[0]!);
+  }
+
+  // Loaded on first use, because few values have parts.
+  #partWriter(): PartWriter {
+    const { PartWriter } = require("./part-writer.ts") as typeof import("./part-writer.ts");
+    return new PartWriter(this.segment, this.codec, this.#refs);
   }
 
   put(value: unknown, options?: PutOptions): ObjectRef {
@@ -235,12 +244,41 @@ export class Writer {
     checkSignal(options, this.segment.name);
     const put = async (object: EncodedObject) => {
       object.flags |= flags;
-      this.#lock.briefly(() => this.#reclaimer.reuse.collect(payloadBytes(object)));
-      return { ref: await this.#putByDeadline(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
+      try {
+        if (object.parts !== undefined) await this.#writePartsAsync(object, options, deadline, keepsBuffers);
+        return { ref: await this.#putAwaited(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
+      } finally {
+        releaseParts(object);
+      }
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so put it before any await.
     return await (encoding instanceof Promise ? encoding.then(put) : put(encoding));
+  }
+
+  #putAwaited(
+    object: EncodedObject,
+    options: ConditionalPutOptions & WaitOptions,
+    deadline: number,
+    keepsBuffers: boolean,
+  ): Promise<ObjectRef> {
+    this.#lock.briefly(() => this.#reclaimer.reuse.collect(payloadBytes(object)));
+    return this.#putByDeadline(object, options, deadline, keepsBuffers);
+  }
+
+  #writePartsAsync(
+    object: EncodedObject,
+    options: WaitOptions,
+    deadline: number,
+    keepsBuffers: boolean,
+  ): Promise<void> {
+    if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
+    const { signal } = options;
+    return this.#partWriter().writeAsync(
+      object,
+      part => this.#putAwaited(part, { signal }, deadline, true),
+      () => checkSignal(options, this.segment.name),
+    );
   }
 
   /**
@@ -372,9 +410,13 @@ export class Writer {
       setCondition(this.segment, condition);
       return this.#core.plasmid_put_many(this.#at, items.words, objects.length);
     };
-    const code = this.#reclaim(attempt(), attempt, objects);
-    if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
-    return items;
+    try {
+      const code = this.#reclaim(attempt(), attempt, objects);
+      if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
+      return items;
+    } finally {
+      for (const object of objects) releaseParts(object);
+    }
   }
 
   // Stores a value that is large or has buffers or refs. A separate method, so that `put` stays small.

@@ -1,0 +1,40 @@
+import type { ObjectRef } from "../../object/ref.ts";
+
+/** How `Resolver.resolve` reads an object. LEASE and COPY must come last: only lower modes reuse an earlier read's buffers. */
+export const ReadMode = {
+  /** Restores a spilled object synchronously. */
+  BLOCKING: 0,
+  /** Returns `{ spilled, ref }` for a spilled object. */
+  NON_BLOCKING: 1,
+  /** Returns `{ absent }` for a spilled object. */
+  IN_MEMORY: 2,
+  /** Like BLOCKING, but returns a `ValueWithBuffers` and throws if the object is absent. */
+  LEASE: 3,
+  /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
+  COPY: 4,
+} as const;
+export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
+
+export interface Found {
+  readonly value: unknown;
+}
+
+interface Incomplete {
+  /** The values of the parts that were read. A caller that retries must retain them, or they could be spilled again. */
+  readonly held?: readonly object[];
+}
+
+/** The object is not sealed yet, or the name is unbound. */
+export interface Absent extends Incomplete {
+  readonly absent: true;
+  /** Set if the object itself is there: the part that is missing, and those after it. */
+  readonly parts?: readonly ObjectRef[];
+  readonly value?: undefined;
+}
+
+/** The object, or one of its parts, must be restored from disk first. */
+export interface Spilled extends Incomplete {
+  readonly spilled: true;
+  readonly ref: ObjectRef;
+  readonly value?: undefined;
+}

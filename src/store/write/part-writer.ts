@@ -1,0 +1,88 @@
+import { runSteps, runStepsAsync } from "../../base/steps.ts";
+import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
+import { Part } from "../../codec/wire/parts.ts";
+import { Code, ItemFlag } from "../../native/code.ts";
+import type { Segment } from "../../native/segment.ts";
+import type { EncodedObject, EncodedValue } from "../../object/item.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import { addLocation, locationsOf, releaseParts, setPartValue } from "../../object/parts.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
+import type { Refs } from "../refs.ts";
+
+/**
+ * Replaces the `Part`s among an encoded value's references with refs, and stores the parts that the store lacks. Parts
+ * are stored before the object that contains them, and are transient, so a writer that dies in between leaves nothing.
+ */
+export class PartWriter {
+  readonly #segment: Segment;
+  readonly #codec: ObjectCodec;
+  readonly #refs: Refs;
+
+  constructor(segment: Segment, codec: ObjectCodec, refs: Refs) {
+    this.#segment = segment;
+    this.#codec = codec;
+    this.#refs = refs;
+  }
+
+  /** Adds the refs to `encoded.parts`, for the caller to release. */
+  write(encoded: EncodedValue, put: (object: EncodedObject) => ObjectRef): void {
+    try {
+      for (const [i, part] of partsOf(encoded)) {
+        const value = runSteps(part.build());
+        adopt(encoded, i, value, this.#find(value) ?? located(value, put(this.#encode(value))));
+      }
+    } catch (error) {
+      releaseParts(encoded);
+      throw error;
+    }
+  }
+
+  /** Like `write`, but in time slices, which `check` may cancel. The caller releases the refs even if this fails. */
+  async writeAsync(
+    encoded: EncodedValue,
+    put: (object: EncodedObject) => Promise<ObjectRef>,
+    check: () => void,
+  ): Promise<void> {
+    for (const [i, part] of partsOf(encoded)) {
+      const value = await runStepsAsync(part.build(), check);
+      adopt(encoded, i, value, this.#find(value) ?? located(value, await put(this.#encode(value))));
+    }
+  }
+
+  /** Returns a ref to an object of this store that has the value, in memory or on disk. */
+  #find(value: object): ObjectRef | undefined {
+    const { core, at } = this.#segment;
+    for (const { slot, a, b, c, d } of locationsOf(value)) {
+      const ref = this.#refs.tryHold(Int32Array.of(slot, a, b, c, d));
+      if (ref === undefined) continue;
+      // The copy of another node's part may have been evicted, and that node may be gone by now.
+      if (core.plasmid_state(at, ref.slot, a, b, c, d) !== Code.NOT_SEALED) return ref;
+      ref[Symbol.dispose]();
+    }
+    return undefined;
+  }
+
+  #encode(value: object): EncodedObject {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.#encode(value));
+    const object = this.#codec.encode(value, ItemFlag.TRANSIENT);
+    object.inband = enclose(object.inband.subarray(envelopeOf(object.inband)?.start), [], true);
+    return object;
+  }
+}
+
+function partsOf({ references }: EncodedValue): Iterable<[number, Part]> {
+  return (references as readonly object[])
+    .entries()
+    .filter((entry): entry is [number, Part] => entry[1] instanceof Part);
+}
+
+function located(value: object, ref: ObjectRef): ObjectRef {
+  addLocation(value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+  return ref;
+}
+
+function adopt(encoded: EncodedValue, index: number, value: object, ref: ObjectRef): void {
+  setPartValue(ref, value);
+  (encoded.references as ObjectRef[])[index] = ref;
+  encoded.parts!.push(ref);
+}
