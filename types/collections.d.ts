@@ -192,6 +192,22 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    */
   has(key: K): boolean;
   /**
+   * Returns a map in which these entries are set, and leaves this one unchanged. As in a Map, an existing key keeps its
+   * position. The result shares this map's bytes, in a store too, so its cost depends only on the changes.
+   *
+   * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
+   * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`
+   */
+  with(
+    entries: Iterable<readonly [K, V]> | (K extends string ? Readonly<Partial<Record<K, V>>> : never),
+  ): SharedMap<K, V>;
+  /**
+   * Like `with`, but deletes keys. Those that the map lacks are ignored.
+   *
+   * @example `SharedMap.from({ apple: 3, pear: 4 }).without(["apple"]).size // 1`
+   */
+  without(keys: Iterable<K>): SharedMap<K, V>;
+  /**
    * Iterates over the keys, without decoding the values.
    *
    * @example `[...SharedMap.from({ apple: 3 }).keys()] // ["apple"]`
@@ -317,6 +333,20 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([2, 3]).has(3) // true`
    */
   has(member: K): boolean;
+  /**
+   * Returns a set that also has these members, and leaves this one unchanged. It shares this set's bytes, in a store
+   * too, so its cost depends only on the changes.
+   *
+   * @throws InvalidArgumentError if a member is not a valid key.
+   * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`
+   */
+  with(members: Iterable<K>): SharedSet<K>;
+  /**
+   * Like `with`, but removes members. Those that the set lacks are ignored.
+   *
+   * @example `[...SharedSet.from([2, 3]).without([2])] // [3]`
+   */
+  without(members: Iterable<K>): SharedSet<K>;
   /**
    * Iterates over the members.
    *

@@ -777,10 +777,11 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Use 1 while a Python package older than 0.3 reads the
-   * store. Default: `PLASMID_MESSAGE_FORMAT`, or 2.
+   * The newest message format that this Store writes. Use 2 while processes of 0.3 read collections from the
+   * store, and 1 for a Python package older than 0.3. Versions of a collection share their bytes only in format 3.
+   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
    */
-  format?: MessageFormat;
+  format?: StoredFormat;
   /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
@@ -1672,6 +1673,9 @@ export interface WaitOptions {
 
 /** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 declare const HoldKind: readonly ["draft", "lease", "handle", "pin", "containment"];
+
+/** A version of the format of stored messages. */
+type StoredFormat = MessageFormat | 3;
 
 /** The kinds of shared structures, each with the letter that prefixes its names in the store. */
 declare const StructureKind: {

@@ -2,6 +2,7 @@ import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import type { Key } from "../../src/collections/index.ts";
+import { ENTRIES, type Entries } from "../../src/collections/read/entries.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { bigint, number, text } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
@@ -117,3 +118,7 @@ export const row: fc.Arbitrary<() => object> = fc
     }
     return objects[0]!;
   });
+/** The number of tables that a lookup may probe: the base and its layers. */
+export function tableCount(collection: { [ENTRIES]: Entries }): number {
+  return collection[ENTRIES].stack.tables.length;
+}

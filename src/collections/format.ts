@@ -76,6 +76,8 @@ export const HEAP_BYTES_PER_BYTE = 4;
 export const MAX_ENTRIES = 1 << 28;
 export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;
+/** Writers stay far below this, because the sizes of the layers fall geometrically. */
+export const MAX_TABLES = 64;
 
 /**
  * A numbered sequence of byte strings, spread over chunks so that it can exceed the size limit of one buffer. Item `i`
@@ -100,6 +102,16 @@ export interface Layout {
   readonly buffers?: Area;
   /** The store refs of embedded messages. */
   readonly refs?: readonly unknown[];
+  /** In a layer: the position of each of its entries in the new version. Its further entries are tombstones. */
+  readonly positions?: Uint32Array;
+  /** In a layer: the positions in the previous version of the entries that it replaces or deletes. */
+  readonly removed?: Uint32Array;
+}
+
+/** A collection whose tables are objects of their own in a store: a base, and then layers of changes. */
+export interface Layered {
+  readonly version: number;
+  readonly parts: readonly Layout[];
 }
 
 /** The number of offsets that precede the elements of an array or record. */

@@ -1,15 +1,16 @@
 import type { InspectOptions } from "node:util";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
+import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { contentsProperty } from "./contents.ts";
-import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import { arrayIndexOf, follow, GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
-import { Entries, WHOLE } from "./read/entries.ts";
-import { byteLengthOf } from "./read/layout.ts";
+import { ENTRIES, Entries, type Source, WHOLE } from "./read/entries.ts";
 import { asyncIterable, iterable, mapperOf, type Stream } from "./source.ts";
+import { plainLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedList", (list: SharedList) => list.slice());
@@ -47,8 +48,8 @@ export class SharedList<T = unknown> implements Iterable<T> {
   readonly length: number;
   readonly #entries: Entries;
 
-  private constructor(layout: Layout, options?: DecoderOptions) {
-    this.#entries = new Entries("SharedList", layout, options);
+  private constructor(source: Source, options?: DecoderOptions) {
+    this.#entries = new Entries("SharedList", source, options);
     this.length = this.#entries.count;
     Object.defineProperty(this, "contents", CONTENTS);
     // Every loop reaches one of the two ends.
@@ -94,7 +95,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
 
   /** The size of the list's data in bytes, which is about what it takes in a store. */
   get byteLength(): number {
-    return byteLengthOf(this.#entries.layout);
+    return this.#entries.stack.byteLength;
   }
 
   /**
@@ -182,8 +183,18 @@ export class SharedList<T = unknown> implements Iterable<T> {
   }
 
   /** @internal */
+  get [ENTRIES](): Entries {
+    return this.#entries;
+  }
+
+  /** @internal */
   [REDUCE](): unknown {
-    return [SharedList, [this.#entries.layout]];
+    return [SharedList, [plainLayout(this.#entries)]];
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE](encoder: EncodeContext): unknown {
+    return [SharedList, [storedLayout(this.#entries, encoder)]];
   }
 
   /** @internal */

@@ -1,14 +1,14 @@
 import type { InspectOptions } from "node:util";
 import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
+import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty } from "./contents.ts";
-import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { mapJson } from "./json.ts";
 import type { Bound, Key, ScalarKey } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
-import { Entries, WHOLE } from "./read/entries.ts";
-import { byteLengthOf } from "./read/layout.ts";
+import { ENTRIES, Entries, type Source, WHOLE } from "./read/entries.ts";
 import {
   ceilingPosition,
   floorPosition,
@@ -19,7 +19,17 @@ import {
   rangeSpan,
   type Span,
 } from "./read/ranges.ts";
-import { asyncIterable, type CollectionOptions, entriesOf, isSorted, iterable, type Stream } from "./source.ts";
+import {
+  asyncIterable,
+  type CollectionOptions,
+  changes,
+  entriesOf,
+  isSorted,
+  iterable,
+  type Stream,
+} from "./source.ts";
+import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { plainLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -45,8 +55,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   readonly size: number;
   readonly #entries: Entries;
 
-  private constructor(layout: Layout, options?: DecoderOptions) {
-    this.#entries = new Entries("SharedMap", layout, options);
+  private constructor(source: Source, options?: DecoderOptions) {
+    this.#entries = new Entries("SharedMap", source, options);
     this.size = this.#entries.count;
     Object.defineProperty(this, "contents", CONTENTS);
   }
@@ -102,7 +112,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /** The size of the map's data in bytes, which is about what it takes in a store. */
   get byteLength(): number {
-    return byteLengthOf(this.#entries.layout);
+    return this.#entries.stack.byteLength;
   }
 
   /**
@@ -130,7 +140,31 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `SharedMap.from({ apple: 3 }).has("pear") // false`
    */
   has(key: K): boolean {
-    return this.#entries.find(key);
+    return this.#entries.has(key);
+  }
+
+  /**
+   * Returns a map in which these entries are set, and leaves this one unchanged. As in a Map, an existing key keeps its
+   * position. The result shares this map's bytes, in a store too, so its cost depends only on the changes.
+   *
+   * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
+   * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`
+   */
+  with(
+    entries: Iterable<readonly [K, V]> | (K extends string ? Readonly<Partial<Record<K, V>>> : never),
+  ): SharedMap<K, V> {
+    const builder = new Builder();
+    for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
+    return new SharedMap(withEntries(this.#entries.stack, builder));
+  }
+
+  /**
+   * Like `with`, but deletes keys. Those that the map lacks are ignored.
+   *
+   * @example `SharedMap.from({ apple: 3, pear: 4 }).without(["apple"]).size // 1`
+   */
+  without(keys: Iterable<K>): SharedMap<K, V> {
+    return new SharedMap(withoutKeys(this.#entries.stack, changes(keys, "without", "[key]")));
   }
 
   /**
@@ -263,8 +297,18 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   }
 
   /** @internal */
+  get [ENTRIES](): Entries {
+    return this.#entries;
+  }
+
+  /** @internal */
   [REDUCE](): unknown {
-    return [SharedMap, [this.#entries.layout]];
+    return [SharedMap, [plainLayout(this.#entries)]];
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE](encoder: EncodeContext): unknown {
+    return [SharedMap, [storedLayout(this.#entries, encoder)]];
   }
 
   /** @internal */

@@ -1,12 +1,13 @@
 import type { InspectOptions } from "node:util";
-import { REDUCE } from "../codec/classes/serializers.ts";
+import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import type { EncodeContext } from "../codec/context.ts";
+import type { DecoderOptions } from "../codec/decoder.ts";
+import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty } from "./contents.ts";
-import type { Layout } from "./format.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import type { Bound, Key, ScalarKey } from "./keys.ts";
-import { Entries } from "./read/entries.ts";
-import { byteLengthOf } from "./read/layout.ts";
+import { ENTRIES, Entries, type Source } from "./read/entries.ts";
 import {
   ceilingPosition,
   floorPosition,
@@ -17,7 +18,9 @@ import {
   rangeSpan,
   type Span,
 } from "./read/ranges.ts";
-import { asyncIterable, type CollectionOptions, isSorted, iterable, type Stream } from "./source.ts";
+import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
+import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { plainLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 /** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
@@ -42,12 +45,14 @@ const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort
  * ```
  */
 export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
+  /** @internal */
+  static readonly [DECODES_LAZILY] = true;
   /** The number of members. */
   readonly size: number;
   readonly #entries: Entries;
 
-  private constructor(layout: Layout) {
-    this.#entries = new Entries("SharedSet", layout, undefined);
+  private constructor(source: Source, options?: DecoderOptions) {
+    this.#entries = new Entries("SharedSet", source, options);
     this.size = this.#entries.count;
     Object.defineProperty(this, "contents", CONTENTS);
   }
@@ -93,7 +98,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 
   /** The size of the set's data in bytes, which is about what it takes in a store. */
   get byteLength(): number {
-    return byteLengthOf(this.#entries.layout);
+    return this.#entries.stack.byteLength;
   }
 
   /**
@@ -102,7 +107,29 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([2, 3]).has(3) // true`
    */
   has(member: K): boolean {
-    return this.#entries.find(member);
+    return this.#entries.has(member);
+  }
+
+  /**
+   * Returns a set that also has these members, and leaves this one unchanged. It shares this set's bytes, in a store
+   * too, so its cost depends only on the changes.
+   *
+   * @throws InvalidArgumentError if a member is not a valid key.
+   * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`
+   */
+  with(members: Iterable<K>): SharedSet<K> {
+    const builder = new Builder();
+    for (const member of changes(members, "with", "[member]")) if (!this.has(member as K)) builder.addKey(member);
+    return new SharedSet(withEntries(this.#entries.stack, builder));
+  }
+
+  /**
+   * Like `with`, but removes members. Those that the set lacks are ignored.
+   *
+   * @example `[...SharedSet.from([2, 3]).without([2])] // [3]`
+   */
+  without(members: Iterable<K>): SharedSet<K> {
+    return new SharedSet(withoutKeys(this.#entries.stack, changes(members, "without", "[member]")));
   }
 
   /**
@@ -297,8 +324,18 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   }
 
   /** @internal */
+  get [ENTRIES](): Entries {
+    return this.#entries;
+  }
+
+  /** @internal */
   [REDUCE](): unknown {
-    return [SharedSet, [this.#entries.layout]];
+    return [SharedSet, [plainLayout(this.#entries)]];
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE](encoder: EncodeContext): unknown {
+    return [SharedSet, [storedLayout(this.#entries, encoder)]];
   }
 
   /** @internal */

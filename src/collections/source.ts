@@ -49,6 +49,13 @@ export function iterable(source: unknown): Iterable<unknown> {
   throw new InvalidArgumentError(`cannot build a collection from ${showValue(source)}`, {}, advice);
 }
 
+/** Returns the argument of `with` or `without`. @throws InvalidArgumentError if it is a string, or is not iterable */
+export function changes(source: unknown, method: "with" | "without", example: string): Iterable<unknown> {
+  if (typeof source !== "string" && hasMethod(source, Symbol.iterator)) return source as Iterable<unknown>;
+  const advice = `pass an array or another iterable, as in ${method}(${example})`;
+  throw new InvalidArgumentError(`${method}() was given ${showValue(source)}`, {}, advice);
+}
+
 /** Returns the argument of `fromAsync`. @throws InvalidArgumentError if it is not iterable */
 export function asyncIterable(source: unknown): AsyncIterable<unknown> | Iterable<unknown> {
   return hasMethod(source, Symbol.asyncIterator) ? (source as AsyncIterable<unknown>) : iterable(source);

@@ -1,8 +1,6 @@
 /** What the CLI and the web page need to show a SharedMap, SharedSet or SharedList without decoding all of it. */
-import { REDUCE } from "../codec/classes/serializers.ts";
-import type { Layout } from "../collections/format.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
-import { Cursor, Items } from "../collections/read/cursor.ts";
+import { ENTRIES } from "../collections/read/entries.ts";
 
 export type Collection = SharedMap | SharedSet | SharedList;
 
@@ -27,12 +25,10 @@ export interface LazyEntry {
 
 /** @throws DecodeError */
 export function* lazyEntries(collection: Collection): Generator<LazyEntry> {
-  const [, [layout]] = collection[REDUCE]() as [unknown, [Layout]];
-  const items = new Items(layout.entries);
-  const cursor = new Cursor();
+  const entries = collection[ENTRIES];
   const keys = collection instanceof SharedList ? undefined : collection.keys();
-  for (let position = 0; position < items.count; position++) {
-    cursor.open(items, position);
+  for (let position = 0; position < entries.count; position++) {
+    const cursor = entries.stack.open(position);
     const bytes = cursor.end - cursor.p;
     const key = keys?.next().value ?? position;
     if (collection instanceof SharedMap) yield { key, bytes, read: () => collection.get(key) };

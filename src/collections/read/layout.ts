@@ -1,6 +1,8 @@
 import * as types from "node:util/types";
 import * as f from "../format.ts";
 
+const DAMAGED = "it is damaged: its tables are missing or have the wrong type or size; build it again";
+
 /** Returns what is wrong with a decoded layout, or null. Takes constant time: the bytes are checked as they are read. */
 export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null {
   if (layout.version !== 1 && layout.version !== f.VERSION) {
@@ -15,7 +17,26 @@ export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null
     (buffers === undefined || isArea(buffers, f.MAX_ENTRIES)) &&
     (refs === undefined || Array.isArray(refs)) &&
     (!isKeyed || (isIndex(index) && typeof seed === "number" && (seed | 0) === seed));
-  return isValid ? null : "it is damaged: its tables are missing or have the wrong type or size; build it again";
+  return isValid ? null : DAMAGED;
+}
+
+/** Like `layoutProblem`, for a collection that was stored in parts. */
+export function layeredProblem({ version, parts }: f.Layered, isKeyed: boolean): string | null {
+  if (version !== f.VERSION) return layoutProblem({ version } as f.Layout, isKeyed);
+  if (!Array.isArray(parts) || parts.length === 0 || parts.length > (isKeyed ? f.MAX_TABLES : 1)) return DAMAGED;
+  let count = 0;
+  for (const [i, part] of (parts as readonly f.Layout[]).entries()) {
+    if (part?.version === undefined) return "its parts are missing; read it from its store, or export it from there";
+    const problem = layoutProblem(part, isKeyed);
+    if (problem !== null) return problem;
+    const items = part.entries[0].length;
+    const { positions, removed } = part;
+    if (i === 0) count = items;
+    else if (!types.isUint32Array(positions) || !types.isUint32Array(removed)) return DAMAGED;
+    else if (positions.length > items || removed.length > count) return DAMAGED;
+    else count += positions.length - removed.length;
+  }
+  return count <= f.MAX_ENTRIES ? null : DAMAGED;
 }
 
 function isArea(area: f.Area, maxCount: number): boolean {
@@ -38,7 +59,7 @@ function isIndex(index: unknown): boolean {
 }
 
 /** The total size of a layout's buffers, in bytes. */
-export function byteLengthOf({ entries, index, strings, shapes, buffers }: f.Layout): number {
-  const views = [entries, index, strings, shapes, buffers].flat(2);
+export function byteLengthOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): number {
+  const views = [entries, index, strings, shapes, buffers, positions, removed].flat(2);
   return views.reduce((sum, view) => sum + (view?.byteLength ?? 0), 0);
 }

@@ -5,6 +5,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { compareKeys, hasPrefix, isArrayKey, isKey, isSameKind, KEY_TYPES, type Key } from "../keys.ts";
 import { PositionIterator } from "./position-iterator.ts";
+import { partitionPoint } from "./positions.ts";
 
 /** The options of `range` and `withPrefix`. */
 export interface RangeOptions {
@@ -105,13 +106,7 @@ function lowerBound(keys: Keys, bound: Key, method: string): number {
 
 /** Returns the first position from `low` on whose key satisfies `isBeyond`, or `count`. */
 function search(keys: Keys, isBeyond: (key: Key) => boolean, low = 0): number {
-  let high = keys.count;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBeyond(keys.keyAt(middle))) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return low + partitionPoint(keys.count - low, i => isBeyond(keys.keyAt(low + i)));
 }
 
 function checkBound(keys: Keys, bound: unknown, method: string): void {

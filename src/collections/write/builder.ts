@@ -1,6 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { runSteps, runStepsAsync } from "../../base/steps.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";
@@ -8,13 +8,12 @@ import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { EntryCopier } from "./entry-copier.ts";
-import { IndexBuilder, type Keys } from "./index-builder.ts";
+import { IndexBuilder, type Keys, randomSeed } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
-const TIME_SLICE_MS = 2;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
@@ -47,6 +46,11 @@ export class Builder {
   /** Adds a member to a set. */
   addKey(key: unknown): void {
     this.#add(this.#writeKey(key));
+  }
+
+  /** Adds the entry with which a layer deletes a key. */
+  addTombstone(key: unknown): void {
+    this.#add(this.#writer.writeByte(f.DELETED, this.#writeKey(key)));
   }
 
   /** Adds an element to a list. */
@@ -89,22 +93,20 @@ export class Builder {
 
   /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */
   finishKeyed(sorted: boolean, newSeed?: () => number): f.Layout {
-    const steps = this.#keyedSteps(sorted, newSeed);
-    for (;;) {
-      const { done, value } = steps.next();
-      if (done) return value;
-    }
+    return runSteps(this.#keyedSteps(sorted, newSeed));
   }
 
   /** Like `finishKeyed`, but lets the event loop run, because indexing and sorting millions of keys takes seconds. */
-  async finishKeyedAsync(sorted: boolean): Promise<f.Layout> {
-    const slice = new TimeSlice(TIME_SLICE_MS);
-    const steps = this.#keyedSteps(sorted);
-    for (;;) {
-      const { done, value } = steps.next();
-      if (done) return value;
-      if (slice.isOver()) await slice.yield();
-    }
+  finishKeyedAsync(sorted: boolean): Promise<f.Layout> {
+    return runStepsAsync(this.#keyedSteps(sorted));
+  }
+
+  /** Indexes the entries as they are, with this seed if it suits them. Returns null if a key is repeated. */
+  *finishInOrder(seed: number, slotsPerEntry?: number): Generator<void, f.Layout | null> {
+    const seeds = [seed];
+    const indexer = yield* IndexBuilder.build(this.#keys(), () => seeds.pop() ?? randomSeed(), slotsPerEntry);
+    if (indexer.winners !== null) return null;
+    return { ...this.finishList(), index: indexer.finish(this.#entries.area()), seed: indexer.seed };
   }
 
   *#keyedSteps(sorted: boolean, newSeed?: () => number): Generator<void, f.Layout> {

@@ -35,9 +35,9 @@ export class IndexBuilder {
   }
 
   /** Inserts all keys, and yields between steps. */
-  static *build(keys: Keys, newSeed: () => number = randomSeed): Generator<void, IndexBuilder> {
+  static *build(keys: Keys, newSeed = randomSeed, slotsPerEntry = SLOTS_PER_ENTRY): Generator<void, IndexBuilder> {
     // Readers give up when they exceed their budget, so a seed under which keys collide that badly is rejected.
-    for (let slots = keys.count * SLOTS_PER_ENTRY; ; slots *= GROWTH_PER_RETRY) {
+    for (let slots = keys.count * slotsPerEntry; ; slots *= GROWTH_PER_RETRY) {
       const builder = new IndexBuilder(keys, newSeed() | 1, slots);
       for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count)); ) {
         start += KEYS_PER_STEP;
@@ -105,6 +105,6 @@ function countTo(count: number): Int32Array<ArrayBuffer> {
   return numbers;
 }
 
-function randomSeed(): number {
+export function randomSeed(): number {
   return crypto.getRandomValues(new Int32Array(1))[0]!;
 }

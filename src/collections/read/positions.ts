@@ -1,0 +1,45 @@
+// A layer turns one sequence of entries into the next: it takes out those at `removed`, and then inserts its own at
+// `positions`. Both lists ascend. The entries that it leaves alone keep their order, and so their *rank* among themselves.
+
+/** Returns the first index below `count` that satisfies `isBeyond`, or `count`. */
+export function partitionPoint(count: number, isBeyond: (index: number) => boolean): number {
+  let low = 0;
+  for (let high = count; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (isBeyond(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** Counts the listed positions that are less than `position`. */
+export function countBelow(listed: Uint32Array, position: number): number {
+  let low = 0;
+  for (let high = listed.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (listed[middle]! >= position) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** Counts the listed positions that precede the unlisted position of this rank. */
+export function countBeforeRank(listed: Uint32Array, rank: number): number {
+  let low = 0;
+  for (let high = listed.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (listed[middle]! - middle > rank) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/**
+ * Follows an entry through a layer: upwards with `removed` and `positions`, downwards with the two swapped. Returns -1
+ * if the entry does not exist on the other side.
+ */
+export function translate(position: number, from: Uint32Array, to: Uint32Array): number {
+  const below = countBelow(from, position);
+  if (from[below] === position) return -1;
+  return position - below + countBeforeRank(to, position - below);
+}

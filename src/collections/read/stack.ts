@@ -1,0 +1,122 @@
+import { noteGarbage } from "../../engine/gc-pacing.ts";
+import { hashOf } from "../hash.ts";
+import type { Key } from "../keys.ts";
+import { failReleased, isReleased, KEY_BYTES } from "./cursor.ts";
+import { countBeforeRank, countBelow, translate } from "./positions.ts";
+import type { Table } from "./table.ts";
+import type { ValueReader } from "./value-reader.ts";
+
+/** The tables of one version of a collection: a base, and layers of changes. Each layer overrides those before it. */
+export class Stack {
+  readonly tables: readonly Table[];
+  readonly base: Table;
+  readonly count: number;
+  /** Set by `locate`. */
+  item = 0;
+  /** Set by `search`. */
+  #slot = 0;
+  // The positions from `#runStart` to `#runEnd` are consecutive items of one table, so a scan rarely has to search.
+  #runTable: Table;
+  #runStart = 0;
+  #runEnd = 0;
+  #runShift = 0;
+
+  constructor(tables: readonly Table[]) {
+    this.tables = tables;
+    this.base = this.#runTable = tables[0]!;
+    this.count = this.base.items.count;
+    for (let i = 1; i < tables.length; i++) this.count += tables[i]!.positions.length - tables[i]!.removed.length;
+    if (tables.length === 1) this.#runEnd = this.count;
+  }
+
+  get byteLength(): number {
+    return this.tables.reduce((sum, table) => sum + table.byteLength, 0);
+  }
+
+  /** Returns a reader at the key's value, or null if the key is missing. */
+  find(key: Key): ValueReader | null {
+    // Callers usually create a key for each lookup.
+    noteGarbage(KEY_BYTES);
+    const { base } = this;
+    if (this.tables.length === 1) return base.find(key, hashOf(key, base.seed)) < 0 ? null : base.reader;
+    const table = this.search(key);
+    return table === null || table.isAtTombstone() ? null : table.reader;
+  }
+
+  /** Returns the last table that has an entry or a tombstone for the key, with its reader after the key. */
+  search(key: Key): Table | null {
+    const { tables } = this;
+    const { seed } = this.base;
+    const hash = hashOf(key, seed);
+    for (let i = tables.length - 1; i >= 0; i--) {
+      const table = tables[i]!;
+      this.#slot = table.find(key, table.seed === seed ? hash : hashOf(key, table.seed));
+      if (this.#slot >= 0) return table;
+    }
+    return null;
+  }
+
+  /** Returns the position of a key, or -1. It is slow for a sorted base, whose bytes are in the order of insertion. */
+  positionOf(key: Key): number {
+    const table = this.search(key);
+    if (table === null || table.isAtTombstone()) return -1;
+    const position = this.positionOfItem(this.tables.lastIndexOf(table), table.itemInSlot(this.#slot));
+    return position >= 0 && position < this.count ? position : this.fail();
+  }
+
+  /** Returns the position of an item of table number `level`, or -1 if a later layer replaces or deletes it. */
+  positionOfItem(level: number, item: number): number {
+    const { tables } = this;
+    let position = level === 0 ? item : (tables[level]!.positions[item] ?? -1);
+    for (let i = level + 1; i < tables.length && position >= 0; i++)
+      position = translate(position, tables[i]!.removed, tables[i]!.positions);
+    return position;
+  }
+
+  /** Returns a reader at the start of the entry at a position, which must exist. */
+  open(position: number): ValueReader {
+    const { reader, items } = this.locate(position);
+    reader.open(items, this.item);
+    return reader;
+  }
+
+  /** Returns the table that has the entry at a position, and sets `item` to its number there. */
+  locate(position: number): Table {
+    if (!(position >= this.#runStart && position < this.#runEnd)) this.#findRun(position);
+    this.item = position + this.#runShift;
+    return this.#runTable;
+  }
+
+  #findRun(position: number): void {
+    // The run extends this far before and after the entry, whose position below the current layer is `p`.
+    let before = position;
+    let after = this.count - position - 1;
+    let p = position;
+    let table = this.base;
+    for (let i = this.tables.length - 1; i > 0; i--) {
+      const { positions, removed } = this.tables[i]!;
+      const own = countBelow(positions, p);
+      if (positions[own] === p) {
+        [table, p, before, after] = [this.tables[i]!, own, 0, 0];
+        break;
+      }
+      if (own > 0) before = Math.min(before, p - positions[own - 1]! - 1);
+      if (own < positions.length) after = Math.min(after, positions[own]! - p - 1);
+      const gone = countBeforeRank(removed, p - own);
+      p += gone - own;
+      if (gone > 0) before = Math.min(before, p - removed[gone - 1]! - 1);
+      if (gone < removed.length) after = Math.min(after, removed[gone]! - p - 1);
+    }
+    if (!(before >= 0 && after >= 0 && p - before >= 0 && p + after < table.items.count)) this.fail();
+    this.#runTable = table;
+    this.#runStart = position - before;
+    this.#runEnd = position + after + 1;
+    this.#runShift = p - position;
+  }
+
+  /** @throws DecodeError, unless the reason is that a lease was released */
+  fail(): never {
+    if (this.tables.some(({ positions, removed }) => isReleased(positions) || isReleased(removed))) failReleased();
+    return this.base.reader.fail("the positions in its layers don't match its entries");
+  }
+}

@@ -1,0 +1,100 @@
+import type { DecoderOptions } from "../../codec/decoder.ts";
+import type { FromStore } from "../../codec/wire/parts.ts";
+import { DELETED, type Layout } from "../format.ts";
+import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import type { Key } from "../keys.ts";
+import { failReleased, Items } from "./cursor.ts";
+import { byteLengthOf } from "./layout.ts";
+import { partitionPoint } from "./positions.ts";
+import { ValueReader } from "./value-reader.ts";
+
+const NO_INDEX = new Int32Array(2);
+const NO_POSITIONS = new Uint32Array(0);
+
+/** The entries of one `Layout`: a whole collection, or one layer of changes. Several versions may share a table. */
+export class Table {
+  readonly layout: Layout;
+  readonly options: DecoderOptions | undefined;
+  readonly items: Items;
+  readonly seed: number;
+  readonly reader: ValueReader;
+  /** See `Layout`. They are empty for a base. */
+  readonly positions: Uint32Array;
+  readonly removed: Uint32Array;
+  /** The stores that this table was read from or put into. */
+  stores: readonly string[];
+  /** Whether a store has kept this table as a part. */
+  isPart = false;
+  readonly #index: Int32Array;
+  #byteLength: number | undefined;
+  /** The items in the order of their addresses, once a search has shown that to differ from their own order. */
+  #byAddress: Uint32Array | undefined;
+
+  /** `layout` must have been checked. */
+  constructor(layout: Layout, options: (DecoderOptions & FromStore) | undefined) {
+    this.layout = layout;
+    this.options = options;
+    this.items = new Items(layout.entries);
+    this.seed = layout.seed ?? 0;
+    this.reader = new ValueReader(layout, options);
+    this.positions = layout.positions ?? NO_POSITIONS;
+    this.removed = layout.removed ?? NO_POSITIONS;
+    this.stores = options?.store === undefined ? [] : [options.store];
+    this.#index = layout.index ?? NO_INDEX;
+  }
+
+  get byteLength(): number {
+    this.#byteLength ??= byteLengthOf(this.layout);
+    return this.#byteLength;
+  }
+
+  /** Returns the key's slot in the hash table, or -1. If it exists, the reader is left after the key. */
+  find(key: Key, hash: number): number {
+    const index = this.#index;
+    if (index.length === 0) failReleased();
+    const tag = tagOf(hash);
+    let slot = firstSlot(hash, index.length);
+    for (let budget = PROBE_BUDGET; budget > 0; budget--) {
+      const word = index[slot + 1]!;
+      if (word === 0) break;
+      if ((word & ~CHUNK_MASK) === tag) {
+        this.reader.openAt(this.items, word & CHUNK_MASK, index[slot]! >>> 0);
+        if (this.reader.matchKey(key)) return slot;
+        budget -= MISMATCH_COST;
+      }
+      slot = slot + 2 === index.length ? 0 : slot + 2;
+    }
+    return -1;
+  }
+
+  /** Whether the entry whose key was just read is a tombstone. */
+  isAtTombstone(): boolean {
+    const { bytes, p, end } = this.reader;
+    return p < end && bytes[p] === DELETED;
+  }
+
+  /** Returns the number of the item in a slot. The hash table has only its address. */
+  itemInSlot(slot: number): number {
+    const { count } = this.items;
+    const address = (this.#index[slot + 1]! & CHUNK_MASK) * 2 ** 32 + (this.#index[slot]! >>> 0);
+    const order = this.#byAddress;
+    const at = partitionPoint(count, i => this.#addressOf(order?.[i] ?? i) >= address);
+    const item = order?.[at] ?? at;
+    if (at < count && this.#addressOf(item) === address) return item;
+    if (order !== undefined) this.reader.fail("its hash table points to no entry");
+    this.#byAddress = Uint32Array.from({ length: count }, (_, i) => i).sort(
+      (a, b) => this.#addressOf(a) - this.#addressOf(b),
+    );
+    return this.itemInSlot(slot);
+  }
+
+  /** Whether the items' bytes are out of order, as they are if the source repeated a key. Scans all items. */
+  isScattered(): boolean {
+    for (let i = 1; i < this.items.count; i++) if (this.#addressOf(i) < this.#addressOf(i - 1)) return true;
+    return false;
+  }
+
+  #addressOf(item: number): number {
+    return this.items.chunkNumbers[item]! * 2 ** 32 + this.items.offsets[item]!;
+  }
+}

@@ -1,0 +1,71 @@
+// `with` and `without`. Each adds one layer, so it takes time in proportion to the changes.
+
+import { runSteps } from "../../base/steps.ts";
+import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
+import { partitionPoint } from "../read/positions.ts";
+import { Stack } from "../read/stack.ts";
+import { Table } from "../read/table.ts";
+import type { Builder } from "../write/builder.ts";
+import { merge, mergeStart } from "./merge.ts";
+import { TableWriter } from "./table-writer.ts";
+
+/** Returns the version in which the entries that `builder` has collected are set. */
+export function withEntries(stack: Stack, builder: Builder): Stack {
+  const sorted = stack.base.layout.sorted === true;
+  const changes = new Table(builder.finishKeyed(sorted), undefined);
+  const { count } = changes.items;
+  if (count === 0) return stack;
+  // An entry replaces the one at position `n` if its place is 2n + 1, and goes before it if its place is 2n.
+  const places = new Uint32Array(count).map((_, item) => {
+    changes.reader.open(changes.items, item);
+    const key = changes.reader.readKey();
+    const old = positionOf(stack, key);
+    return old >= 0 ? 2 * old + 1 : 2 * (sorted ? upperBound(stack, key) : stack.count);
+  });
+  const order = places.map((_, item) => item).sort((a, b) => places[a]! - places[b]! || a - b);
+  const output = new TableWriter(stack);
+  const positions = new Uint32Array(count);
+  const removed: number[] = [];
+  for (const [i, item] of order.entries()) {
+    const place = places[item]!;
+    positions[i] = (place >>> 1) + i - removed.length;
+    if (place & 1) removed.push(place >>> 1);
+    output.copy(changes, item);
+  }
+  return withLayer(stack, runSteps(output.finish({ positions, removed: Uint32Array.from(removed) })));
+}
+
+/** Returns the version in which these keys are deleted. Like a Map, it ignores what it doesn't have. */
+export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
+  const output = new TableWriter(stack);
+  const removed = new Set<number>();
+  for (const key of keys) {
+    const position = isKey(key) ? positionOf(stack, key) : -1;
+    if (position < 0 || removed.has(position)) continue;
+    removed.add(position);
+    output.addTombstone(key as Key);
+  }
+  if (removed.size === 0) return stack;
+  const layer = { positions: new Uint32Array(0), removed: Uint32Array.from(removed).sort() };
+  return withLayer(stack, runSteps(output.finish(layer)));
+}
+
+/** Tables that a store has are left for the next put to merge, because an asynchronous one can do that in slices. */
+function withLayer({ tables }: Stack, layer: Table): Stack {
+  const stack = new Stack([...tables, layer]);
+  const start = mergeStart(stack, tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
+  return start === tables.length ? stack : runSteps(merge(stack, start));
+}
+
+function positionOf(stack: Stack, key: Key): number {
+  if (stack.base.layout.sorted !== true) return stack.positionOf(key);
+  if (stack.find(key) === null) return -1;
+  // Keys such as 1 and 1n are tied.
+  for (let position = upperBound(stack, key) - 1; position >= 0; position--)
+    if (isSameKey(stack.open(position).readKey(), key)) return position;
+  return stack.fail();
+}
+
+function upperBound(stack: Stack, key: Key): number {
+  return partitionPoint(stack.count, position => compareKeys(stack.open(position).readKey(), key) > 0);
+}

@@ -1,0 +1,119 @@
+// What the codec writes for a collection: one plain table, or a part for each table, which other versions can share.
+
+import { runSteps } from "../../base/steps.ts";
+import type { EncodeContext, MessageState } from "../../codec/context.ts";
+import { Part } from "../../codec/wire/parts.ts";
+import { type Layout, VERSION } from "../format.ts";
+import type { Entries } from "../read/entries.ts";
+import type { Stack } from "../read/stack.ts";
+import type { Table } from "../read/table.ts";
+import { toVersion1 } from "../version-1.ts";
+import { merge, mergeStart } from "./merge.ts";
+
+/** A smaller collection costs less to copy than its parts would to manage. */
+const MIN_SHARED_BYTES = 1 << 14;
+
+/** An encoder may ask several times for one value. */
+const flattened = new WeakMap<Stack, WeakRef<Layout>>();
+/** The encoder writes a part once if it is the same object. */
+const parts = new WeakMap<Table, Part>();
+
+/** Returns the collection as one table. */
+export function plainLayout({ stack }: Entries): Layout {
+  if (stack.tables.length === 1) return stack.base.layout;
+  const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
+  flattened.set(stack, new WeakRef(layout));
+  return layout;
+}
+
+/**
+ * In a value with a derived collection, all large collections become parts, or each update would copy those that it
+ * leaves unchanged. Other values stay plain, which earlier releases can read.
+ */
+class Sharing implements MessageState {
+  hasDerived = false;
+  hasPlain = false;
+
+  get needsSecondPass(): boolean {
+    return this.hasDerived && this.hasPlain;
+  }
+}
+
+/** Returns the argument of the collection's constructor in a store. */
+export function storedLayout(entries: Entries, encoder: EncodeContext): Layout | { version: number; parts: Part[] } {
+  const { store, allowsEnvelope } = encoder.destination!;
+  const { stack, isDerived } = entries;
+  const { stores } = stack.base;
+  const sharing = encoder.stateOf(Sharing);
+  sharing.hasDerived ||= isDerived;
+  if (allowsEnvelope && stack.byteLength >= MIN_SHARED_BYTES && (stores.length === 0 || stores.includes(store))) {
+    if (sharing.hasDerived) {
+      encoder.needsEnvelope = true;
+      return { version: VERSION, parts: partsOf(entries, store) };
+    }
+    sharing.hasPlain = true;
+  }
+  if (stack.tables.length === 1) addStore(stack.base, store);
+  const layout = plainLayout(entries);
+  if (!allowsEnvelope) return toVersion1(layout);
+  encoder.needsEnvelope ||= layout.version > 1;
+  return layout;
+}
+
+function partsOf(entries: Entries, store: string): Part[] {
+  const { stack } = entries;
+  const { tables, base } = stack;
+  // The base is about to be copied anyway, and `with` finds positions faster if its bytes are in order.
+  const isRewritten = tables.length > 1 && !base.isPart && base.layout.sorted !== true && base.isScattered();
+  const start = isRewritten ? 0 : mergeStart(stack);
+  const isMerged = start < tables.length - 1;
+  const kept = (isMerged ? tables.slice(0, start) : tables).map(table => {
+    addStore(table, store);
+    return parts.getOrInsertComputed(table, () => new TablePart(table));
+  });
+  return isMerged ? [...kept, new MergedPart(entries, start, store)] : kept;
+}
+
+function addStore(table: Table, store: string): void {
+  if (!table.stores.includes(store)) table.stores = [...table.stores, store];
+}
+
+class TablePart extends Part {
+  readonly #table: Table;
+
+  constructor(table: Table) {
+    super();
+    this.#table = table;
+  }
+
+  // biome-ignore lint/correctness/useYield: the table is complete
+  *build(): Generator<void, Layout> {
+    this.#table.isPart = true;
+    return this.#table.layout;
+  }
+}
+
+class MergedPart extends Part {
+  readonly #entries: Entries;
+  readonly #stack: Stack;
+  readonly #start: number;
+  readonly #store: string;
+
+  constructor(entries: Entries, start: number, store: string) {
+    super();
+    this.#entries = entries;
+    this.#stack = entries.stack;
+    this.#start = start;
+    this.#store = store;
+  }
+
+  *build(): Generator<void, Layout> {
+    const merged = yield* merge(this.#stack, this.#start);
+    const table = merged.tables.at(-1)!;
+    table.isPart = true;
+    addStore(table, this.#store);
+    // The contents are the same, and versions derived from this one won't repeat the merge.
+    this.#entries.stack = merged;
+    return table.layout;
+  }
+}
