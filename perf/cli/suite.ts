@@ -28,6 +28,7 @@ const ORDER = [
   "wake",
   "peers",
   "ycsb",
+  "collection-updates",
   "contention",
   "fairness",
   "two-processes",

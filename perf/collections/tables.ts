@@ -60,7 +60,7 @@ const heapMap: Table = {
     },
 };
 
-async function lmdbOpener({ path }: Place) {
+export async function lmdbOpener({ path }: Place) {
   const { open } = await installed("lmdb", () => import("lmdb"));
   const sharedStructuresKey = Symbol.for("structures");
   return () => open<Row, string>({ path: `${path}.lmdb`, sharedStructuresKey, noSync: true, mapSize: 2 ** 30 });
