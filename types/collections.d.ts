@@ -143,10 +143,13 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
   static from<K, V>(
-    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey, unknown]>,
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey | TupleHint, unknown]>,
     options?: CollectionOptions,
   ): SharedMap<K & ScalarKey, V>;
-  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
+  static from<K extends Key | TupleHint, V>(
+    entries: Iterable<readonly [K, V]>,
+    options?: CollectionOptions,
+  ): SharedMap<K, V>;
   static from<K extends string | number, V>(
     object: Readonly<Record<K, V>> & {
       [Symbol.iterator]?: never;
@@ -161,10 +164,10 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
   static fromAsync<K, V>(
-    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey, unknown]>,
+    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey | TupleHint, unknown]>,
     options?: CollectionOptions,
   ): Promise<SharedMap<K & ScalarKey, V>>;
-  static fromAsync<K extends Key, V>(
+  static fromAsync<K extends Key | TupleHint, V>(
     entries: Stream<readonly [K, V]>,
     options?: CollectionOptions,
   ): Promise<SharedMap<K, V>>;
@@ -310,8 +313,11 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if a member is not a string, number or BigInt, or an array of those.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K>(members: Iterable<K> & Iterable<ScalarKey>, options?: CollectionOptions): SharedSet<K & ScalarKey>;
-  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
+  static from<K>(
+    members: Iterable<K> & Iterable<ScalarKey | TupleHint>,
+    options?: CollectionOptions,
+  ): SharedSet<K & ScalarKey>;
+  static from<K extends Key | TupleHint>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
   /**
    * Like `from`, for a stream. The members are never in the heap together.
    *
@@ -319,10 +325,10 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
   static fromAsync<K>(
-    members: Stream<K> & Stream<ScalarKey>,
+    members: Stream<K> & Stream<ScalarKey | TupleHint>,
     options?: CollectionOptions,
   ): Promise<SharedSet<K & ScalarKey>>;
-  static fromAsync<K extends Key>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
+  static fromAsync<K extends Key | TupleHint>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
   /** Whether the set was built with `{ sorted: true }`. */
   get sorted(): boolean;
   /** The size of the set's data in bytes, which is about what it takes in a store. */
@@ -467,7 +473,7 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 }
 
 /** One step of a path for `getIn`: a property name, an array index, or a key of a nested map. */
-export type Step = string | number | bigint;
+export type Step = Key;
 
 /** The type of the part of a `T` that the path `P` leads to. */
 export type ValueAt<T, P extends readonly Step[]> = P extends readonly []
@@ -481,7 +487,7 @@ type ChildOf<T, S> = unknown extends T
   : T extends ReadonlyMap<unknown, infer V>
     ? V | undefined
     : S extends keyof T
-      ? T[S] | IfIndexed<T, S & Step>
+      ? T[S] | IfIndexed<T, S & ScalarKey>
       : T extends List<infer V>
         ? V | undefined
         : string extends keyof T
@@ -501,7 +507,7 @@ type DataKeyOf<T> = keyof {
 };
 
 /** `undefined` if `S` only matches an index signature of `T`, and so may be missing. */
-type IfIndexed<T, S extends Step> = string extends keyof T
+type IfIndexed<T, S extends ScalarKey> = string extends keyof T
   ? undefined
   : `${S}` extends keyof T
     ? never
@@ -525,16 +531,21 @@ interface SetLike<T> {
 type StepsOf<T> = unknown extends T
   ? Step
   : T extends ReadonlyMap<infer K, unknown>
-    ? K & Step
+    ? K extends readonly ScalarKey[]
+      ? Readonly<K>
+      : K & ScalarKey
     : T extends object
       ? T extends List<unknown>
         ? number | "length"
         : string extends keyof T
           ? string | number
-          : DataKeyOf<T> & Step
+          : DataKeyOf<T> & ScalarKey
       : never;
 
 /** What `for await` accepts. */
 type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
+
+/** Admits no value. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
+type TupleHint = readonly [never];
 
 export {};

@@ -657,6 +657,8 @@ class Item:
             container = self.take(self.varint())
             self.shared, self.data = self.values(), container
             return self.payload(container_tag)
+        if tag == 0xF0:
+            return self.values()
         if tag != 0xE7:
             raise DecodeError(f"unknown tag {tag:#x} in the collection")
         buffers = [

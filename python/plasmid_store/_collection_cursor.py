@@ -9,7 +9,7 @@ from typing import Any, NoReturn
 
 import numpy as np
 
-from ._collection_keys import Key
+from ._collection_keys import Key, Scalar
 from ._fault import Fault
 from .types import MAX_SAFE_INTEGER, BigInt, undefined
 
@@ -18,6 +18,7 @@ NULL, UNDEFINED, FALSE, TRUE, INT16, INT32, FLOAT64, BIGINT64, DATE = range(0xC0
 DELETED, FROZEN_DATE, SHARED = range(0xC9, 0xCC)
 ASCII, UTF8, UTF16, BIGINT, ARRAY, RECORD, OBJECT, MESSAGE = range(0xE0, 0xE8)
 FROZEN_ARRAY, SHARING = 0xE8, 0xE9
+ARRAY_KEY = 0xF0
 
 _PAYLOAD_SIZES = (*[0] * 64, *range(64), *[1] * 64, 0, 0, 0, 0, 2, 4, 8, 8, 8, 0, 8, 1)
 """The number of bytes that follow each tag up to SHARED. Higher tags are followed by a size."""
@@ -191,7 +192,16 @@ class Cursor:
         damaged(f"an invalid value with tag {tag:#x}")
 
     def read_key(self) -> Key:
-        key = self.scalar(*self.skip())
+        tag, start = self.skip()
+        if tag != ARRAY_KEY:
+            return self._scalar_key(tag, start)
+        contents, elements = self.payload(start), []
+        while contents.at < contents.end:
+            elements.append(contents._scalar_key(*contents.skip()))
+        return tuple(elements)
+
+    def _scalar_key(self, tag: int, start: int) -> Scalar:
+        key = self.scalar(tag, start)
         if type(key) not in (str, int, float, BigInt):
             damaged("a key is not a string, number or BigInt")
         return key

@@ -20,7 +20,7 @@ import numpy as np
 
 from ._collection_cursor import Cursor
 from ._collection_entries import MISSING, Entries
-from ._collection_keys import Key, has_prefix, is_same_kind, key_of, order_of
+from ._collection_keys import Key, Scalar, has_prefix, is_same_kind, key_of, order_of
 from ._collection_values import ReadMessage, position_of
 from .errors import InvalidArgumentError
 
@@ -88,41 +88,52 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
     def sorted(self) -> bool:
         """Whether it was built with `{ sorted: true }`, which the methods below require.
 
-        Numbers come first, then NaN, then strings by UTF-16 units, as JavaScript orders them.
+        Numbers come first, then NaN, then strings by UTF-16 units, then tuples.
         """
         return self._entries.layout.get("sorted") is True
 
-    def range(self, start: Key | None = None, stop: Key | None = None) -> Iterator[Entry]:
+    def range(
+        self,
+        start: Key | None = None,
+        stop: Key | None = None,
+        *,
+        reverse: bool = False,
+        offset: int = 0,
+        limit: int | None = None,
+    ) -> Iterator[Entry]:
         """Iterates over the entries with `start <= key < stop`. A bound of None is open.
 
-        Yields nothing if no key is of the same kind as a bound (see `floor`).
+        Yields nothing if no key is of the same kind as a bound (see `floor`). `reverse` starts at
+        the greatest key, `offset` skips entries without visiting them, and `limit` ends early.
         """
-        self._check_sorted("range")
-        if isinstance(start, float) and start == float("-inf"):
-            start = None
-        first = 0 if start is None else self._search("range", start, operator.ge)
-        end = len(self) if stop is None else self._search("range", stop, operator.ge)
-        for bound, at in ((start, first), (stop, end)):
-            # Keys of one kind are adjacent.
-            if not (bound is None or self._has_kind(at, bound) or self._has_kind(at - 1, bound)):
-                return iter(())
-        return map(self._entry_at, range(first, end))
+        return self._iterate(self._between("range", start, stop), reverse, offset, limit)
 
-    def with_prefix(self, prefix: str) -> Iterator[Entry]:
-        """Iterates over the entries whose keys are strings that start with `prefix`."""
-        if not isinstance(prefix, str):
-            raise InvalidArgumentError(f"the prefix must be a string, got {type(prefix).__name__}")
-        first = self._search("with_prefix", prefix, operator.ge)
-        order = order_of(prefix)
-        end = self._entries.search(
-            lambda key: order_of(key) > order and not has_prefix(key, prefix)
-        )
-        return map(self._entry_at, range(first, end))
+    def with_prefix(
+        self,
+        prefix: str | Sequence[Scalar],
+        *,
+        reverse: bool = False,
+        offset: int = 0,
+        limit: int | None = None,
+    ) -> Iterator[Entry]:
+        """Iterates over the entries whose keys start with a string, or with a tuple's elements.
+
+        The options are those of `range`.
+        """
+        return self._iterate(self._starting_with("with_prefix", prefix), reverse, offset, limit)
+
+    def count(self, start: Key | None = None, stop: Key | None = None) -> int:
+        """Counts the entries that `range(start, stop)` yields, without visiting them."""
+        return len(self._between("count", start, stop))
+
+    def count_with_prefix(self, prefix: str | Sequence[Scalar]) -> int:
+        """Counts the entries that `with_prefix(prefix)` yields, without visiting them."""
+        return len(self._starting_with("count_with_prefix", prefix))
 
     def floor(self, key: Key) -> Entry | None:
         """Returns the entry with the greatest key that is at most `key`, or None.
 
-        Only keys of the same kind count: strings, numbers, or NaN.
+        Only keys of the same kind count: tuples, strings, numbers, or NaN.
         """
         position = self._search("floor", key, operator.gt) - 1
         return self._entry_at(position) if self._has_kind(position, key) else None
@@ -131,6 +142,38 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
         """Returns the entry with the least key of the same kind that is at least `key`, or None."""
         position = self._search("ceiling", key, operator.ge)
         return self._entry_at(position) if self._has_kind(position, key) else None
+
+    def _between(self, method: str, start: Key | None, stop: Key | None) -> Sequence[int]:
+        """Returns the positions of the keys with `start <= key < stop`."""
+        self._check_sorted(method)
+        if isinstance(start, float) and start == float("-inf"):
+            start = None
+        first = 0 if start is None else self._search(method, start, operator.ge)
+        end = len(self) if stop is None else self._search(method, stop, operator.ge)
+        for bound, at in ((start, first), (stop, end)):
+            # Keys of one kind are adjacent.
+            if not (bound is None or self._has_kind(at, bound) or self._has_kind(at - 1, bound)):
+                return ()
+        return range(first, end)
+
+    def _starting_with(self, method: str, prefix: object) -> Sequence[int]:
+        """Returns the positions of the keys that start with `prefix`."""
+        start = key_of(prefix)
+        if not isinstance(start, (str, tuple)):
+            what = "the prefix must be a string, or a tuple of strings and numbers"
+            raise InvalidArgumentError(f"{what}, got {type(prefix).__name__}")
+        first = self._search(method, start, operator.ge)
+        order = order_of(start)
+        end = self._entries.search(lambda key: order_of(key) > order and not has_prefix(key, start))
+        return range(first, end)
+
+    def _iterate(
+        self, positions: Sequence[int], reverse: bool, offset: int, limit: int | None
+    ) -> Iterator[Entry]:
+        for name, value in (("offset", offset), ("limit", 0 if limit is None else limit)):
+            if not isinstance(value, (int, np.integer)) or value < 0:
+                raise InvalidArgumentError(f"{name} is {value!r}: use an integer of at least 0")
+        return map(self._entry_at, positions[:: -1 if reverse else 1][offset:][:limit])
 
     def _has_kind(self, position: int, bound: object) -> bool:
         """Returns whether there is a key at `position`, and it is of the bound's kind."""
@@ -145,7 +188,8 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
         key = key_of(bound)
         if key is None:
             kind = type(bound).__name__
-            raise InvalidArgumentError(f"{method}() needs a string or a number, got {kind}")
+            what = f"{method}() needs a string, a number or a tuple of those"
+            raise InvalidArgumentError(f"{what}, got {kind}")
         order = order_of(key)
         return self._entries.search(lambda other: compare(order_of(other), order))
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { decode, encode } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import { firstSlot, hashOf } from "../../src/collections/hash.ts";
-import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { toVersion1 } from "../../src/collections/version-1.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { DecodeError } from "../../src/index.ts";
@@ -23,11 +23,12 @@ function mapOf(entries: Iterable<unknown>, sorted = false, newSeed = () => 0x9e3
   return fromLayout(SharedMap, builder.finishKeyed(sorted, newSeed));
 }
 
-const mixed: [string | number | bigint, unknown][] = [
+const mixed: [Key, unknown][] = [
   ...products(40),
   ...Object.values(ROWS).flatMap((create, i) => [0, 1].map((n): [string, unknown] => [`row ${i} ${n}`, create(n)])),
   [1.5, [null, undefined, true, -1, 70_000, 1n, 2n ** 70n, "é", "\ud800", "x".repeat(200)]],
   [2n ** 70n, Array.from({ length: 40 }, (_, i) => ({ [`name ${i}`]: i }))],
+  [["DE", 70_000, 2n ** 70n, "é"], 1],
   ["é", { map: new Map([[1, [2]]]), nested: SharedList.from([{ a: 1 }]), rows: new Uint8Array(32_768) }],
 ];
 
@@ -92,7 +93,9 @@ test(
     const random = randomFrom(seed);
     const ref = { [Symbol.for("plasmid.ref")]: true };
     const builder = new Builder();
-    for (const entry of [...mixed.slice(20), ["refs", new Set([ref, [new Date(1), ref]])]]) builder.addEntry(entry);
+    // Version 1 has no array keys.
+    const entries = mixed.slice(20).filter(([key]) => !Array.isArray(key));
+    for (const entry of [...entries, ["refs", new Set([ref, [new Date(1), ref]])]]) builder.addEntry(entry);
     const layout = builder.finishKeyed(false, () => 0x9e3779b1);
     const runs = scaled(400, 30_000);
     let failures = 0;
@@ -251,6 +254,9 @@ test("keys that defeat common hash functions are spread evenly", () => {
   const families = [
     blocks("Aa", "BB"),
     blocks("\u8000\u8001", "\0\0"),
+    // "a" and 10n have the same hash.
+    (i: number) => Array.from({ length: 12 }, (_, bit) => ((i >> bit) & 1 ? "a" : 10n)),
+    (i: number) => [i >> 6, i & 63],
     (i: number) => i * 2 ** 32,
     (i: number) => BigInt(i) << 64n,
   ];

@@ -49,6 +49,29 @@ test("the JSON Lines of a collection read back as an equal one", async () => {
   );
 });
 
+test("array keys read back from JSON Lines, and from JSON if their elements exist in it", async () => {
+  const element = fc.oneof(fc.string(), fc.double(), fc.bigInt(), fc.constantFrom(1, 1n, NaN));
+  const keys = fc.array(fc.oneof(element, fc.array(element, { maxLength: 3 })), { maxLength: 3 });
+  const linesOf = (collection: SharedMap | SharedSet) =>
+    [...collectionLines(collection, () => expect.unreachable())].join("");
+  await fc.assert(
+    fc.asyncProperty(keys, async keys => {
+      const [map, set] = [SharedMap.from(keys.map((key, i) => [key, ["v", i]])), SharedSet.from(keys)];
+      expect((await read(linesOf(map), { format: "jsonLines" })).members).toEqual([...map]);
+      expect((await read(linesOf(set), { as: "set", format: "jsonLines" })).members).toEqual([...set]);
+    }),
+  );
+  const entries = entriesOf(["DE", 1], ["FR"]);
+  const byField = await read('{"k":["DE",1]}\n{"k":["FR"]}\n{"k":["FR"]}');
+  expect(byField).toMatchObject({ members: entries, warning: expect.stringContaining('such as [ "FR" ] at line 3') });
+  const map = SharedMap.from(entries as [Key, unknown][]);
+  expect((await read(linesOf(map), { key: "k", format: "jsonLines" })).members).toEqual(entries);
+  expect((await read(JSON.stringify(map), {})).members).toEqual(entries);
+  expect((await read('[["DE",1],[]]', { as: "set" })).members).toEqual([["DE", 1], []]);
+  expect((await read('["DE",1]\n["FR"]', { as: "set" })).warning).toEndWith("for keys that are arrays, use jsonLines");
+  await expect(read('{"k":[["DE"]]}')).rejects.toThrow("a number or an array of those");
+});
+
 test("an array holds the members, unless it is a pair or a line of a list", async () => {
   expect((await read('["a",{"k":"a"}]\n[1,{"k":1}]\n')).members).toEqual(entriesOf("a", 1));
   expect((await read('[ ["a",1], [2,3] ]', {})).members).toEqual([

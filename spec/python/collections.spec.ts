@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { encode } from "../../src/codec/index.ts";
-import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { type Key, type ScalarKey, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { identityOf } from "../../src/collections/keys.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { describeValue } from "../codec/describe.ts";
 import { ROWS } from "../collections/support.ts";
@@ -60,17 +61,19 @@ const number = fc.oneof(
   fc.constantFrom(-0, Number.NaN, Infinity, 2 ** 53, 2 ** 64),
 );
 const bigint = fc.oneof(fc.bigInt(-2n, 70n), fc.bigInt(), fc.constantFrom(2n ** 53n, 2n ** 64n, -(2n ** 1100n)));
-const key = fc.oneof(text, number, bigint);
+const scalar = fc.oneof(text, number, bigint);
+const array = fc.array(fc.oneof(scalar, fc.constantFrom("a", 1, 1n)), { maxLength: 3 });
+const key = fc.oneof(text, number, bigint, array);
 const { value } = fc.letrec(tie => ({
   value: fc.oneof(
     { maxDepth: 3 },
-    key,
+    scalar,
     fc.constantFrom(null, undefined, true, false, "frequent"),
     fc.date(),
     fc.float64Array({ maxLength: 3 }),
     fc.array(tie("value"), { maxLength: 3 }),
-    fc.array(key, { minLength: 15, maxLength: 35, size: "max" }),
-    fc.record({ id: key, part: tie("value") }, { noNullPrototype: true }),
+    fc.array(scalar, { minLength: 15, maxLength: 35, size: "max" }),
+    fc.record({ id: scalar, part: tie("value") }, { noNullPrototype: true }),
     fc.dictionary(text, tie("value"), { maxKeys: 3, noNullPrototype: true }),
     fc.array(fc.tuple(text, tie("value")), { maxLength: 2 }).map(entries => new Map(entries)),
   ),
@@ -98,8 +101,20 @@ answer(len(value))
 `;
 
 function inAllForms(source: readonly (readonly [Key, unknown])[]): unknown[] {
-  const map = new Map(source);
-  return [SharedMap.from(source), SharedSet.from(map.keys()), SharedList.from(map.values()), [...map]];
+  const entries = [...new Map(source.map(entry => [identityOf(entry[0]), entry])).values()];
+  // A Map turns the key -0 into 0.
+  const keys = entries.map(([key]) => (typeof key === "object" ? key.map(withoutSign) : withoutSign(key)));
+  const values = entries.map(([, value]) => value);
+  return [
+    SharedMap.from(source),
+    SharedSet.from(keys),
+    SharedList.from(values),
+    keys.map((key, i) => [key, values[i]]),
+  ];
+}
+
+function withoutSign(key: ScalarKey): ScalarKey {
+  return key === 0 ? 0 : key;
 }
 
 pythonTest(
@@ -140,7 +155,9 @@ pythonTest("shapes, frequent strings, offset tables, messages and several chunks
 pythonTest(
   "sorted maps and sets answer as they do in Bun",
   seeded(50, async seed => {
-    const queries = fc.array(fc.tuple(key, key, text), { minLength: 10 });
+    const queries = fc.array(fc.tuple(key, key, fc.oneof(text, array), fc.boolean(), fc.nat(3), fc.nat(3)), {
+      minLength: 10,
+    });
     const samples = fc.sample(fc.tuple(fc.array(key, { maxLength: 40, size: "max" }), queries), { seed, numRuns: 60 });
     const cases = samples.flatMap(([keys, queries]) =>
       [
@@ -151,14 +168,22 @@ pythonTest(
     const program = `
 answer([
     [
-        [list(c.range(a, b)), list(c.range(a)), list(c.range(stop=b)), list(c.with_prefix(prefix)), c.floor(a), c.ceiling(a)]
-        for a, b, prefix in queries
+        [
+            list(c.range(a, b)), list(c.range(a)), list(c.range(stop=b)), list(c.with_prefix(prefix)),
+            list(c.range(a, reverse=reverse, offset=offset, limit=limit)), list(c.with_prefix(prefix, reverse=reverse, offset=offset)),
+            c.count(a, b), c.count_with_prefix(prefix), c.floor(a), c.ceiling(a),
+        ]
+        for a, b, prefix, reverse, offset, limit in queries
     ]
     for c, queries in value
 ])`;
     const expected = cases.map(([c, queries]) =>
-      queries.map(([a, b, prefix]) => [
+      queries.map(([a, b, prefix, reverse, offset, limit]) => [
         ...[c.range(a, b), c.range(a), c.range(undefined, b), c.withPrefix(prefix)].map(found => [...found]),
+        [...c.range(a, undefined, { reverse, offset, limit })],
+        [...c.withPrefix(prefix, { reverse, offset })],
+        c.count(a, b),
+        c.countWithPrefix(prefix),
         c.floor(a) ?? null,
         c.ceiling(a) ?? null,
       ]),
@@ -197,6 +222,23 @@ assert raises(KeyError, lambda: value["absent"]) == "'absent'"`;
   ]);
 });
 
+pythonTest("an array key is a tuple, whose elements match as in a dict", async () => {
+  const keys = [["DE", 1], ["DE", 2n], ["DE", 1n], [], [Number.NaN], range(40, i => i)];
+  const program = `
+assert all(type(key) is tuple for key in value) and dict(value.items())["DE", 2] == 1
+raises(InvalidArgumentError, lambda: value.range(offset=-1))
+raises(InvalidArgumentError, lambda: value.with_prefix(("DE",), limit="1"))
+raises(InvalidArgumentError, lambda: value.with_prefix((None,)))
+found = (("DE", 1), ["DE", 2.0], ("DE", BigInt(1)), (), (float("nan"),), tuple(range(40)))
+missing = (("DE",), "DE", ("DE", 1, None), (("DE", 1),), tuple(range(41)))
+answer([value.get(key) for key in found + missing])`;
+  const map = SharedMap.from(
+    keys.map((key, i) => [key, i]),
+    { sorted: true },
+  );
+  expect(await inPython<unknown>(map, program)).toEqual([0, 1, 2, 3, 4, 5, ...range(5, () => null)]);
+});
+
 pythonTest("collections behave as Mapping, Set and Sequence", async () => {
   const rows = [{ n: 1, tags: ["x", "y"] }, { n: 2 }, null];
   const nested = SharedMap.from({ a: { list: SharedList.from([SharedMap.from([[7, { v: Int8Array.of(4, 5) }]])]) } });
@@ -231,8 +273,8 @@ answer([
   expect(await inPython<unknown>([input, rows, nested, empty], program)).toEqual([
     "SharedList index out of range",
     "Range() needs a sorted SharedMap: build it with { sorted: true }.",
-    "Floor() needs a string or a number, got NoneType.",
-    "The prefix must be a string, got int.",
+    "Floor() needs a string, a number or a tuple of those, got NoneType.",
+    "The prefix must be a string, or a tuple of strings and numbers, got int.",
     "Python cannot build a SharedMap: call SharedMap.from() in Bun, and get it",
   ]);
 });

@@ -25,6 +25,7 @@ export const EVERY_FORM: readonly (readonly [Key, unknown])[] = [
   ["é", [wide(0), wide(100), wide(200), { medium: 1, once: {} }]],
   ["\ud800", range(70, i => i).reduce<unknown>(inner => [inner], "deep")],
   ["messages", [new Map([[1, "one"]]), Int16Array.of(-1), SharedSet.from(["nested"])]],
+  [["DE", 1.5, 2n], "an array as key"],
   ["graph", [twice, twice]],
   ["array", new Float64Array(4096).fill(0.5)],
   ["buffer", new Uint8Array(32_768).fill(7).buffer],

@@ -56,6 +56,25 @@ test("several ?key are a path, with an ETag of its own", async () => {
   expect(price.headers.get("etag")).not.toBe(note.headers.get("etag"));
 });
 
+test("?key spells an array in JSON, and a preview shows it", async () => {
+  const keys = [["DE", 1], ["DE", 1n], ["FR", 2n], [1n, 2], "[]", [], [2n ** 60n]];
+  put("compound", SharedMap.from(keys.map((key, i) => [key, i])));
+  const lookUp = (key: string) => get(`/compound?key=${encodeURIComponent(key)}`);
+  const spellings = [
+    '["DE", 1]',
+    '["DE",{"bigint":"1"}]',
+    '["FR",2]',
+    '[{"bigint":"1"},2]',
+    "[]",
+    "[ ]",
+    `[${2n ** 60n}]`,
+  ];
+  for (const [i, key] of spellings.entries()) expect(await (await lookUp(key)).json()).toBe(i);
+  for (const key of ['["DE"]', "[DE,1]", "[[1]]"])
+    expect(await failure(await lookUp(key))).toEqual([404, "ERR_PLASMID_NO_KEY"]);
+  expect((await preview("compound")).root.parts[0]).toMatchObject({ key: '[ "DE", 1 ]', text: "0" });
+});
+
 test("a 406 for a map lists JSON", async () => {
   const response = await get("/catalog", { accept: "text/csv" });
   expect([response.status, await response.text()]).toEqual([

@@ -192,4 +192,20 @@ export function useCollections(products: { sku: string; price: { net: number }; 
   catalog.getIn("sku-17", "price", "gross");
   catalog satisfies ReadonlyMap<string, { sku: string }>;
   SharedSet.from(catalog.keys()) satisfies ReadonlySet<string>;
+  catalog satisfies SharedMap;
+  expectType<SharedSet<number>>()(SharedSet.from([2, 3]));
+  const byPrice = SharedSet.from(
+    products.map(product => [product.price.net, product.sku]),
+    { sorted: true },
+  );
+  expectType<[number, string][]>()([...byPrice.range([10], [20], { reverse: true, limit: 5 })]);
+  byPrice satisfies SharedSet;
+  expectType<number>()(byPrice.countWithPrefix([10]));
+  // @ts-expect-error: the elements are in the wrong order
+  byPrice.has(["sku-17", 10]);
+  // @ts-expect-error: arrays can't be nested
+  SharedSet.from([[["DE"]]]);
+  const sales = SharedMap.from([[["DE", 2024], { total: 7 }]]);
+  expectType<number | undefined>()(sales.getIn(["DE", 2024], "total"));
+  expectType<number | undefined>()(SharedMap.from({ sales }).getIn("sales", ["DE", 2024], "total"));
 }

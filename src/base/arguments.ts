@@ -82,8 +82,8 @@ export function checkOptionsStrict(options: unknown, example: string, names: Opt
   else throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
 }
 
-function isOptions(options: NonNullable<unknown>): options is object {
-  return typeof options === "object" && !(Symbol.iterator in options);
+export function isOptions(options: unknown): options is object {
+  return typeof options === "object" && options !== null && !(Symbol.iterator in options);
 }
 
 /** Throws when untyped code calls a private constructor. */

@@ -6,6 +6,9 @@ export type ScalarKey = string | number | bigint;
 /** A key of a SharedMap, or a member of a SharedSet. Arrays are compared element by element. */
 export type Key = ScalarKey | readonly ScalarKey[];
 
+/** Admits no value. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
+export type TupleHint = readonly [never];
+
 /** A bound of an ordered query. Among arrays it can be any array, such as the leading elements of a key. */
 export type Bound<K extends Key> = K | (K extends ScalarKey ? never : readonly ScalarKey[]);
 
@@ -29,9 +32,11 @@ export function isArrayKey(value: unknown): value is readonly ScalarKey[] {
 
 /** Whether a Map considers two scalars equal, or each pair of elements of two arrays. */
 export function isSameKey(a: Key, b: Key): boolean {
-  if (a === b || Object.is(a, b)) return true;
-  if (typeof a !== "object" || typeof b !== "object" || a.length !== b.length) return false;
-  return a.every((element, i) => isSameKey(element, b[i]!));
+  return a === b || Object.is(a, b) || (typeof a === "object" && isSameArray(a, b));
+}
+
+function isSameArray(a: readonly ScalarKey[], b: Key): boolean {
+  return typeof b === "object" && a.length === b.length && a.every((element, i) => isSameKey(element, b[i]!));
 }
 
 /** Returns a primitive that stands for a key in an ordinary Map or Set: it is the same exactly if `isSameKey`. */

@@ -1,5 +1,7 @@
+import type { Key, ScalarKey } from "./keys.ts";
+
 /** One step of a path for `getIn`: a property name, an array index, or a key of a nested map. */
-export type Step = string | number | bigint;
+export type Step = Key;
 
 /** An array, typed array or SharedList. */
 interface List<V> {
@@ -13,7 +15,7 @@ type DataKeyOf<T> = keyof {
 };
 
 /** `undefined` if `S` only matches an index signature of `T`, and so may be missing. */
-type IfIndexed<T, S extends Step> = string extends keyof T
+type IfIndexed<T, S extends ScalarKey> = string extends keyof T
   ? undefined
   : `${S}` extends keyof T
     ? never
@@ -24,13 +26,15 @@ type IfIndexed<T, S extends Step> = string extends keyof T
 type StepsOf<T> = unknown extends T
   ? Step
   : T extends ReadonlyMap<infer K, unknown>
-    ? K & Step
+    ? K extends readonly ScalarKey[]
+      ? Readonly<K>
+      : K & ScalarKey
     : T extends object
       ? T extends List<unknown>
         ? number | "length"
         : string extends keyof T
           ? string | number
-          : DataKeyOf<T> & Step
+          : DataKeyOf<T> & ScalarKey
       : never;
 
 type ChildOf<T, S> = unknown extends T
@@ -38,7 +42,7 @@ type ChildOf<T, S> = unknown extends T
   : T extends ReadonlyMap<unknown, infer V>
     ? V | undefined
     : S extends keyof T
-      ? T[S] | IfIndexed<T, S & Step>
+      ? T[S] | IfIndexed<T, S & ScalarKey>
       : T extends List<infer V>
         ? V | undefined
         : string extends keyof T

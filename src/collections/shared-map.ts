@@ -6,7 +6,7 @@ import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty } from "./contents.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { mapJson } from "./json.ts";
-import type { Bound, Key, ScalarKey } from "./keys.ts";
+import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { ENTRIES, Entries, type Source, WHOLE } from "./read/entries.ts";
 import {
@@ -69,10 +69,13 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `const prices = SharedMap.from({ apple: 3, pear: 4 });`
    */
   static from<K, V>(
-    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey, unknown]>,
+    entries: Iterable<readonly [K, V]> & Iterable<readonly [ScalarKey | TupleHint, unknown]>,
     options?: CollectionOptions,
   ): SharedMap<K & ScalarKey, V>;
-  static from<K extends Key, V>(entries: Iterable<readonly [K, V]>, options?: CollectionOptions): SharedMap<K, V>;
+  static from<K extends Key | TupleHint, V>(
+    entries: Iterable<readonly [K, V]>,
+    options?: CollectionOptions,
+  ): SharedMap<K, V>;
   static from<K extends string | number, V>(
     object: Readonly<Record<K, V>> & { [Symbol.iterator]?: never; [Symbol.toStringTag]?: never },
     options?: CollectionOptions,
@@ -91,10 +94,10 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `const prices = await SharedMap.fromAsync((async function* () { yield ["apple", 3] as const; })());`
    */
   static fromAsync<K, V>(
-    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey, unknown]>,
+    entries: Stream<readonly [K, V]> & Stream<readonly [ScalarKey | TupleHint, unknown]>,
     options?: CollectionOptions,
   ): Promise<SharedMap<K & ScalarKey, V>>;
-  static fromAsync<K extends Key, V>(
+  static fromAsync<K extends Key | TupleHint, V>(
     entries: Stream<readonly [K, V]>,
     options?: CollectionOptions,
   ): Promise<SharedMap<K, V>>;

@@ -6,7 +6,7 @@ import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty } from "./contents.ts";
 import { INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
-import type { Bound, Key, ScalarKey } from "./keys.ts";
+import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
 import { ENTRIES, Entries, type Source } from "./read/entries.ts";
 import {
   ceilingPosition,
@@ -18,17 +18,19 @@ import {
   rangeSpan,
   type Span,
 } from "./read/ranges.ts";
+import {
+  addMissing,
+  commonMembers,
+  difference,
+  isDisjoint,
+  isSubset,
+  isSuperset,
+  type SetLike,
+} from "./set-operations.ts";
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
 import { plainLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
-
-/** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
-interface SetLike<T> {
-  readonly size: number;
-  has(value: T): boolean;
-  keys(): Iterator<T>;
-}
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
 
@@ -63,9 +65,12 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if a member is not a string, number or BigInt, or an array of those.
    * @example `const primes = SharedSet.from([2, 3, 5]);`
    */
-  static from<K>(members: Iterable<K> & Iterable<ScalarKey>, options?: CollectionOptions): SharedSet<K & ScalarKey>;
+  static from<K>(
+    members: Iterable<K> & Iterable<ScalarKey | TupleHint>,
+    options?: CollectionOptions,
+  ): SharedSet<K & ScalarKey>;
   // For scalars, this would infer literal types, and `from([2, 3]).has(4)` would not compile. SharedMap does the same.
-  static from<K extends Key>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
+  static from<K extends Key | TupleHint>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
   static from(members: unknown, options?: CollectionOptions): SharedSet {
     const sorted = isSorted(options);
     const builder = new Builder();
@@ -80,10 +85,10 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `const primes = await SharedSet.fromAsync((async function* () { yield* [2, 3, 5]; })());`
    */
   static fromAsync<K>(
-    members: Stream<K> & Stream<ScalarKey>,
+    members: Stream<K> & Stream<ScalarKey | TupleHint>,
     options?: CollectionOptions,
   ): Promise<SharedSet<K & ScalarKey>>;
-  static fromAsync<K extends Key>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
+  static fromAsync<K extends Key | TupleHint>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
   static async fromAsync(members: unknown, options?: CollectionOptions): Promise<SharedSet> {
     const sorted = isSorted(options);
     const builder = new Builder();
@@ -245,7 +250,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1, 2]).union(new Set([3])) // Set { 1, 2, 3 }`
    */
   union<U>(other: SetLike<U>): Set<K | U> {
-    return new Set(this).union(other);
+    return addMissing<K, U>(new Set(this), this, other);
   }
 
   /**
@@ -254,7 +259,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1, 2]).intersection(new Set([2, 3])) // Set { 2 }`
    */
   intersection<U>(other: SetLike<U>): Set<K & U> {
-    return new Set(this.#common(other));
+    return new Set(commonMembers<K>(this, other).values()) as Set<K & U>;
   }
 
   /**
@@ -263,7 +268,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1, 2]).difference(new Set([2])) // Set { 1 }`
    */
   difference<U>(other: SetLike<U>): Set<K> {
-    return new Set(this).difference(other);
+    return difference<K>(this, other);
   }
 
   /**
@@ -272,7 +277,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1, 2]).symmetricDifference(new Set([2, 3])) // Set { 1, 3 }`
    */
   symmetricDifference<U>(other: SetLike<U>): Set<K | U> {
-    return new Set(this).symmetricDifference(other);
+    return addMissing<K, U>(difference<K>(this, other), this, other);
   }
 
   /**
@@ -281,7 +286,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1]).isSubsetOf(new Set([1, 2])) // true`
    */
   isSubsetOf(other: SetLike<unknown>): boolean {
-    return this.size <= sizeOf(other) && this.values().every(member => other.has(member));
+    return isSubset(this, other);
   }
 
   /**
@@ -290,7 +295,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1, 2]).isSupersetOf(new Set([1])) // true`
    */
   isSupersetOf(other: SetLike<unknown>): boolean {
-    return this.size >= sizeOf(other) && Iterator.from(other.keys()).every(member => this.has(member as K));
+    return isSuperset(this, other);
   }
 
   /**
@@ -299,7 +304,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([1]).isDisjointFrom(new Set([2])) // true`
    */
   isDisjointFrom(other: SetLike<unknown>): boolean {
-    return !this.#common(other).some(() => true);
+    return isDisjoint(this, other);
   }
 
   /**
@@ -309,14 +314,6 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    */
   toJSON(): unknown[] {
     return listJson(this);
-  }
-
-  #common<U>(other: SetLike<U>): IteratorObject<K & U> {
-    const common =
-      this.size <= sizeOf(other)
-        ? this.values().filter(member => other.has(member as K & U))
-        : Iterator.from(other.keys()).filter(member => this.has(member as K & U));
-    return common as IteratorObject<K & U>;
   }
 
   #within(span: Span, options: RangeOptions | undefined): SetIterator<K> {
@@ -342,10 +339,4 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   [INSPECT](depth: number | null, options: InspectOptions): string {
     return inspectEntries(this.#entries, position => [this.#entries.keyAt(position)], depth, options);
   }
-}
-
-/** Returns the size of the argument of a set operation. @throws TypeError, as a Set does, if it is not like a set */
-function sizeOf(other: SetLike<unknown>): number {
-  new Set().isSubsetOf(other);
-  return other.size;
 }

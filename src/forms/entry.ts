@@ -1,6 +1,8 @@
 /** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { keyFromJson } from "./json-keys.ts";
+import { parseText } from "./parse-json.ts";
 
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const INTEGER = /^-?(?:0|[1-9]\d*)$/;
@@ -54,6 +56,7 @@ function findKey(container: { has(key: Key): boolean }, text: string, kind: stri
 
 /** The keys that a text can stand for, in order of preference. `17.0` and `17n` reach what the string "17" hides. */
 function keysSpelled(text: string): Key[] {
+  if (text.startsWith("[")) return [text, ...arraysSpelled(text)];
   if (text.endsWith("n") && INTEGER.test(text.slice(0, -1))) return [text, BigInt(text.slice(0, -1))];
   const number = Number(text);
   const isPrinted = String(number) === text;
@@ -62,6 +65,18 @@ function keysSpelled(text: string): Key[] {
   // As in JSON, a large integer is a BigInt. It also finds the double that equals it or prints as it.
   const isExact = Number.isFinite(number) && BigInt(number) === BigInt(text);
   return isPrinted || isExact ? [text, BigInt(text), number] : [text, BigInt(text)];
+}
+
+/** An array is spelled in JSON. That prints BigInts as numbers, so they are tried in place of the integers. */
+function arraysSpelled(text: string): Key[] {
+  let key: Key | undefined;
+  try {
+    key = keyFromJson(parseText(text, String));
+  } catch {
+    // It is only a string.
+  }
+  if (typeof key !== "object") return [];
+  return [key, key.map(element => (Number.isSafeInteger(element) ? BigInt(element) : element))];
 }
 
 function noKey(message: string): PlasmidError {

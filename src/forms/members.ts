@@ -1,5 +1,5 @@
 import { showValue } from "../base/arguments.ts";
-import { isKey, type Key } from "../collections/keys.ts";
+import { identityOf, isKey, isSameKey, type Key } from "../collections/keys.ts";
 import { isPlainObject } from "./entry.ts";
 import { keyFromJson } from "./json-keys.ts";
 import { type InputRecord, listFields, placeOf, RecordError } from "./json-records.ts";
@@ -41,12 +41,13 @@ export class Members {
     if (as === "list") return value;
     if (as === "set")
       return (
-        keyFromJson(value) ?? fail(record, `the record is ${showValue(value)}, but a set holds strings and numbers`)
+        keyFromJson(value) ??
+        fail(record, `the record is ${showValue(value)}, but a set holds strings, numbers and arrays of those`)
       );
     const entry = field === undefined ? this.#pair(record) : this.#keyed(record, field);
     if (this.#duplicate === "") {
-      const key = entry[0];
-      if (this.#keys.has(key)) this.#duplicate = `, such as ${showValue(key)} at ${placeOf(record)}`;
+      const key = identityOf(entry[0]);
+      if (this.#keys.has(key)) this.#duplicate = `, such as ${showValue(entry[0])} at ${placeOf(record)}`;
       else if (this.#keys.size < MAX_REMEMBERED_KEYS) this.#keys.add(key);
     }
     return entry;
@@ -71,7 +72,7 @@ export class Members {
       : "";
     return fail(
       record,
-      `the record is ${showValue(value)}, not a [key, value] pair with a string or number as key${advice}`,
+      `the record is ${showValue(value)}, not a [key, value] pair with a string, a number or an array of those as key${advice}`,
     );
   }
 
@@ -80,10 +81,13 @@ export class Members {
     const key = fieldOf(value, field);
     if (isKey(key)) return [key, value];
     // A map that was built by this field and then written as JSON Lines.
-    if (isPair(value) && isKey(value[0]) && value[0] === fieldOf(value[1], field)) return [value[0], value[1]];
+    if (isPair(value)) {
+      const inner = fieldOf(value[1], field);
+      if (isKey(value[0]) && isKey(inner) && isSameKey(value[0], inner)) return [inner, value[1]];
+    }
     const name = JSON.stringify(field);
     if (key !== undefined)
-      fail(record, `the field ${name} is ${showValue(key)}, but a key must be a string or a number`);
+      fail(record, `the field ${name} is ${showValue(key)}, but a key must be a string, a number or an array of those`);
     if (isPlainObject(value)) {
       const advice = this.count === 1 && this.#pathAdvice !== undefined ? `. ${this.#pathAdvice}` : "";
       fail(record, `the record has no field ${name}${listFields(Object.keys(value))}${advice}`);

@@ -94,7 +94,12 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     throw new RecordError(
       `${source} has an array among several values: to make each value one element, ${request.howToRead("jsonLines")}`,
     );
-  const warning = members.warning(collection instanceof SharedMap ? collection.size : members.count);
+  // Unless the input is said to be JSON Lines, the lines of a collection with array keys look like arrays of records.
+  const mayBeLines =
+    request.format === undefined && request.key === undefined && path === undefined && reader.arrays > 1;
+  const warning = mayBeLines
+    ? `${source} has several arrays, whose elements were read as records: for keys that are arrays, ${request.howToRead("jsonLines")}`
+    : members.warning(collection instanceof SharedMap ? collection.size : members.count);
   return {
     value: collection,
     isBlank: isTable ? members.count === 0 && !isWholeTable : reader.values === 0,
@@ -105,8 +110,11 @@ export async function readCollection(input: Input, request: CollectionRequest): 
 
 /** Whether a top-level array holds the members, or is one itself, such as a line of a map's JSON Lines. */
 function holdsRecords({ as, key, format }: CollectionRequest, first: string): boolean {
-  if (as === "map") return key === undefined ? first === "[" || first === "]" : !/["\d-]/.test(first);
-  return as === "set" || format !== "jsonLines";
+  const isLine = format === "jsonLines";
+  if (as !== "map") return !isLine;
+  // This is the first of many pairs, or the array that is the key of one.
+  if (first === "[") return !isLine;
+  return key === undefined ? first === "]" : !/["\d-]/.test(first);
 }
 
 async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGenerator<Iterable<InputRecord>> {

@@ -81,7 +81,7 @@ export const get = command("get", {
   .option("--namespace <NAME>", "the key's namespace in the cache; repeat it for nested namespaces", collect)
   .option(
     "--key <KEY>",
-    "get only this entry; repeat it for nested entries. 17 finds the string, or else the number or BigInt",
+    'get only this entry; repeat it for nested entries. 17 finds the string, or else the number or BigInt; ["DE",17] finds an array',
     collect,
   )
   .option("-o, --output <FILE>", "write to this file")

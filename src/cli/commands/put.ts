@@ -60,7 +60,8 @@ export const put = command("put", {
     `up to ${MAX_JSON_DIGITS} digits. A value or collection may be compressed with gzip. For other formats, such as ` +
     "Parquet or CSV, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
     "concatenated JSON values, a JSON array or an Arrow table, and its records are streamed into a collection. With " +
-    "--key, each record needs a string or number in the field; of records with the same key, the last is kept. If no " +
+    "--key, each record needs a string, a number or an array of those in the field; of records with the same key, " +
+    "the last is kept. If no " +
     "field has exactly that name, a.b means the field b of a. Input without a single JSON value, as from a " +
     "program that failed, replaces nothing.",
   examples: [

@@ -197,6 +197,7 @@ export class Cursor {
   /** Reads a key and returns whether it is `key`. Allocates no string if the key is ASCII. */
   matchKey(key: Key): boolean {
     const tag = this.peek();
+    if (tag >= f.INT16 && tag <= f.FLOAT64) return isSameKey(this.scalar(tag, this.pass(tag)) as number, key);
     if ((tag & ~f.TAG_PAYLOAD) !== f.SHORT_ASCII && tag !== f.ASCII) return isSameKey(this.readKey(), key);
     const start = this.pass(tag);
     if (typeof key !== "string" || key.length !== this.p - start) return false;

@@ -1,6 +1,6 @@
 // The ordered queries of sorted maps and sets. They are binary searches, so they decode about log2(count) keys.
 
-import { checkOptions, isCount, showValue } from "../../base/arguments.ts";
+import { checkOptions, isCount, isOptions, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { compareKeys, hasPrefix, isArrayKey, isKey, isSameKind, KEY_TYPES, type Key } from "../keys.ts";
@@ -37,11 +37,13 @@ export function iterate<T>(
   read: (position: number) => T,
 ): PositionIterator<T> {
   checkOptions(options, "{ reverse: true, limit: 10 }", OPTION_NAMES);
-  const reverse = options?.reverse ?? false;
+  // An array has a `reverse` too.
+  const given: RangeOptions = isOptions(options) ? options : {};
+  const reverse = given.reverse ?? false;
   if (typeof reverse !== "boolean")
     throw new InvalidArgumentError(`reverse is ${showValue(reverse)}`, {}, "use true or false");
-  const first = start + checkCount(options?.offset ?? 0, "offset");
-  const last = Math.min(end, first + checkCount(options?.limit ?? Infinity, "limit"));
+  const first = start + checkCount(given.offset ?? 0, "offset");
+  const last = Math.min(end, first + checkCount(given.limit ?? Infinity, "limit"));
   return new PositionIterator(reverse ? position => read(start + end - 1 - position) : read, first, last);
 }
 

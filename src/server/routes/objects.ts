@@ -197,7 +197,7 @@ const WAIT = { name: "wait", about: "how long to wait for the object, such as 5s
 const KEY = {
   name: "key",
   about:
-    "return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. Repeat it for nested entries. 17 finds the string, or else the number or BigInt",
+    'return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. Repeat it for nested entries. 17 finds the string, or else the number or BigInt; ["DE",17] finds an array',
 } as const;
 
 const PUT = {
