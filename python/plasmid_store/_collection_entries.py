@@ -1,94 +1,92 @@
-"""Finds the entries of a collection: by position, in its hash table, or by binary search."""
+"""Finds the entries of a collection: by position, by key, or by binary search."""
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from ._collection_cursor import Area, Cursor, bytes_of, damaged
-from ._collection_keys import Key, equal_keys, hash_of, is_same_key
-from ._collection_values import MAX_ITEMS, ReadMessage, ValueReader
+from ._collection_cursor import Cursor, damaged
+from ._collection_keys import Key, equal_keys, hash_of
+from ._collection_table import Layer, Table, check_version, is_tombstone
+from ._collection_values import ReadMessage
 from ._fault import DECODE_FAILURES, Fault, decode_error
+from ._ref import ObjectRef
 
-_VERSIONS = (1, 2)
-_SLOT = struct.Struct("<II")
-_CHUNK_MASK = 0xFF
-_PROBE_BUDGET = 1024
-_MISMATCH_COST = 8
+_MAX_TABLES = 64
 
 MISSING: Any = object()
 
+Place = tuple[Table, Cursor]
+"""Where a value is: its table, and a cursor at it."""
+
 
 class Entries:
-    """The entries of one collection. The bytes are checked as they are read, not up front.
+    """The entries of one collection: a base, and any layers of changes.
 
     The constructor raises Fault, and the methods raise DecodeError.
     """
 
     def __init__(self, layout: Any, is_keyed: bool, read_message: ReadMessage) -> None:
-        version = layout.get("version") if isinstance(layout, dict) else None
-        if type(version) is not int:
-            damaged("it has no format version")
-        if version not in _VERSIONS:
-            what = f"the collection has format version {version}, but this release reads 1 and 2"
-            raise Fault(f"{what}: upgrade plasmid-store")
+        check_version(layout)
+        parts = layout.get("parts", [layout])
+        if not isinstance(parts, list) or not 0 < len(parts) <= (_MAX_TABLES if is_keyed else 1):
+            damaged("it has the wrong number of parts")
+        if any(isinstance(part, ObjectRef) for part in parts):
+            damaged("a part is missing from its object's envelope")
         self.layout: dict[str, Any] = layout
         self._arguments = (layout, is_keyed, read_message)
-        self._area = Area(layout.get("entries"), MAX_ITEMS)
-        self._reader = ValueReader(layout, read_message)
-        self.count = self._area.count
-        if is_keyed:
-            self._index = bytes_of(layout.get("index"), "<i4")
-            self._seed: Any = layout.get("seed")
-            if not self._index or len(self._index) % _SLOT.size or type(self._seed) is not int:
-                damaged("its hash table has the wrong size, or no seed")
+        self._base = Table(parts[0], is_keyed, read_message)
+        self.is_sorted = parts[0].get("sorted") is True
+        self.count = self._base.count
+        self._layers: list[Layer] = []
+        """The latest comes first."""
+        for part in parts[1:]:
+            self._layers.insert(0, Layer(part, read_message, self.count))
+            self.count = self._layers[0].count
 
     def __reduce__(self) -> tuple[object, ...]:
         return Entries, self._arguments
 
-    def find(self, key: object) -> Cursor | None:
-        """Returns a cursor at the value of a key, or None."""
+    def find(self, key: object) -> Place | None:
+        """Returns the place of a key's value, or None."""
         for candidate in equal_keys(key):
             try:
-                cursor = self._probe(candidate)
+                place = self._probe(candidate)
             except DECODE_FAILURES as failure:
                 raise decode_error(failure, key) from None
+            if place is not None:
+                return place
+        return None
+
+    def _probe(self, key: Key) -> Place | None:
+        base = self._base
+        code = hash_of(key, base.seed)
+        for layer in self._layers:
+            cursor = layer.probe(key, code if layer.seed == base.seed else hash_of(key, layer.seed))
             if cursor is not None:
-                return cursor
-        return None
+                return None if is_tombstone(cursor) else (layer, cursor)
+        cursor = base.probe(key, code)
+        return None if cursor is None else (base, cursor)
 
-    def _probe(self, key: Key) -> Cursor | None:
-        code = hash_of(key, self._seed)
-        tag = code * 0x297A2D39 & 0xFFFFFFFF & ~_CHUNK_MASK | 0x100
-        slots = len(self._index) // _SLOT.size
-        slot = code >> 1
-        budget = _PROBE_BUDGET
-        while budget > 0:
-            offset, word = _SLOT.unpack_from(self._index, slot % slots * _SLOT.size)
-            if word == 0:
-                break
-            if word & ~_CHUNK_MASK == tag:
-                cursor = self._area.item_at(word & _CHUNK_MASK, offset)
-                if is_same_key(cursor.read_key(), key):
-                    return cursor
-                budget -= _MISMATCH_COST
-            budget -= 1
-            slot += 1
-        return None
+    def _open(self, position: int) -> Place:
+        for layer in self._layers:
+            is_own, position = layer.locate(position)
+            if is_own:
+                return layer, layer.items.item(position)
+        return self._base, self._base.items.item(position)
 
-    def element_at(self, position: int) -> Cursor:
-        """Returns a cursor at an element of a list."""
+    def element_at(self, position: int) -> Place:
+        """Returns the place of an element of a list."""
         try:
-            return self._area.item(position)
+            return self._open(position)
         except Fault as fault:
             raise decode_error(fault, position) from None
 
-    def key_at(self, position: int) -> tuple[Key, Cursor]:
-        """Returns the key of an entry of a map or set, and a cursor at its value."""
+    def key_at(self, position: int) -> tuple[Key, Place]:
+        """Returns the key of an entry of a map or set, and the place of its value."""
         try:
-            cursor = self._area.item(position)
-            return cursor.read_key(), cursor
+            place = self._open(position)
+            return place[1].read_key(), place
         except DECODE_FAILURES as failure:
             raise decode_error(failure) from None
 
@@ -103,15 +101,16 @@ class Entries:
                 low = middle + 1
         return low
 
-    def read(self, key: object, cursor: Cursor, path: Sequence[object] = ()) -> tuple[Any, int]:
+    def read(self, key: object, place: Place, path: Sequence[object] = ()) -> tuple[Any, int]:
         """Decodes the part at `path` of an entry's value. `key` locates the entry in errors.
 
         Returns the part or MISSING, and the number of steps taken. An embedded message is decoded
         whole, so the caller takes the remaining steps.
         """
+        table, cursor = place
         taken = 0
         try:
-            part, taken = self._reader.descend(cursor, path)
-            return MISSING if part is None else self._reader.read(part), taken
+            part, taken = table.reader.descend(cursor, path)
+            return MISSING if part is None else table.reader.read(part), taken
         except DECODE_FAILURES as failure:
             raise decode_error(failure, key, *path[:taken]) from None

@@ -18,8 +18,7 @@ from typing import Any, Generic, TypeVar, overload
 
 import numpy as np
 
-from ._collection_cursor import Cursor
-from ._collection_entries import MISSING, Entries
+from ._collection_entries import MISSING, Entries, Place
 from ._collection_keys import Key, Scalar, has_prefix, is_same_kind, key_of, order_of
 from ._collection_values import ReadMessage, position_of
 from .errors import InvalidArgumentError
@@ -57,8 +56,8 @@ class SharedCollection:
     def __deepcopy__(self, _: object) -> SharedCollection:
         return self
 
-    def _part(self, key: object, cursor: Cursor, path: Sequence[object], default: Any) -> Any:
-        value, taken = self._entries.read(key, cursor, path)
+    def _part(self, key: object, place: Place, path: Sequence[object], default: Any) -> Any:
+        value, taken = self._entries.read(key, place, path)
         for at in range(taken, len(path)):
             if isinstance(value, (SharedMap, SharedList)):
                 return value.get_in(*path[at:], default=default)
@@ -90,7 +89,7 @@ class _Keyed(SharedCollection, Generic[K, Entry]):
 
         Numbers come first, then NaN, then strings by UTF-16 units, then tuples.
         """
-        return self._entries.layout.get("sorted") is True
+        return self._entries.is_sorted
 
     def range(
         self,
@@ -215,8 +214,8 @@ class SharedMap(_Keyed[K, tuple[K, V]], Mapping[K, V]):
 
     def get_in(self, key: object, *path: object, default: Any = None) -> Any:
         """Decodes only `self[key][a][b]` for the path `a, b`, or returns `default`."""
-        cursor = self._entries.find(key)
-        return default if cursor is None else self._part(key, cursor, path, default)
+        place = self._entries.find(key)
+        return default if place is None else self._part(key, place, path, default)
 
     def items(self) -> ItemsView[K, V]:
         return _Items(self)
@@ -225,8 +224,8 @@ class SharedMap(_Keyed[K, tuple[K, V]], Mapping[K, V]):
         return _Values(self)
 
     def _entry_at(self, position: int) -> tuple[Any, V]:
-        key, cursor = self._entries.key_at(position)
-        return key, self._entries.read(key, cursor)[0]
+        key, place = self._entries.key_at(position)
+        return key, self._entries.read(key, place)[0]
 
 
 class _Items(ItemsView[K, V]):

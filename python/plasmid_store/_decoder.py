@@ -12,6 +12,7 @@ import numpy as np
 from . import _arrow, _instant
 from ._arrow_read import table_of_batches, table_of_stream
 from ._collections import CLASSES, open_collection
+from ._envelope import has_envelope, open_envelope
 from ._fault import DECODE_FAILURES, Fault, decode_error
 from ._input import DTYPES
 from ._lists import ListReader
@@ -77,6 +78,8 @@ class Decoder(ListReader):
 
     def _message(self) -> Any:
         data = self._data
+        if has_envelope(data):
+            data = self._data = open_envelope(data)[1]
         if len(data) > 3 and data[0] in (0xC7, 0xC8, 0xC9):
             size, code = self._header(self._uint(1))
             if code == 127:

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from . import _arrow, _collections, _instant
+from ._envelope import Part, enclose
 from ._fault import Fault
 from ._ref import ObjectRef
 from ._refusals import check_subclass, refuse_records, unsupported, unsupported_elements
@@ -46,7 +47,8 @@ KINDS = {
 class Encoder:
     """Encodes one message into `out`, and collects the `buffers` and `refs` that it refers to."""
 
-    def __init__(self) -> None:
+    def __init__(self, find_part: Callable[[Part], ObjectRef | None] = lambda _: None) -> None:
+        """`find_part` returns a ref to a part if the destination has it. Others are copied."""
         self.out = bytearray()
         self.buffers: list[np.ndarray | _arrow.Stream] = []
         self.refs: list[ObjectRef] = []
@@ -55,6 +57,9 @@ class Encoder:
         self._alive: list[object] = []  # keeps written objects alive, so no id() is reused
         self._is_graph = False
         self._depth = 0
+        self._find_part = find_part
+        self._part_indexes: list[int] = []
+        self._needs_envelope = False
 
     def encode(self, value: object) -> bytes:
         """Returns the message. Raises EncodeError with the path of an unsupported value."""
@@ -66,11 +71,13 @@ class Encoder:
             raise EncodeError("the value is nested too deeply for Python", "$") from None
         except struct.error:  # a length that needs more than 32 bits
             raise EncodeError(_TOO_LONG, "$") from None
-        if len(self.out) > 0xFFFFFFF0:
+        if len(self.out) + 4 * len(self._part_indexes) > 0xFFFFFFE0:
             raise EncodeError(_TOO_LONG, "$")
-        if not self._is_graph:
-            return bytes(self.out)
-        return b"\xc9" + struct.pack(">IBB", len(self.out) + 1, 127, 1) + self.out
+        if self._is_graph:
+            message = b"\xc9" + struct.pack(">IBB", len(self.out) + 1, 127, 1) + self.out
+        else:
+            message = bytes(self.out)
+        return enclose(message, self._part_indexes) if self._needs_envelope else message
 
     def _write(self, value: Any) -> None:
         kind = type(value)
@@ -100,6 +107,9 @@ class Encoder:
     def _write_other(self, value: Any) -> None:
         if _arrow.is_table(type(value)):
             self._table(value)
+            return
+        if type(value) is Part:
+            self._part(value)
             return
         refuse_records(value)
         if isinstance(value, ObjectRef):
@@ -397,8 +407,18 @@ class Encoder:
         if self._write_if_seen(value, 3):
             return
         begin = self._begin_reduced(type(value).__name__, _collections.MODULE, 1)
-        self._dict(_collections.layout_of(value))
+        layout = _collections.layout_of(value)
+        self._needs_envelope |= layout["version"] > 1
+        self._dict(layout)
         self._end(begin)
+
+    def _part(self, value: Part) -> None:
+        ref = self._find_part(value)
+        if ref is None:
+            self._dict(value)
+        else:
+            self._part_indexes.append(len(self.refs))
+            self._write(ref)
 
     def _tensor(self, array: np.ndarray) -> None:
         """Writes a Tensor. C and Fortran order are preserved; other layouts are copied."""

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 from types import TracebackType
 from typing import Any, Literal, Union
 
-from ._decoder import Decoder
 from ._directory import default_capacity, directory_of, parse_size
 from ._encoder import Encoder
+from ._envelope import Part
 from ._library import (
     ITEM_PIN,
     ITEM_PIN_NAME,
@@ -23,6 +23,7 @@ from ._library import (
     Stats,
     core,
 )
+from ._parts import assemble
 from ._pool import Pool, in_persistent_thread
 from ._read import Parts, read
 from ._ref import ObjectRef, parse
@@ -154,11 +155,21 @@ class Store:
         """
         if isinstance(pin, str) and pin != "name":
             raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', self.name)
-        encoder = Encoder()
+        encoder = self._encoder()
         message = encoder.encode(value)
         pin_flag = ITEM_PIN_NAME if pin == "name" else ITEM_PIN if pin else 0
         flags = pin_flag | (ITEM_REPLACE if replace else 0)
         return self._pool.run(self._put, encoder, message, name, flags)
+
+    def _encoder(self) -> Encoder:
+        return Encoder(lambda part: self._pool.run(self._retain_part, part))
+
+    def _retain_part(self, session: Session, part: Part) -> ObjectRef | None:
+        if session.acquire(Session.token, core.retain, *part.words) < 0:
+            return None
+        ref = ObjectRef(session.ref(), self, session.holds[-1])
+        # The copy of another node's part may have been evicted, and that node may be gone by now.
+        return ref if core.state(session.at, *ref.words) == 0 else None
 
     def _put(
         self, session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int
@@ -180,15 +191,20 @@ class Store:
         equivalent.
         """
         target = self._resolve(target)
-        parts = self._read(target)
-        if parts is None:
-            parts = self._await(target, _deadline(timeout))
-        return Decoder(*parts).decode()
+        begin = time.monotonic()
+        parts = self._read(target) or self._await(target, _deadline(timeout, begin))
+        return self._assemble(parts, timeout, begin)
 
     def peek(self, target: Target, default: Any = None) -> Any:
         """Returns the value if it is available now, otherwise `default`. Never waits for it."""
         parts = self._read(self._resolve(target))
-        return default if parts is None else Decoder(*parts).decode()
+        return default if parts is None else assemble(parts, self._read, default)
+
+    def _assemble(self, parts: Parts, timeout: float | None, begin: float) -> Any:
+        """Decodes an object, waiting for its parts on other nodes."""
+        return assemble(
+            parts, lambda ref: self._read(ref) or self._await(ref, _deadline(timeout, begin))
+        )
 
     def _resolve(self, target: Target) -> Target:
         """Parses a ref string into a ref, and returns any other valid target unchanged."""
@@ -228,7 +244,7 @@ class Store:
         needed = len(wanted) if count is None else count
         if not 0 <= needed <= len(wanted):
             raise InvalidArgumentError(f"count is {count} of {len(wanted)} targets", self.name)
-        deadline = _deadline(timeout)
+        deadline = _deadline(timeout, time.monotonic())
         resolved = [_parsed(target, self) for target in wanted]
         ready = [self._is_ready(target) for target in resolved]
         if sum(ready) < needed and time.monotonic() < deadline:
@@ -349,12 +365,12 @@ class Store:
         raise TypeError("a Store cannot be pickled: open it by name in the other process")
 
 
-def _deadline(timeout: float | None) -> float:
+def _deadline(timeout: float | None, begin: float) -> float:
     if timeout is None:
         return math.inf
     if math.isnan(timeout):
         raise InvalidArgumentError("the timeout is NaN: pass seconds, or None")
-    return time.monotonic() + timeout
+    return begin + timeout
 
 
 def _open_any(directory: str, name: str, options: Options) -> Session:

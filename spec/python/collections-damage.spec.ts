@@ -3,6 +3,7 @@ import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { encode } from "../../src/codec/index.ts";
 import { hashOf, tagOf } from "../../src/collections/hash.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { layersOf, withParts } from "../collections/layers.ts";
 import { scaled } from "../support/long.ts";
 import { seeded } from "../support/random.ts";
 import { EVERY_FORM, layoutOf, range } from "./collections.ts";
@@ -76,6 +77,14 @@ print(unopened, refused)`;
     const collections = [
       SharedMap.from(entries, { sorted: true }),
       SharedList.from(new Map(EVERY_FORM.slice(0, -2)).values()),
+      withParts(
+        SharedMap,
+        layersOf<SharedMap>(
+          SharedMap.from(entries.slice(0, 12), { sorted: true }),
+          map => map.with(entries.slice(8, 16)),
+          map => map.without(entries.slice(6, 10).map(([key]) => key)),
+        ),
+      ),
     ];
     const [unopened, refused] = (await run(program, collections)).split(" ").map(Number);
     expect(unopened).toBeGreaterThan(5);
@@ -88,7 +97,17 @@ pythonTest("each kind of damage is reported", async () => {
   const map = layoutOf(SharedMap.from({ a: 1 }));
   const list = (bytes: number[], tables = {}) => forged(SharedList, { version: 1, entries: area(...bytes), ...tables });
   const deep = range(65, i => i).reduce(inner => [0xe4, ...sized([1, ...inner])], [0]);
+  const [base, layer] = layersOf(SharedMap.from({ a: 1, b: 2 }), old => old.with({ a: 3, b: 4 }));
+  const layered = (change: object) => withParts(SharedMap, [base, { ...layer, ...change }]);
   const cases: [object, string][] = [
+    [withParts(SharedMap, []), "wrong number of parts"],
+    [withParts(SharedList, [base, layer]), "wrong number of parts"],
+    [layered({ version: 3 }), "format version 3"],
+    [layered({ positions: undefined }), "a table is missing"],
+    [layered({ positions: Uint32Array.of(0, 1, 2) }), "a layer has the wrong size"],
+    [layered({ removed: Uint32Array.of(0, 1, 2) }), "a layer has the wrong size"],
+    [layered({ positions: Uint32Array.of(0, 2) }), "the positions in its layers don't match"],
+    [layered({ removed: Uint32Array.of(1, 1) }), "the positions in its layers don't match"],
     [forged(SharedMap, { ...map, version: 3 }), "format version 3, but this release reads 1 and 2: upgrade"],
     [forged(SharedMap, []), "no format version"],
     [forged(SharedMap, { ...map, index: new Int32Array(0) }), "hash table has the wrong size"],
