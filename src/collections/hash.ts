@@ -11,6 +11,7 @@ export const CHUNK_MASK = 0xff;
 const double = new Float64Array(1);
 const doubleUnits = new Uint16Array(double.buffer);
 const NAN_HASH = 1;
+const FINAL_MULTIPLIER = 0x2c1b3c6d;
 
 /**
  * The seed is random and is also the multiplier. With a fixed multiplier, as in FNV or MurmurHash, there are keys that
@@ -29,7 +30,14 @@ export function hashOf(key: Key, seed: number): number {
     const text = typeof key === "string" ? key : key.toString(16);
     for (let i = 0; i < text.length; i++) hash = mix(hash ^ text.charCodeAt(i), seed);
   }
-  return mix(hash, 0x2c1b3c6d);
+  return mix(hash, FINAL_MULTIPLIER);
+}
+
+/** The hash of the string whose ASCII codes are at `[start, end)`. */
+export function hashOfAscii(bytes: Uint8Array, start: number, end: number, seed: number): number {
+  let hash = seed;
+  for (let p = start; p < end; p++) hash = mix(hash ^ bytes[p]!, seed);
+  return mix(hash, FINAL_MULTIPLIER);
 }
 
 function hashElements(elements: readonly ScalarKey[], seed: number): number {

@@ -30,6 +30,7 @@ import {
 } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
 import { plainLayout, storedLayout } from "./versions/stored.ts";
+import { newLayerBuilder } from "./versions/table-writer.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -156,7 +157,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   with(
     entries: Iterable<readonly [K, V]> | (K extends string ? Readonly<Partial<Record<K, V>>> : never),
   ): SharedMap<K, V> {
-    const builder = new Builder();
+    const builder = newLayerBuilder();
     for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
     return new SharedMap(withEntries(this.#entries.stack, builder));
   }

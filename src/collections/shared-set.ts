@@ -30,6 +30,7 @@ import {
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
 import { plainLayout, storedLayout } from "./versions/stored.ts";
+import { newLayerBuilder } from "./versions/table-writer.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -123,7 +124,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`
    */
   with(members: Iterable<K>): SharedSet<K> {
-    const builder = new Builder();
+    const builder = newLayerBuilder();
     for (const member of changes(members, "with", "[member]")) if (!this.has(member as K)) builder.addKey(member);
     return new SharedSet(withEntries(this.#entries.stack, builder));
   }

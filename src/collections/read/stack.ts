@@ -60,17 +60,13 @@ export class Stack {
   positionOf(key: Key): number {
     const table = this.search(key);
     if (table === null || table.isAtTombstone()) return -1;
-    const position = this.positionOfItem(this.tables.lastIndexOf(table), table.itemInSlot(this.#slot));
-    return position >= 0 && position < this.count ? position : this.fail();
-  }
-
-  /** Returns the position of an item of table number `level`, or -1 if a later layer replaces or deletes it. */
-  positionOfItem(level: number, item: number): number {
     const { tables } = this;
+    const level = tables.lastIndexOf(table);
+    const item = table.itemInSlot(this.#slot);
     let position = level === 0 ? item : (tables[level]!.positions[item] ?? -1);
     for (let i = level + 1; i < tables.length && position >= 0; i++)
       position = translate(position, tables[i]!.removed, tables[i]!.positions);
-    return position;
+    return position >= 0 && position < this.count ? position : this.fail();
   }
 
   /** Returns a reader at the start of the entry at a position, which must exist. */

@@ -7,7 +7,7 @@ import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import type { Builder } from "../write/builder.ts";
 import { merge, mergeStart } from "./merge.ts";
-import { TableWriter } from "./table-writer.ts";
+import { finishLayer, newLayerBuilder } from "./table-writer.ts";
 
 /** Returns the version in which the entries that `builder` has collected are set. */
 export function withEntries(stack: Stack, builder: Builder): Stack {
@@ -23,31 +23,32 @@ export function withEntries(stack: Stack, builder: Builder): Stack {
     return old >= 0 ? 2 * old + 1 : 2 * (sorted ? upperBound(stack, key) : stack.count);
   });
   const order = places.map((_, item) => item).sort((a, b) => places[a]! - places[b]! || a - b);
-  const output = new TableWriter(stack);
+  const output = newLayerBuilder();
+  const copy = output.copierFrom(changes.layout);
   const positions = new Uint32Array(count);
   const removed: number[] = [];
   for (const [i, item] of order.entries()) {
     const place = places[item]!;
     positions[i] = (place >>> 1) + i - removed.length;
     if (place & 1) removed.push(place >>> 1);
-    output.copy(changes, item);
+    copy(item);
   }
-  return withLayer(stack, runSteps(output.finish({ positions, removed: Uint32Array.from(removed) })));
+  return withLayer(stack, runSteps(finishLayer(stack.base, output, positions, Uint32Array.from(removed))));
 }
 
 /** Returns the version in which these keys are deleted. Like a Map, it ignores what it doesn't have. */
 export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
-  const output = new TableWriter(stack);
+  const output = newLayerBuilder();
   const removed = new Set<number>();
   for (const key of keys) {
     const position = isKey(key) ? positionOf(stack, key) : -1;
     if (position < 0 || removed.has(position)) continue;
     removed.add(position);
-    output.addTombstone(key as Key);
+    output.addTombstone(key);
   }
   if (removed.size === 0) return stack;
-  const layer = { positions: new Uint32Array(0), removed: Uint32Array.from(removed).sort() };
-  return withLayer(stack, runSteps(output.finish(layer)));
+  const layer = finishLayer(stack.base, output, new Uint32Array(0), Uint32Array.from(removed).sort());
+  return withLayer(stack, runSteps(layer));
 }
 
 /** Tables that a store has are left for the next put to merge, because an asynchronous one can do that in slices. */

@@ -1,10 +1,10 @@
 // Which tables of a version are merged, and how. Merges copy encoded entries, so they need no classes.
 
-import { translate } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";
 import type { Table } from "../read/table.ts";
+import { Builder } from "../write/builder.ts";
 import { KEYS_PER_STEP } from "../write/index-builder.ts";
-import { TableWriter } from "./table-writer.ts";
+import { finishBase, finishLayer, newLayerBuilder } from "./table-writer.ts";
 
 /**
  * Each layer stays at least this many times as large as all later ones together. A higher ratio leaves fewer layers
@@ -36,73 +36,86 @@ export function* merge(stack: Stack, start: number): Generator<void, Stack> {
 }
 
 function* mergeAll(stack: Stack): Generator<void, Table> {
-  const output = new TableWriter(stack);
-  for (let position = 0; position < stack.count; position++) {
-    output.copy(stack.locate(position), stack.item);
-    if (isEndOfStep(position)) yield;
-  }
-  const table = yield* output.finish();
-  table.stores = stack.base.stores;
-  return table;
+  const builder = new Builder();
+  const copiers = new Map(stack.tables.map(table => [table, builder.copierFrom(table.layout)]));
+  yield* inSteps(stack.count, position => copiers.get(stack.locate(position))!(stack.item));
+  return yield* finishBase(stack.base, builder);
 }
 
 function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
-  const { tables } = stack;
-  const layers = tables.slice(start);
-  const positions = new PositionList(layers.map(layer => layer.positions));
-  const removed = new PositionList(layers.map(layer => layer.removed));
-  for (let level = start; level < tables.length; level++) {
-    const layer = tables[level]!;
-    for (let item = 0; item < layer.positions.length; item++) {
-      positions.add(stack.positionOfItem(level, item));
-      if (isEndOfStep(item)) yield;
-    }
-    for (let i = 0; i < layer.removed.length; i++) {
-      let position = layer.removed[i]!;
-      for (let k = level - 1; k >= start && position >= 0; k--)
-        position = translate(position, tables[k]!.positions, tables[k]!.removed);
-      removed.add(position);
-      if (isEndOfStep(i)) yield;
-    }
+  const layers = stack.tables.slice(start);
+  // Start with the last layer, which is the smallest, so that each list is visited about once.
+  let own: Positions = { positions: new Uint32Array(0), levels: new Uint8Array(0), items: new Uint32Array(0) };
+  let removed: Uint32Array = own.positions;
+  for (let level = layers.length - 1; level >= 0; level--) {
+    const layer = layers[level]!;
+    const above = removed;
+    removed = translateAll(above, layer.positions, { positions: layer.removed }, 0).positions;
+    own = translateAll(layer.positions, above, own, level);
+    yield;
   }
-  const output = new TableWriter(stack);
-  const own = positions.sorted();
-  for (let i = 0; i < own.length; i++) {
-    output.copy(stack.locate(own[i]!), stack.item);
-    if (isEndOfStep(i)) yield;
-  }
+  const builder = newLayerBuilder();
+  const copiers = layers.map(layer => builder.copierFrom(layer.layout));
+  const { positions, levels, items } = own;
+  yield* inSteps(positions.length, i => copiers[levels[i]!]!(items[i]!));
   // A tombstone is still needed if nothing overrides it, and the tables below have its key.
-  const below = new Stack(tables.slice(0, start));
-  for (const layer of layers) {
-    for (let item = layer.positions.length; item < layer.items.count; item++) {
+  const below = new Stack(stack.tables.slice(0, start));
+  for (const [level, layer] of layers.entries()) {
+    yield* inSteps(layer.items.count - layer.positions.length, i => {
+      const item = layer.positions.length + i;
       layer.reader.open(layer.items, item);
       const key = layer.reader.readKey();
-      if (stack.search(key) === layer && below.find(key) !== null) output.copy(layer, item);
-      if (isEndOfStep(item)) yield;
+      if (stack.search(key) === layer && below.find(key) !== null) copiers[level]!(item);
+    });
+  }
+  return yield* finishLayer(stack.base, builder, positions, removed);
+}
+
+/** Calls `work` for each index below `count`. */
+function* inSteps(count: number, work: (index: number) => void): Generator<void> {
+  for (let start = 0; start < count; start += KEYS_PER_STEP) {
+    if (start > 0) yield;
+    forEachIndex(start, Math.min(start + KEYS_PER_STEP, count), work);
+  }
+}
+
+// A separate function, because loops in a generator are optimized late.
+function forEachIndex(start: number, end: number, work: (index: number) => void): void {
+  for (let i = start; i < end; i++) work(i);
+}
+
+/** Ascending positions, each with the layer and the item that it comes from. */
+interface Positions {
+  readonly positions: Uint32Array;
+  readonly levels: Uint8Array;
+  readonly items: Uint32Array;
+}
+
+/** Applies `translate(position, from, to.positions)` to a list in one pass, and returns the results together with `to`. */
+function translateAll(
+  list: Uint32Array,
+  from: Uint32Array,
+  to: Partial<Positions> & Pick<Positions, "positions">,
+  level: number,
+): Positions {
+  const inserted = to.positions;
+  const positions = new Uint32Array(list.length + inserted.length);
+  const levels = new Uint8Array(positions.length);
+  const items = new Uint32Array(positions.length);
+  let count = 0;
+  for (let item = 0, gone = 0, before = 0; item <= list.length; item++) {
+    const position = item < list.length ? list[item]! : 2 ** 31 - 1;
+    while (gone < from.length && from[gone]! < position) gone++;
+    if (gone < from.length && from[gone] === position) continue;
+    for (; before < inserted.length && inserted[before]! - before <= position - gone; before++, count++) {
+      positions[count] = inserted[before]!;
+      levels[count] = to.levels?.[before] ?? 0;
+      items[count] = to.items?.[before] ?? 0;
     }
+    if (item === list.length) break;
+    positions[count] = position - gone + before;
+    levels[count] = level;
+    items[count++] = item;
   }
-  return yield* output.finish({ positions: own, removed: removed.sorted() });
-}
-
-function isEndOfStep(index: number): boolean {
-  return (index + 1) % KEYS_PER_STEP === 0;
-}
-
-class PositionList {
-  readonly #positions: Uint32Array;
-  #count = 0;
-
-  /** Reserves space for as many positions as these lists have. */
-  constructor(lists: readonly Uint32Array[]) {
-    this.#positions = new Uint32Array(lists.reduce((sum, { length }) => sum + length, 0));
-  }
-
-  /** Ignores -1. */
-  add(position: number): void {
-    if (position >= 0) this.#positions[this.#count++] = position;
-  }
-
-  sorted(): Uint32Array {
-    return this.#positions.slice(0, this.#count).sort();
-  }
+  return { positions: positions.subarray(0, count), levels, items };
 }

@@ -39,10 +39,10 @@ export class AreaBuilder {
     return this.count - 1;
   }
 
-  /** Adds the first `size` bytes of `source` as an item, without allocating. */
-  addCopy(source: Memory, size: number): void {
-    const offset = this.#append(size);
-    copyBytes(source, 0, this.#last, offset, size);
+  /** Adds the bytes `[start, end)` of `source` as an item, without allocating. */
+  addCopy(source: Memory, start: number, end: number): void {
+    const offset = this.#append(end - start);
+    copyBytes(source, start, this.#last, offset, end - start);
   }
 
   /** Appends an item that is not filled yet, and returns its offset in the last chunk. */

@@ -4,8 +4,10 @@ import { runSteps, runStepsAsync } from "../../base/steps.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";
+import { hashOf, hashOfAscii } from "../hash.ts";
 import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
+import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, type Keys, randomSeed } from "./index-builder.ts";
@@ -14,15 +16,23 @@ import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
+/** Shapes that are adopted stay even if no entry uses them, so more than this many are counted anew. */
+const MAX_ADOPTED_SHAPES = 64;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
   readonly #writer: ValueWriter;
   readonly #entries = new AreaBuilder();
+  readonly #isLayer: boolean;
 
-  /** Values that would need a later version than `maxVersion` are embedded as messages. */
-  constructor(maxVersion: number = f.VERSION) {
-    this.#writer = new ValueWriter(maxVersion);
+  /**
+   * @param maxVersion values that would need a later version are embedded as messages
+   * @param isLayer uses no frequent strings, and a shape for every object. Layers of similar rows then have the same
+   * tables, so that merging them only has to copy bytes.
+   */
+  constructor(maxVersion: number = f.VERSION, isLayer = false) {
+    this.#writer = new ValueWriter(maxVersion, isLayer);
+    this.#isLayer = isLayer;
   }
 
   /** Adds a `[key, value]` pair to a map. */
@@ -69,8 +79,28 @@ export class Builder {
   copierFrom(source: f.Layout): (item: number) => void {
     const writer = this.#writer;
     const entries = this.#entries;
+    if (this.#isLayer && this.#adoptTables(source)) {
+      const items = new Items(source.entries);
+      const cursor = new Cursor();
+      return item => {
+        cursor.open(items, item);
+        entries.addCopy(cursor, items.offsets[item]!, cursor.end);
+      };
+    }
     const copier = new EntryCopier(source, writer);
-    return item => entries.addCopy(writer, writer.close(START, copier.copy(item, START, entries.count)));
+    return item => entries.addCopy(writer, 0, writer.close(START, copier.copy(item, START, entries.count)));
+  }
+
+  /** Tries to give the source's shapes the same numbers here. Returns whether its entries are then valid as they are. */
+  #adoptTables(source: f.Layout): boolean {
+    const count = source.shapes?.[0].length ?? 0;
+    if (source.strings || source.buffers || source.refs || count > MAX_ADOPTED_SHAPES) return false;
+    const reader = new ValueReader(source, undefined);
+    for (let number = 0; number < count; number++) {
+      const { names, kind } = reader.shape(number);
+      if (this.#writer.shapeOf(names, kind) !== number) return false;
+    }
+    return true;
   }
 
   #writeKey(key: unknown): number {
@@ -145,6 +175,13 @@ export class Builder {
       keyAt(entry) {
         cursor.open(items, entry);
         return cursor.readKey();
+      },
+      hashAt(entry, seed) {
+        cursor.open(items, entry);
+        const tag = cursor.peek();
+        // Creating a string would cost more than all the rest of indexing.
+        if ((tag & ~f.TAG_PAYLOAD) !== f.SHORT_ASCII) return hashOf(cursor.readKey(), seed);
+        return hashOfAscii(cursor.bytes, cursor.pass(tag), cursor.p, seed);
       },
     };
   }

@@ -1,5 +1,5 @@
 import type { Area } from "../format.ts";
-import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import { isSameKey, type Key } from "../keys.ts";
 import { free } from "./free.ts";
 
@@ -7,6 +7,7 @@ import { free } from "./free.ts";
 export interface Keys {
   readonly count: number;
   keyAt(entry: number): Key;
+  hashAt(entry: number, seed: number): number;
 }
 
 /** How many keys are handled between two points at which building can pause. */
@@ -55,8 +56,8 @@ export class IndexBuilder {
 
   #insert(entry: number): boolean {
     const slots = this.#slots;
-    const key = this.#keys.keyAt(entry);
-    const hash = hashOf(key, this.seed);
+    const keys = this.#keys;
+    const hash = keys.hashAt(entry, this.seed);
     const tag = tagOf(hash);
     let slot = firstSlot(hash, slots.length);
     for (let budget = PROBE_BUDGET; budget > 0; budget--) {
@@ -66,7 +67,7 @@ export class IndexBuilder {
         return true;
       }
       if (slots[slot + 1] === tag) {
-        if (isSameKey(this.#keys.keyAt(slots[slot]!), key)) return this.#replace(slots[slot]!, entry);
+        if (isSameKey(keys.keyAt(slots[slot]!), keys.keyAt(entry))) return this.#replace(slots[slot]!, entry);
         budget -= MISMATCH_COST;
       }
       slot = slot + 2 === slots.length ? 0 : slot + 2;

@@ -26,7 +26,13 @@ export class Shapes {
   readonly #known = new Map<string, Shape>();
   /** Hashes of the lists that were seen once. */
   readonly #candidates = new Set<number>();
+  readonly #isEager: boolean;
   #totalBytes = 0;
+
+  /** With `isEager`, a list gets a number when it is first seen. */
+  constructor(isEager: boolean) {
+    this.#isEager = isEager;
+  }
 
   /** Returns the number of a list of names, or -1 if it has none. `counts` says whether this is a sighting. */
   numberOf(names: readonly string[], kind: Kind | null, counts: boolean): number {
@@ -49,7 +55,7 @@ export class Shapes {
   #consider(id: string, names: readonly string[], kind: Kind | null): Shape | undefined {
     if (this.items.count === f.MAX_SHAPES || this.#totalBytes > MAX_TOTAL_BYTES) return undefined;
     const hash = Bun.hash.xxHash32(id);
-    if (!this.#candidates.has(hash)) {
+    if (!this.#isEager && !this.#candidates.has(hash)) {
       if (this.#candidates.size === MAX_CANDIDATES) this.#candidates.clear();
       this.#candidates.add(hash);
       return undefined;

@@ -31,8 +31,8 @@ const INSEPARABLE = Symbol("inseparable");
  * if its repeated objects contain repeated objects, or if a message shares an object with another part.
  */
 export class ValueWriter extends ByteWriter {
-  readonly #strings = new FrequentStrings();
-  readonly #shapes = new Shapes();
+  readonly #strings: FrequentStrings | null;
+  readonly #shapes: Shapes;
   readonly #allowsVersion2: boolean;
   /** The objects of the current value. In the second pass, the repeated ones have the first numbers. */
   readonly #seen = new Memo();
@@ -45,9 +45,11 @@ export class ValueWriter extends ByteWriter {
   /** The current value, until it has been measured. */
   #unmeasured: unknown;
 
-  /** Values that would need a later version than `maxVersion` are embedded as messages. */
-  constructor(maxVersion: number) {
+  /** See `Builder` for the arguments. */
+  constructor(maxVersion: number, isLayer: boolean) {
     super();
+    this.#strings = isLayer ? null : new FrequentStrings();
+    this.#shapes = new Shapes(isLayer);
     this.#allowsVersion2 = maxVersion >= 2;
   }
 
@@ -110,7 +112,7 @@ export class ValueWriter extends ByteWriter {
   /** The tables that the written values refer to. */
   tables(): Pick<f.Layout, "strings" | "shapes" | "buffers" | "refs"> {
     return {
-      ...(this.#strings.items.count > 0 && { strings: this.#strings.items.area() }),
+      ...(this.#strings !== null && this.#strings.items.count > 0 && { strings: this.#strings.items.area() }),
       ...(this.#shapes.items.count > 0 && { shapes: this.#shapes.items.area() }),
       ...this.#messages?.tables(),
     };
@@ -136,7 +138,7 @@ export class ValueWriter extends ByteWriter {
 
   /** Replaces the string that was just written at `[p, end)` with its number, if it is frequent. Returns its end. */
   shorten(p: number, end: number): number {
-    const number = this.#strings.numberOf(this, p, end, this.#isFirstPass);
+    const number = this.#strings?.numberOf(this, p, end, this.#isFirstPass) ?? -1;
     return number < 0 ? end : this.writeFrequent(number, p);
   }
 
