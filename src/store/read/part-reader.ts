@@ -4,10 +4,15 @@ import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import { objectInfoOf } from "../admin/object-info.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 
 /** Maximum number of cached parts per store. */
 const MAX_CACHED_PARTS = 1024;
+/** Smaller parts are copied. They are replaced often, and leases would keep each until a garbage collection. */
+const MIN_LEASED_BYTES = 1 << 20;
+/** The limit on those copies for one value. If it has many parts, each gets an equal share. */
+const MAX_COPIED_BYTES = 8 << 20;
 
 interface CachedPart {
   readonly value: WeakRef<object>;
@@ -43,7 +48,7 @@ export class PartReader {
     const leases = [leased];
     try {
       for (const [i, ref] of refs.entries()) {
-        const found = this.#read(ref, mode);
+        const found = this.#read(ref, mode, Math.min(MIN_LEASED_BYTES, MAX_COPIED_BYTES / refs.length));
         if ("spilled" in found || "absent" in found) {
           releaseLeases(this.#segment, leased.buffers, []);
           return "spilled" in found ? { ...found, held } : { absent: true, parts: refs.slice(i), held };
@@ -68,19 +73,25 @@ export class PartReader {
     };
   }
 
-  #read(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
+  #read(ref: ObjectRef, mode: ReadMode, copiedBelow: number): Found | Absent | Spilled {
     // A lease detaches its views, and a copy must have none, so neither shares parts with other reads.
     if (mode >= ReadMode.LEASE) return this.#load(ref, mode);
     const id = idText(ref);
     const privatized = this.#segment.privatized[0]!;
     const cached = this.#cache.get(id);
     const value = cached?.privatized === privatized ? cached.value.deref() : undefined;
-    const found = value === undefined ? this.#load(ref, mode) : { value };
+    const found =
+      value === undefined ? this.#load(ref, this.#isBelow(ref, copiedBelow) ? ReadMode.COPY : mode) : { value };
     this.#cache.delete(id);
     if (found.value === undefined) return found;
     if (this.#cache.size >= MAX_CACHED_PARTS) this.#cache.delete(this.#cache.keys().next().value!);
     this.#cache.set(id, value === undefined ? { value: new WeakRef(found.value as object), privatized } : cached!);
     return found;
+  }
+
+  #isBelow(ref: ObjectRef, bytes: number): boolean {
+    const info = objectInfoOf(this.#segment, ref);
+    return info?.state === "sealed" && info.bytes < bytes;
   }
 
   #load(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
