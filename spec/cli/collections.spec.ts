@@ -206,6 +206,47 @@ describe("get", () => {
   });
 });
 
+describe("put --merge and rm --key", () => {
+  test("change entries without needing the classes of the others, and keep the order and the pin", async () => {
+    const store = freshStore();
+    const at = ["--store", store.name];
+    const name = new OpaqueName("Unknown", null);
+    const map = SharedMap.from<Key, unknown>(
+      [
+        ["z", new OpaqueValue(41, name, [null, name])],
+        [17, 0],
+        [["DE", 1], 0],
+        ["b", 0],
+      ],
+      { sorted: true },
+    );
+    store.put(map, { name: "map", pin: "name" })[Symbol.dispose]();
+    await Promise.all([
+      output(["put", "map", "--key", "k", "--merge", ...at], '{"k":"b"}\n{"k":"a"}\n'),
+      output(["rm", "map", "--key", "17", "--key", '["DE",1]', ...at]),
+    ]);
+    const changed = store.peek<SharedMap>("map")!;
+    expect([[...changed.keys()], changed.get("b")]).toEqual([["a", "b", "z"], { k: "b" }]);
+    expect(store.objects().find(({ name }) => name === "map")?.pins).toBe(1);
+  });
+
+  test("create a missing set, and change nothing if they fail", async () => {
+    const store = freshStore();
+    const at = ["--store", store.name];
+    await output(["put", "set", "--as", "set", "--merge", "--pin-name", ...at], "1 2");
+    store.put(SharedList.from([1]), { name: "list", pin: true });
+    const cases = [
+      [1, 'the set has no key "3"', "rm", "set", "--key", "1", "--key", "3"],
+      [1, '"list" is a SharedList', "put", "list", "--as", "set", "--merge"],
+      [2, "repeat --key", "rm", "set", "list", "--key", "1"],
+      [2, "--merge needs --key", "put", "set", "--merge"],
+    ] as const;
+    for (const [code, message, ...line] of cases)
+      expect(await run([...line, ...at], "")).toMatchObject({ code, err: expect.stringContaining(message) });
+    expect(["set", "list"].map(name => [...store.peek<Iterable<number>>(name)!])).toEqual([[1, 2], [1]]);
+  });
+});
+
 test("inspect shows the first entries of collections, and does not decode the rest", async () => {
   const map = damaged(SharedMap.from({ "a\u202e": { x: 1 }, b: 2, c: MARK }, { sorted: true }));
   const message = encode({ map, more: [SharedList.from(["x"])] });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { tableFromArrays } from "@uwdata/flechette";
 import { decode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
-import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { loadArrow, toArrow } from "../../src/forms/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { fromNpy } from "../../src/tensor/index.ts";
@@ -163,11 +163,107 @@ test.each([10, 200_000])("entries of %i elements have their own ETags, bodies an
   expect(await statusOf("/arrays?key=a", { "if-match": etag })).toBe(412);
 });
 
-test("a request that modifies refuses ?key, and leaves the object alone", async () => {
-  expect(await failure(await get("/catalog?key=sku-1", {}, "DELETE"))).toEqual([400, "ERR_PLASMID_INVALID"]);
-  const replaced = await server.fetch("/v1/stores/main/objects/catalog?key=a&replace", { method: "PUT", body: "x" });
-  expect(await failure(replaced)).toEqual([400, "ERR_PLASMID_INVALID"]);
-  expect(store.peek<SharedMap>("catalog")!.size).toBe(5003);
+describe("a request that changes entries", () => {
+  const send = (method: string, query: string, body?: string, type = "application/json", more = {}) =>
+    server.fetch(`/v1/stores/main/objects/changed?${query}`, {
+      method,
+      body,
+      headers: { "content-type": type, ...more },
+    });
+  const changed = () => [...store.peek<Iterable<unknown>>("changed")!];
+  const start = (value: unknown) => store.put(value, { name: "changed", pin: "name", replace: true })[Symbol.dispose]();
+  const LINES = "application/x-ndjson";
+
+  test("sets, merges and removes them, and keeps the pin", async () => {
+    start(SharedMap.from({ a: 1, b: 2, c: 3 }));
+    const pins = () => store.objects().find(({ name }) => name === "changed")!.pins;
+    const before = pins();
+    const { status, headers } = await send("PUT", "key=b", '{"b":[5]}');
+    expect([status, (await get("/changed", { "if-match": headers.get("etag") })).status]).toEqual([201, 200]);
+    await send("PUT", "key=17", "text", "text/plain");
+    await send("PUT", "key=list", '[{"id":1}]');
+    await send("PUT", "key=id&merge", '{"id":"a"}\n{"id":9}\n', LINES);
+    await send("PUT", "key=id&merge", '{"id":"one"}');
+    expect((await send("DELETE", "key=c&key=9")).status).toBe(204);
+    expect(changed()).toEqual([
+      ["a", { id: "a" }],
+      ["b", { b: [5] }],
+      ["17", "text"],
+      ["list", [{ id: 1 }]],
+      ["one", { id: "one" }],
+    ]);
+    expect([before, pins()]).toEqual([1, 1]);
+  });
+
+  test("gives a new key the type of the others, also in a set", async () => {
+    for (const [members, text, added] of [
+      [[1], "17", 17],
+      [[1n], "17", 17n],
+      [[1], `${2n ** 60n + 1n}`, 2n ** 60n + 1n],
+      [["a"], "[1]", "[1]"],
+      [[["a", 1n]], '["b",2]', ["b", 2n]],
+      [[], '["b",2]', ["b", 2]],
+      [[], "17", "17"],
+    ] as [Key[], string, Key][]) {
+      start(SharedSet.from(members));
+      const query = `key=${encodeURIComponent(text)}`;
+      await send("PUT", query);
+      await send("PUT", query, "true");
+      expect(changed()).toEqual([...members, added]);
+      await send("DELETE", query);
+      expect(changed()).toEqual(members);
+    }
+  });
+
+  test("loses no change beside others, unless If-Match asks for one version", async () => {
+    store.free("changed");
+    await send("PUT", "as=set&merge&sorted&pin=name", "[]");
+    const many = Array.from({ length: 20_000 }, (_, i) => -i - 1);
+    const merge = (members: number[], headers = {}) =>
+      send("PUT", "as=set&merge", JSON.stringify(members), undefined, headers);
+    await Promise.all([many, [3], [1], [2]].map(members => merge(members)));
+    expect(changed()).toEqual([...many.toReversed(), 1, 2, 3]);
+    const condition = { "if-match": (await get("/changed?key=1")).headers.get("etag")! };
+    const racing = [
+      merge([4], condition),
+      send("PUT", "key=5", "", undefined, condition),
+      send("DELETE", "key=1", undefined, undefined, condition),
+    ];
+    expect((await Promise.all(racing)).filter(({ status }) => status === 412)).toHaveLength(2);
+  });
+
+  test("changes nothing if it is refused", async () => {
+    const [map, set] = [SharedMap.from({ a: 1 }), SharedSet.from(["a"])];
+    for (const [value, status, message, ...request] of [
+      [map, 404, "has no key", "DELETE", "key=a&key=b"],
+      [map, 400, "not valid application/json", "PUT", "key=a", ""],
+      [map, 400, "cannot change one entry", "PUT", "key=a&replace", "x", "text/plain"],
+      [map, 400, "takes one ?key", "PUT", "key=a&key=b", "1"],
+      [map, 409, "NAME_TAKEN", "PUT", "key=id", '[{"id":1}]'],
+      [map, 409, "NAME_TAKEN", "PUT", "key=id", '{"id":1}', LINES],
+      [map, 400, "line 2", "PUT", "key=id&merge", '{"id":1}\n{}', LINES],
+      [map, 400, "does not go with ?replace", "PUT", "key=id&merge&replace", "[]"],
+      [map, 400, "?merge needs ?key", "PUT", "merge", "{}"],
+      [map, 400, "is not sorted", "PUT", "key=id&merge&sorted", "[]"],
+      [map, 400, "the input is a set", "PUT", "as=set&merge", "[]"],
+      [map, 412, "the object exists", "PUT", "key=a", "2", undefined, { "if-none-match": "*" }],
+      [set, 400, "the input is a map", "PUT", "key=id&merge", "[]"],
+      [set, 400, "has no value", "PUT", "key=b", "false"],
+      [SharedList.from([1]), 400, "is a SharedList", "DELETE", "key=0"],
+      [new Map(map), 400, "is an ordinary value", "PUT", "key=a", "2"],
+    ] as [Iterable<unknown>, number, string, ...Parameters<typeof send>][]) {
+      start(value);
+      const response = await send(...request);
+      expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(message)]);
+      expect(changed()).toEqual([...value]);
+    }
+    expect(await failure(await get("/none?key=a", {}, "DELETE"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
+    for (const [path, method] of [
+      [`/${store.find("catalog")}`, "DELETE"],
+      ["/catalog/unpin", "POST"],
+    ])
+      expect(await failure(await get(`${path}?key=sku-1`, {}, method))).toEqual([400, "ERR_PLASMID_INVALID"]);
+  });
 });
 
 test("a whole collection is sent as a Map, Set or Array is, and can be put back", async () => {

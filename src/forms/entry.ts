@@ -27,8 +27,8 @@ export function entryAt(value: unknown, keys: readonly string[]): unknown {
  * @throws PlasmidError ERR_PLASMID_NO_KEY if there is no such entry; ERR_PLASMID_INVALID if the value has no entries
  */
 export function entryOf(value: unknown, text: string): unknown {
-  if (value instanceof SharedMap || value instanceof Map) return value.get(findKey(value, text, "map"));
-  if (value instanceof SharedSet || value instanceof Set) return value.has(findKey(value, text, "set"));
+  if (value instanceof SharedMap || value instanceof Map) return value.get(findKey(value, text));
+  if (value instanceof SharedSet || value instanceof Set) return value.has(findKey(value, text));
   if (value instanceof SharedList || Array.isArray(value)) {
     const { length } = value;
     const index = INTEGER.test(text) ? Number(text) : Number.NaN;
@@ -48,10 +48,25 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
 }
 
-function findKey(container: { has(key: Key): boolean }, text: string, kind: string): Key {
+/** Returns the key of a map or set that a text spells. @throws PlasmidError ERR_PLASMID_NO_KEY */
+export function findKey(container: { has(key: Key): boolean }, text: string): Key {
   const key = keysSpelled(text).find(key => container.has(key));
   if (key !== undefined) return key;
-  throw noKey(`the ${kind} has no key ${JSON.stringify(text)}`);
+  throw noKey(`the ${"get" in container ? "map" : "set"} has no key ${JSON.stringify(text)}`);
+}
+
+/** Like `findKey`, but the key may be new. Then it has the type of the collection's first key, if the text allows that. */
+export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
+  const keys = keysSpelled(text);
+  const first = collection.keys().next().value;
+  const other = keys[1] ?? text;
+  // In an empty collection, only an array is unmistakable.
+  if (first === undefined) return typeof other === "object" ? other : text;
+  return keys.find(key => collection.has(key)) ?? keys.find(key => typeNameOf(key) === typeNameOf(first)) ?? other;
+}
+
+function typeNameOf(key: Key): string {
+  return typeof key === "object" ? `[${key.map(typeNameOf)}]` : typeof key;
 }
 
 /** The keys that a text can stand for, in order of preference. `17.0` and `17n` reach what the string "17" hides. */

@@ -116,7 +116,7 @@ function fail(record: InputRecord, problem: string): never {
 }
 
 /** Reads the field of exactly this name. If there is none, dots in the name lead into nested objects. */
-function fieldOf(value: unknown, field: string): unknown {
+export function fieldOf(value: unknown, field: string): unknown {
   if (!isPlainObject(value)) return undefined;
   if (Object.hasOwn(value, field)) return value[field];
   const parent = Object.keys(value).find(name => field.startsWith(`${name}.`));

@@ -33,7 +33,13 @@ export interface ReadValue {
 }
 
 /** Returns what is wrong with a combination of options, if anything. */
-export function requestProblem({ as, key, sorted, option }: MemberOptions & { sorted: boolean }): string | undefined {
+export function requestProblem(
+  { as, key, sorted, option }: CollectionRequest,
+  { merge, replace }: { merge?: boolean; replace?: boolean },
+): string | undefined {
+  if (merge && replace)
+    return `${option("merge")} keeps the other entries, so it does not go with ${option("replace")}`;
+  if (merge && as === "list") return `${option("merge")} needs a map or a set: a list has no keys`;
   if (key !== undefined && as !== "map")
     return `${option("key")} builds a map, so it does not go with ${option("as", as)}`;
   return sorted && as === "list" ? `${option("sorted")} needs a map or a set: a list keeps its order` : undefined;

@@ -1,7 +1,9 @@
 import { fstatSync } from "node:fs";
 import { Option } from "commander";
 import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
+import type { SharedMap, SharedSet } from "../../collections/index.ts";
 import { loadArrow } from "../../forms/arrow.ts";
+import { merged } from "../../forms/change-collection.ts";
 import {
   CHUNK_BYTES,
   type Chunks,
@@ -28,6 +30,7 @@ import { interruptible } from "../shared/interrupt.ts";
 import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
+import { updateName } from "../shared/update.ts";
 
 const MAX_VIEW_BYTES = 2 ** 32;
 
@@ -43,7 +46,6 @@ type Kind = keyof typeof KINDS;
 
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>>, CollectionFlags {
   allowEmpty?: true;
-  replace?: true;
   pin?: true;
   pinName?: true;
   create?: true;
@@ -61,12 +63,13 @@ export const put = command("put", {
     "Parquet or CSV, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
     "concatenated JSON values, a JSON array or an Arrow table, and its records are streamed into a collection. With " +
     "--key, each record needs a string, a number or an array of those in the field; of records with the same key, " +
-    "the last is kept. If no " +
-    "field has exactly that name, a.b means the field b of a. Input without a single JSON value, as from a " +
-    "program that failed, replaces nothing.",
+    "the last is kept. If no field has exactly that name, a.b means the field b of a. Input without a single JSON " +
+    "value, as from a program that failed, replaces nothing. With --merge, the records are set in the existing map " +
+    "or set, all at once. Only the changes are written, and the name keeps its pin.",
   examples: [
     "plasmid put photo photo.jpg --store main --create --pin",
     "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
+    "plasmid put catalog changes.jsonl --key sku --merge --store main",
     "plasmid put places places.geojson --path features --key id --store main",
     "plasmid put copy catalog.jsonl --as map --store main",
     "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
@@ -86,6 +89,7 @@ put
   )
   .option("--path <PATH>", "with --key or --as: the records are in this array, such as data or result.items", collect)
   .option("--sorted", "order the map or set by key, for range and prefix queries")
+  .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")
   .option("--replace", "rebind the name if it is already taken")
   .option("--allow-empty", "with --replace: rebind the name even if the input is empty")
   .option("--pin", "keep the object until it is unpinned or removed")
@@ -98,7 +102,7 @@ put
     using _ = store;
     const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
     let warning: string | undefined;
-    const putting = interruptible(() =>
+    const putting = interruptible(signal =>
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
         using _ = showProgress(name, () => ({ bytes: reader.position, of }));
@@ -109,6 +113,11 @@ put
             ? await readValue(kind, reader, file)
             : await readCollection(await openInput(chunksOf(reader)), request);
         warning = read.warning;
+        if (options.merge) {
+          const changes = read.value as SharedMap | SharedSet;
+          const change = (old: unknown) => merged(old, changes, { store: store.name, name });
+          return await updateName(store, name, change, { pin: putOptions.pin, signal });
+        }
         // Empty bytes and empty text are values, so a script may mean them.
         const isValue = request === undefined && kind !== "jsonLines";
         const isSuspect = read.isBlank && options.replace && !options.allowEmpty;

@@ -11,10 +11,12 @@ export interface CollectionFlags {
   as?: CollectionRequest["as"];
   path?: string[];
   sorted?: true;
+  merge?: true;
+  replace?: true;
 }
 
 /** The flags that a suggested command repeats, by their names in Commander. */
-const REPEATED = ["key", "as", "sorted", "store", "directory", "create", "replace", "pin", "pinName"];
+const REPEATED = ["key", "as", "sorted", "merge", "store", "directory", "create", "replace", "pin", "pinName"];
 
 /** Returns undefined if the flags ask for no collection. @throws UsageError if they don't go together */
 export function collectionRequestOf(
@@ -26,8 +28,8 @@ export function collectionRequestOf(
   const { key: keys = [], as = "map", path = [], sorted = false } = flags;
   const key = keys.at(-1);
   if (key === undefined && flags.as === undefined) {
-    if (sorted || path.length > 0)
-      throw new UsageError(`--${sorted ? "sorted" : "path"} needs --key FIELD or --as KIND`);
+    const stray = (["sorted", "path", "merge"] as const).find(name => flags[name] !== undefined);
+    if (stray !== undefined) throw new UsageError(`--${stray} needs --key FIELD or --as KIND`);
     return undefined;
   }
   if (kind === "text" || kind === "npy" || kind === "encoded")
@@ -52,7 +54,7 @@ export function collectionRequestOf(
       return `${file === "-" ? "Save it as FILE, convert" : "Convert"} it and put the result: ${convert} && ${put}`;
     },
   };
-  const problem = requestProblem(request);
+  const problem = requestProblem(request, flags);
   if (problem !== undefined) throw new UsageError(problem);
   return request;
 }

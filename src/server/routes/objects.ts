@@ -1,4 +1,5 @@
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
+import { withoutSpelled } from "../../forms/change-collection.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
@@ -18,6 +19,7 @@ import { flag, seconds } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
+import { updateName } from "./change-entries.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { hasRecords, putRecords } from "./put-records.ts";
@@ -35,10 +37,10 @@ function targetOf({ path, query }: ServerCall): string {
   return name;
 }
 
-/** Like `targetOf`, for a request that modifies. Ignoring `?key` would free or replace all entries instead of one. */
+/** Like `targetOf`, for an action. Ignoring `?key` would apply it to all entries instead of one. */
 function wholeTargetOf(call: ServerCall): string {
   if (!call.query.has("key")) return targetOf(call);
-  throw badRequest("?key cannot change one entry: objects are immutable, so replace or free the whole object");
+  throw badRequest("this request applies to a whole object: only GET, HEAD, PUT and DELETE accept ?key");
 }
 
 /**
@@ -113,12 +115,12 @@ async function write(call: ServerCall): Promise<void> {
     }
   };
   // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
-  const options: ConditionalPutOptions = {
+  const options = {
     name,
     replace,
     pin,
     [CONDITION]: hasCondition && replace ? condition : undefined,
-  };
+  } satisfies ConditionalPutOptions;
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
   if (hasCondition) check(store.internals.refs.lookUp(name));
   let ref: ObjectRef;
@@ -139,8 +141,17 @@ async function write(call: ServerCall): Promise<void> {
   sendJson(response, 201, { ref: ref.toString(), name, warning }, { location, etag: formTag(ref, form) });
 }
 
-function remove(call: ServerCall): void {
+async function removeEntries(call: ServerCall, store: Store): Promise<void> {
+  const name = targetOf(call);
+  await updateName(call, store, name, old =>
+    withoutSpelled(old, call.query.getAll("key"), { store: store.name, name }),
+  );
+  call.response.writeHead(204).end();
+}
+
+function remove(call: ServerCall): Promise<void> | undefined {
   const store = call.context.stores.get(call.path.store!);
+  if (call.query.has("key")) return removeEntries(call, store);
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
@@ -152,6 +163,7 @@ function remove(call: ServerCall): void {
   if (!freed)
     throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
   call.response.writeHead(204).end();
+  return undefined;
 }
 
 /** An operation on an object, requested with POST .../objects/NAME/ACTION or .../objects/ACTION?name=NAME. */
@@ -203,7 +215,7 @@ const KEY = {
 const PUT = {
   method: "PUT",
   about:
-    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key` or `as`, the records of JSON Lines, JSON or Arrow become a collection.",
+    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key` or `as`, the records of JSON Lines, JSON or Arrow become a collection, or with `merge` are set in the existing one. With `key` and a body that is not records, one entry of a map or set is set.",
   access: "write",
   headers: CONDITIONS,
   accepts: BODY_TYPES,
@@ -224,7 +236,11 @@ const PUT = {
 const FLAGS = [
   { name: "replace", about: "rebind the name if it is taken; If-Match implies it", type: "boolean" },
   { name: "pin", about: "true: keep the object until it is unpinned or freed; name: as long as it has the name" },
-  { name: "key", about: "build a SharedMap of the body's records, keyed by this field" },
+  {
+    name: "key",
+    about: "build a SharedMap of the body's records, keyed by this field; for any other body, the entry to set",
+  },
+  { name: "merge", about: "with key or as: keep the other entries of the name's map or set", type: "boolean" },
   { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
   { name: "path", about: "with key or as: the records are in this array, such as data or result.items" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
@@ -259,11 +275,14 @@ function routesFor(path: string): ServerRoute[] {
     {
       method: "DELETE",
       path,
-      query: named,
+      query: [
+        ...named,
+        { name: "key", about: "remove only this entry, spelled as for a GET; repeat it for several entries" },
+      ],
       headers: CONDITIONS,
-      about: "Frees an object.",
+      about: "Frees an object, or with `key` removes entries of a map or set.",
       access: "write",
-      answers: { 204: "freed", 412: UNMET },
+      answers: { 204: "freed or removed", 404: GET.answers[404], 412: UNMET },
       handle: remove,
     },
     ...Object.entries(ACTIONS).map(

@@ -1,6 +1,8 @@
 import { NameTakenError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
+import type { SharedMap, SharedSet } from "../../collections/index.ts";
+import { merged } from "../../forms/change-collection.ts";
 import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../forms/chunks.ts";
 import { RecordError } from "../../forms/json-records.ts";
 import { parseJsonLines } from "../../forms/parse-json.ts";
@@ -21,31 +23,44 @@ import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
 import { flag } from "../http/query.ts";
 import { TIME_SLICE_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";
+import { entryChange, mayNameEntry, updateName } from "./change-entries.ts";
 import { withWholeBody } from "./read-body.ts";
 
 const RECORDS_PER_CLOCK_READ = 16;
 /** A table's rows may take this many times `max-body`, since a table stores repeated values once. */
 const MAX_TABLE_EXPANSION = 4;
 
-/** Whether a PUT has JSON Lines, or asks for a collection. */
+/** Whether a PUT has JSON Lines, or is about a collection. */
 export function hasRecords({ request, query }: ServerCall): boolean {
-  return query.has("key") || query.has("as") || typeOf(request) === JSON_LINES;
+  return query.has("key") || query.has("as") || flag(query, "merge") || typeOf(request) === JSON_LINES;
 }
 
-/** Stores the records of a body as a collection, or JSON Lines as an array. @throws HttpError */
-export function putRecords(
-  call: ServerCall,
-  store: Store,
-  options: ConditionalPutOptions,
-): Promise<{ ref: ObjectRef; warning: string | undefined }> {
-  const { maxBody } = call.context.settings;
-  const request = collectionRequestOf(call);
+type Options = ConditionalPutOptions & { readonly name: string };
+
+interface Stored {
+  readonly ref: ObjectRef;
+  readonly warning?: string | undefined;
+}
+
+/** Stores or merges a body's records as a collection, stores JSON Lines as an array, or sets one entry. @throws HttpError */
+export function putRecords(call: ServerCall, store: Store, options: Options): Promise<Stored> {
+  const { name, pin } = options;
+  const mayBeEntry = mayNameEntry(call, store, name);
+  // If possible, check the query before the client uploads the body.
+  const checked = mayBeEntry ? undefined : collectionRequestOf(call);
   const allowsEmpty = flag(call.query, "allow-empty");
   return withWholeBody(call, async (body, resize) => {
+    const setEntry = mayBeEntry ? entryChange(call, store, name, body) : undefined;
+    if (setEntry !== undefined) return { ref: await updateName(call, store, name, setEntry, pin) };
+    const request = mayBeEntry ? collectionRequestOf(call) : checked;
     // What these expand to is unknown, so the body's own size is too little to reserve.
-    if (isGzip(body) || request?.format === "arrow") await resize(maxBody);
+    if (isGzip(body) || request?.format === "arrow") await resize(call.context.settings.maxBody);
     const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
-    // This is how a client would try to change one entry, and it must not replace all of them.
+    if (flag(call.query, "merge")) {
+      const merge = (old: unknown) => merged(old, value as SharedMap | SharedSet, { store: store.name, name });
+      return { ref: await updateName(call, store, name, merge, pin), warning };
+    }
+    // The client meant to change one entry, and must not replace all of them.
     if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
     const isRefused = isBlank && options.replace && !allowsEmpty;
     try {
@@ -81,8 +96,10 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
   const { query } = call;
   const [key, secondKey] = query.getAll("key");
   const sorted = flag(query, "sorted");
+  const merge = flag(query, "merge");
   if (key === undefined && !query.has("as")) {
-    if (sorted || query.has("path")) throw badRequest(`?${sorted ? "sorted" : "path"} needs ?key=FIELD or ?as=KIND`);
+    const stray = sorted ? "sorted" : merge ? "merge" : query.has("path") ? "path" : undefined;
+    if (stray !== undefined) throw badRequest(`?${stray} needs ?key=FIELD or ?as=KIND`);
     return undefined;
   }
   const as = COLLECTION_KINDS.find(kind => kind === (query.get("as") ?? "map"));
@@ -116,7 +133,7 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
       return slice.yield();
     },
   };
-  const problem = requestProblem(request);
+  const problem = requestProblem(request, { merge, replace: flag(query, "replace") });
   if (problem !== undefined) throw badRequest(problem);
   return request;
 }
@@ -124,7 +141,7 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
 function notOneEntry(warning?: string): HttpError {
   const needed = `a JSON array, Arrow, or JSON Lines sent as ${JSON_LINES}`;
   return badRequest(
-    `objects are immutable, so a PUT cannot change one entry. With ?key or ?as it builds a whole collection, from ${needed}${warning === undefined ? "" : `; ${warning}`}`,
+    `this PUT cannot change one entry: that needs an existing map or set, and ?key=KEY without ?replace or options for records. Records must be ${needed}${warning === undefined ? "" : `; ${warning}`}`,
   );
 }
 

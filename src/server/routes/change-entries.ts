@@ -1,0 +1,83 @@
+/** PUT and DELETE requests that change some entries of a map or set, and keep the others. */
+import { TimedOutError } from "../../base/errors.ts";
+import { SharedMap } from "../../collections/index.ts";
+import { checkKeyed } from "../../forms/change-collection.ts";
+import { isGzip } from "../../forms/chunks.ts";
+import { keyToSet } from "../../forms/entry.ts";
+import { fieldOf } from "../../forms/members.ts";
+import { isRefText, type ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { UpdateOptions } from "../../store/update/update-options.ts";
+import type { ServerCall } from "../context.ts";
+import { formatOfType, parseBody, typeOf } from "../http/forms.ts";
+import { badRequest, HttpError } from "../http/http-error.ts";
+import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
+import { flag } from "../http/query.ts";
+import { requestSignal } from "./call.ts";
+import { objectValidators } from "./object-tags.ts";
+
+export type Change = (old: unknown) => unknown;
+
+/** Updates a name atomically, if the request's preconditions hold. Returns the new version. @throws HttpError */
+export async function updateName(
+  call: ServerCall,
+  store: Store,
+  name: string,
+  change: Change,
+  pin?: UpdateOptions["pin"],
+): Promise<ObjectRef> {
+  if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
+  const { refs, updater } = store.internals;
+  const checked = (old: unknown) => {
+    if (isConditional(call.request)) {
+      // If this is a later version than `old`, the update's put fails and it tries again.
+      const owner = refs.lookUp(name);
+      evaluatePreconditions(call.request, owner && objectValidators(owner));
+    }
+    return change(old);
+  };
+  try {
+    return (await updater.updateAsync(name, checked, { pin, signal: requestSignal(call) })).ref;
+  } catch (error) {
+    // Otherwise this would be a 404, as for a GET that has waited in vain.
+    throw error instanceof TimedOutError ? new HttpError(503, error.code, error.message) : error;
+  }
+}
+
+/** Whether the `?key` of a PUT can name an entry, rather than a field of the body's records. The body has the last word. */
+export function mayNameEntry({ request, query }: ServerCall, store: Store, name: string): boolean {
+  const format = formatOfType(typeOf(request));
+  return (
+    query.getAll("key").length === 1 &&
+    !query.has("as") &&
+    !query.has("path") &&
+    !["sorted", "merge", "replace"].some(option => flag(query, option)) &&
+    format !== "jsonLines" &&
+    format !== "arrow" &&
+    request.headers["content-encoding"] === undefined &&
+    store.internals.refs.lookUp(name) !== undefined
+  );
+}
+
+/** Returns the change that sets the entry `?key` to a body, or undefined if the body has records with that field. */
+export function entryChange(
+  { request, query }: ServerCall,
+  store: Store,
+  name: string,
+  body: Uint8Array,
+): Change | undefined {
+  const text = query.get("key")!;
+  const isJson = formatOfType(typeOf(request)) === "json";
+  if (isJson && isGzip(body)) return undefined;
+  // An empty body suits a set, whatever its media type.
+  const value = body.length === 0 ? undefined : parseBody(request, body);
+  if (isJson && Array.isArray(value) && fieldOf(value[0], text) !== undefined) return undefined;
+  return old => {
+    const collection = checkKeyed(old, { store: store.name, name });
+    const key = keyToSet(collection, text);
+    if (collection instanceof SharedMap)
+      return collection.with([[key, body.length === 0 ? parseBody(request, body) : value]]);
+    if (body.length === 0 || value === true) return collection.with([key]);
+    throw badRequest("a member of a set has no value: send no body, or true as JSON");
+  };
+}
