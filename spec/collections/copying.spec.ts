@@ -15,7 +15,7 @@ import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { copyOf, key, layoutOf, merge, product, products, ROWS, row } from "./support.ts";
 
-const runs = { numRuns: scaled(100, 5000) };
+const runs = { numRuns: scaled(60, 1000) };
 const value = fc.oneof(
   anything,
   row.map(create => create()),

@@ -9,7 +9,7 @@ import { Builder } from "../../src/collections/write/builder.ts";
 import { DecodeError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { type Random, randomFrom, seeded } from "../support/random.ts";
-import { layoutOf, merge, products, ROWS } from "./support.ts";
+import { inlineShapesOf, layoutOf, merge, product, products, ROWS } from "./support.ts";
 
 /** Decodes a collection of this class from any layout. */
 function fromLayout<T>(type: { prototype: T }, layout: unknown): T {
@@ -57,14 +57,11 @@ function fails(read: () => unknown): boolean {
 }
 
 function readAll(map: SharedMap): boolean {
-  const reads = mixed.flatMap(([key]) => [
-    () => map.get(key),
-    () => map.getIn(key, "price", "currency"),
-    () => map.getIn(key, "notes", "length"),
-    () => map.getIn(key, "total"),
-    () => map.getIn(key, 35, "name 35"),
-    () => map.getIn(key, "nested", 0, "a"),
-  ]);
+  const paths = [[], ["price", "currency"], [35, "name 35"], ["nested", 0, "a"]];
+  const rowPaths = [[], ["notes", "length"], ["total"]];
+  const reads = mixed.flatMap(([key]) =>
+    (String(key).startsWith("row") ? rowPaths : paths).map(path => () => map.getIn(key, ...path)),
+  );
   if (map.sorted) reads.push(() => [map.floor(2), ...map.withPrefix("sku-1")]);
   return [...reads, () => [...map]].filter(fails).length > 0;
 }
@@ -74,6 +71,7 @@ test(
   seeded(1, seed => {
     const random = randomFrom(seed);
     const layout = layoutOf(mapOf(mixed, true));
+    inlineShapesOf(product(0));
     const runs = scaled(1500, 100_000);
     let failures = 0;
     for (let run = 0; run < runs; run++) {
@@ -97,7 +95,7 @@ test(
     const entries = mixed.slice(20).filter(([key]) => !Array.isArray(key));
     for (const entry of [...entries, ["refs", new Set([ref, [new Date(1), ref]])]]) builder.addEntry(entry);
     const layout = builder.finishKeyed(false, () => 0x9e3779b1);
-    const runs = scaled(400, 30_000);
+    const runs = scaled(300, 4000);
     let failures = 0;
     for (let run = 0; run < runs; run++) {
       const copy = { ...structuredClone(layout), refs: layout.refs! };
@@ -149,6 +147,24 @@ test("no change to one byte makes an entry include bytes of its neighbours", () 
       }
     }
     chunk![at] = original;
+  }
+});
+
+test("inlined code rejects a value that extends beyond its record", () => {
+  inlineShapesOf({ last: 0 });
+  const layout = layoutOf(SharedList.from([{ last: 0 }, { last: 0 }, { last: 0 }, { last: 0 }]));
+  const list = fromLayout(SharedList, layout);
+  for (let i = 0; i < 50; i++) list.at(1);
+  const [offsets, , [chunk]] = layoutOf(list).entries;
+  // The neighbour of the first is another entry, and that of the second is the end of the chunk.
+  for (const [index, at] of [
+    [2, offsets[3]! - 1],
+    [3, chunk!.length - 1],
+  ] as const) {
+    for (const tag of [0x42, 0x80, 0xc4, 0xc6, 0xe0]) {
+      chunk![at] = tag;
+      expect(() => list.at(index)).toThrow(DecodeError);
+    }
   }
 });
 

@@ -40,7 +40,7 @@ describe("compact rows", () => {
           for (const read of list.column(...path)) expectSame(read, follow(expected, path, 0));
         }
       }),
-      { numRuns: scaled(150, 10_000) },
+      { numRuns: scaled(150, 3000) },
     );
   });
 

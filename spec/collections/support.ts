@@ -1,8 +1,9 @@
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
-import type { Key } from "../../src/collections/index.ts";
+import { type Key, SharedList } from "../../src/collections/index.ts";
 import { ENTRIES, type Entries } from "../../src/collections/read/entries.ts";
+import { USES_BEFORE_INLINING } from "../../src/collections/read/shape.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { bigint, number, text } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
@@ -39,6 +40,12 @@ export type Product = ReturnType<typeof product>;
 
 export function* products(count: number): Generator<[string, Product]> {
   for (let i = 0; i < count; i++) yield [`sku-${i}`, product(i)];
+}
+
+/** Reads `value` so often that records with its shapes get inlined code in this process, from their 50th read on. */
+export function inlineShapesOf(value: unknown): void {
+  const list = SharedList.from([value, value]);
+  for (let i = 0; i < USES_BEFORE_INLINING; i++) list.at(1);
 }
 
 /** Copies all entries of some maps or sets into a new one. */

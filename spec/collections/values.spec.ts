@@ -1,6 +1,7 @@
 // A value comes back from a collection as it does from the codec, whole or along a path.
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import {
+  Decoder,
   decode,
   deregisterSerializer,
   encode,
@@ -10,6 +11,7 @@ import {
   unregister,
 } from "../../src/codec/index.ts";
 import { SharedList, SharedMap, SharedSet, type Step } from "../../src/collections/index.ts";
+import { NestedCache } from "../../src/collections/read/nested-cache.ts";
 import { DecodeError, EncodeError, InvalidArgumentError } from "../../src/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { graph } from "../codec/arbitraries.ts";
@@ -20,7 +22,7 @@ import { anything, plain } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
-import { copyOf, layoutOf, product, products } from "./support.ts";
+import { copyOf, inlineShapesOf, layoutOf, product, products } from "./support.ts";
 
 const runs = { numRuns: scaled(200, 5000) };
 
@@ -53,6 +55,19 @@ describe("whole values", () => {
     fc.assert(
       fc.property(plain, value => expectRoundTrip(value, 70)),
       { numRuns: scaled(40, 1000) },
+    );
+  });
+
+  test("any fields survive inlined code", () => {
+    inlineShapesOf({ first: 0, second: 0, third: 0 });
+    const field = fc.oneof(
+      plain,
+      fc.string({ maxLength: 200, size: "max" }),
+      fc.integer({ min: -40_000, max: 40_000 }),
+    );
+    fc.assert(
+      fc.property(field, field, field, (first, second, third) => expectRoundTrip({ first, second, third }, 55)),
+      { numRuns: scaled(30, 1000) },
     );
   });
 
@@ -118,6 +133,21 @@ describe("whole values", () => {
     } finally {
       deregisterSerializer(Date);
     }
+  });
+
+  test("strings stay intact when a deserializer reads from another chunk", () => {
+    class Peek {}
+    const deserialize = () => [list.at(0), list.at(3), list.getIn(2, 2)];
+    registerSerializer(Peek, { name: "spec.Peek", serialize: () => 0, deserialize });
+    const texts = (name: string) => [1, 2, 3, 4].map(n => `${name} ${n}`);
+    const list = SharedList.from<unknown>([
+      texts("a"),
+      "x".repeat(2 ** 20),
+      ["b 1", new Peek(), "b 2", "b 3"],
+      texts("c"),
+    ]);
+    for (const _ of [1, 2]) expect(list.at(2)).toEqual(["b 1", [texts("a"), texts("c"), "b 2"], "b 2", "b 3"]);
+    deregisterSerializer(Peek);
   });
 
   test("a deserializer may read the collection that it is part of", () => {
@@ -198,6 +228,27 @@ describe("paths", () => {
     expect([map.getIn("inner", "list", 0, 1), map.getIn("inner", "list", "length")]).toEqual([2, 1]);
     expect([map.getIn("inner", "list", 1), map.getIn("inner", "map", "none")]).toEqual([undefined, undefined]);
     expect(map.get("inner")!.set.has(4)).toBe(true);
+  });
+
+  test("a nested collection is opened once for all paths through it, and never handed out twice", () => {
+    const opened = spyOn(Decoder.prototype, "decode");
+    const inner = (i: number) => SharedMap.from({ list: SharedList.from([{ id: i }]) });
+    const outer = SharedList.from(Array.from({ length: 100 }, (_, i) => ({ inner: inner(i) })));
+    for (const _ of [1, 2, 3]) expect([...outer.column("inner", "list", 0, "id")]).toEqual([...Array(100).keys()]);
+    const { length } = opened.mock.calls;
+    opened.mockRestore();
+    expect(length).toBe(200);
+    expect(outer.getIn(0, "inner", "list")).not.toBe(outer.getIn(0, "inner", "list"));
+  });
+
+  test("the cache of nested collections is bounded, and still admits new ones", () => {
+    const cache = new NestedCache();
+    const chunk = new Uint8Array(1);
+    const positions = [...Array(1000).keys()];
+    for (const position of positions) cache.add(chunk, position, 2 ** 20, { position });
+    const cached = positions.filter(position => cache.get(chunk, position) !== undefined);
+    expect([cached.length, cached.at(-1)! > 980]).toEqual([31, true]);
+    expect(cache.get(new Uint8Array(1), cached[0]!)).toBeUndefined();
   });
 
   test("paths are typed", () => {

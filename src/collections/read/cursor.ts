@@ -62,6 +62,15 @@ export class Cursor {
       this.p = p + 1;
       return bytes[p]!;
     }
+    if (p + 1 < this.end && bytes[p + 1]! < 0x80) {
+      this.p = p + 2;
+      return (bytes[p]! & 0x7f) | (bytes[p + 1]! << 7);
+    }
+    return this.#readLongVarint();
+  }
+
+  #readLongVarint(): number {
+    const { bytes, p } = this;
     let value = 0;
     for (let i = 0, weight = 1; i < 5 && p + i < this.end; i++, weight *= 0x80) {
       const byte = bytes[p + i]!;
@@ -109,6 +118,10 @@ export class Cursor {
       const size = p < end ? f.FIXED_SIZES[bytes[p]!]! : 0;
       if (size !== 0) {
         p += size;
+        continue;
+      }
+      if (p + 1 < end && bytes[p + 1]! < 0x80) {
+        p += 2 + bytes[p + 1]!;
         continue;
       }
       this.p = p;

@@ -1,16 +1,9 @@
-import { makeCode, quoteKeys } from "../../codec/jit/code.ts";
-import { areSparse } from "../../codec/types/property.ts";
+import { type RecordReader, recordReaderOf } from "./record-code.ts";
 import type { StoredKind } from "./stored-kind.ts";
-
-/** Generated code that reads the values of a record into an object literal. */
-export type RecordReader = (reader: { read(depth: number): unknown }, depth: number) => Record<string, unknown>;
 
 /** Generating code takes as long as it saves on this many records. */
 const USES_BEFORE_CODE = 50;
-const MAX_COMPILED_SHAPES = 256;
-
-/** Generated code by property names. It outlives collections, because new versions usually have the same shapes. */
-const compiled = new Map<string, RecordReader | null>();
+export const USES_BEFORE_INLINING = 10_000;
 
 /** The property names and the kind that a set of records have in common. */
 export class Shape {
@@ -41,18 +34,10 @@ export class Shape {
 
   /** Counts a use of the shape. Returns null until it is used often, and if code can't be generated. */
   code(): RecordReader | null {
-    if (this.#uses <= USES_BEFORE_CODE && ++this.#uses > USES_BEFORE_CODE) this.#code = compile(this.names);
+    if (this.#uses < USES_BEFORE_INLINING) {
+      const isHot = ++this.#uses === USES_BEFORE_INLINING;
+      if (isHot || this.#uses === USES_BEFORE_CODE) this.#code = recordReaderOf(this.names, isHot);
+    }
     return this.#code;
   }
-}
-
-function compile(names: readonly string[]): RecordReader | null {
-  const quoted = areSparse(names) ? null : quoteKeys(names);
-  if (quoted === null) return null;
-  const literal = `{ ${quoted.map(name => `${name}: reader.read(depth)`).join(", ")} }`;
-  if (!compiled.has(literal)) {
-    if (compiled.size >= MAX_COMPILED_SHAPES) compiled.delete(compiled.keys().next().value!);
-    compiled.set(literal, makeCode<RecordReader>({}, `return (reader, depth) => (${literal});`));
-  }
-  return compiled.get(literal)!;
 }

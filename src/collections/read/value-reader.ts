@@ -3,15 +3,23 @@ import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
-import { arrayIndexOf, follow, type Step } from "../path.ts";
+import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
+import { AsciiWindow } from "./ascii-window.ts";
 import { Cursor, failReleased, Items, isReleased } from "./cursor.ts";
+import { NestedCache } from "./nested-cache.ts";
 import { Shape } from "./shape.ts";
 import { type Classes, StoredKind } from "./stored-kind.ts";
 
 const NO_ITEMS = new Items([new Uint32Array(0), new Uint8Array(0), []]);
 /** Longer arrays grow as they are read. Otherwise, each level of a damaged value could reserve 8 times its size. */
 const MAX_RESERVED_LENGTH = 1 << 16;
+/**
+ * A smaller collection hardly delays the engine's own garbage collections, and forced ones would take a fifth of the time
+ * of a read. Many small collections do add up, so an eighth of their garbage still counts.
+ */
+const SMALL_BYTES = 4 << 20;
+const SMALL_PACING_SHIFT = 3;
 
 type DecoderClass = new (options: DecoderOptions | undefined, isChecked: true) => Decoder;
 
@@ -32,24 +40,27 @@ interface SharedObjects {
 
 /** Decodes the values of one collection, whole or along a path. Frequent strings and shapes are cached on first use. */
 export class ValueReader extends Cursor implements Classes {
+  readonly strings: (string | undefined)[];
+  readonly ascii: AsciiWindow = new AsciiWindow();
   readonly #stringItems: Items;
   readonly #shapeItems: Items;
   readonly #bufferItems: Items;
   readonly #refs: readonly unknown[];
   readonly #options: DecoderOptions | undefined;
   readonly #decoderClass: DecoderClass;
-  readonly #strings: (string | undefined)[];
   readonly #shapes: (Shape | undefined)[];
   readonly #totalBufferBytes: number;
+  readonly #pacingShift: number;
   /** The bytes of buffers that the current read has used. */
   #bufferBytes = 0;
   #shared: SharedObjects | null = null;
   #borrowedRefs: readonly unknown[] | undefined;
   #decoder: Decoder | undefined;
+  #nested: NestedCache | undefined;
 
   /** `options` and `decoderClass` apply to embedded messages. */
   constructor(
-    { strings, shapes, buffers, refs }: f.Layout,
+    { entries, strings, shapes, buffers, refs }: f.Layout,
     options: DecoderOptions | undefined,
     decoderClass: DecoderClass = Decoder,
   ) {
@@ -57,24 +68,25 @@ export class ValueReader extends Cursor implements Classes {
     this.#stringItems = strings === undefined ? NO_ITEMS : new Items(strings);
     this.#shapeItems = shapes === undefined ? NO_ITEMS : new Items(shapes);
     this.#bufferItems = buffers === undefined ? NO_ITEMS : new Items(buffers);
-    this.#totalBufferBytes = this.#bufferItems.chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    this.#totalBufferBytes = sizeOf(this.#bufferItems.chunks);
+    this.#pacingShift = sizeOf(entries[2]) + this.#totalBufferBytes < SMALL_BYTES ? SMALL_PACING_SHIFT : 0;
     this.#refs = refs ?? [];
     this.#options = options;
     this.#decoderClass = decoderClass;
-    this.#strings = new Array(this.#stringItems.count);
+    this.strings = new Array(this.#stringItems.count);
     this.#shapes = new Array(this.#shapeItems.count);
   }
 
   /** Decodes the part at `path` of the value that fills the rest of the open entry. */
   readAt(path: readonly Step[]): unknown {
     const { p } = this;
-    this.skip(1);
+    const first = this.peek();
+    this.pass(first);
     this.expectEnd();
     this.p = p;
     this.startValue();
-    if (this.bytes[p] === f.SHARING) this.#enterSharing();
+    if (first === f.SHARING) this.#enterSharing();
     for (let i = 0; i < path.length; i++) {
-      if (this.peek() === f.SHARED) this.#moveToShared(this.#readSharedNumber());
       const { p: start } = this;
       const tag = this.peek();
       const step = path[i]!;
@@ -86,14 +98,14 @@ export class ValueReader extends Cursor implements Classes {
         if (shape.kind !== null && this.#needsInstance(shape.kind, name, position >= 0))
           return this.#followAt(start, path, i);
         if (position < 0) return undefined;
-        this.seek(position, shape.names.length);
+        this.#seek(position, shape.names.length);
       } else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) {
         this.enter();
         const length = this.readLength();
         if (step === "length") return follow(length, path, i + 1);
         const position = arrayIndexOf(step);
         if (!(position < length)) return undefined;
-        this.seek(position, length);
+        this.#seek(position, length);
       } else if (tag === f.OBJECT) {
         this.enter();
         const kind = StoredKind.read(this);
@@ -101,13 +113,18 @@ export class ValueReader extends Cursor implements Classes {
         const isOwn = this.#seekProperty(name);
         if (kind !== null && this.#needsInstance(kind, name, isOwn)) return this.#followAt(start, path, i);
         if (!isOwn) return undefined;
+      } else if (tag === f.MESSAGE) {
+        return follow(this.#readToFollow(), path, i);
+      } else if (tag === f.SHARED) {
+        this.#moveToShared(this.#readSharedNumber());
+        i--;
       } else {
         return this.#followAt(start, path, i);
       }
     }
     const start = this.p;
     const value = this.read(0);
-    noteGarbage((this.p - start) * f.HEAP_BYTES_PER_BYTE);
+    noteGarbage(((this.p - start) >> this.#pacingShift) * f.HEAP_BYTES_PER_BYTE);
     return value;
   }
 
@@ -115,6 +132,7 @@ export class ValueReader extends Cursor implements Classes {
   startValue(): void {
     this.#bufferBytes = 0;
     this.#shared = null;
+    this.ascii.close();
   }
 
   /** Whether a step into an object depends on its class: it may name a getter, or the class may be left opaque. */
@@ -130,15 +148,30 @@ export class ValueReader extends Cursor implements Classes {
     return follow(this.read(0), path, step);
   }
 
+  /** Decodes a message through which a path continues. The result is not handed out, so a collection can be reused. */
+  #readToFollow(): unknown {
+    const { bytes, p } = this;
+    const known = this.#nested?.get(bytes, p);
+    if (known !== undefined) return known;
+    const value = this.read(0);
+    if (typeof value === "object" && value !== null && GET_IN in value) {
+      this.#nested ??= new NestedCache();
+      this.#nested.add(bytes, p, this.p - p, value);
+    }
+    noteGarbage((this.p - p) * f.HEAP_BYTES_PER_BYTE);
+    return value;
+  }
+
   /** Decodes the next value. `depth` is the number of containers that are being decoded around it. */
   read(depth: number): unknown {
     const tag = this.peek();
     if (tag >= f.ARRAY && tag <= f.FROZEN_ARRAY) return this.#readContainer(tag, depth);
     if (tag === f.SHARED) return this.#readShared(depth);
     const start = this.pass(tag);
-    if ((tag & ~f.TAG_PAYLOAD) === f.FREQUENT_STRING) {
-      return this.frequentString(((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!);
-    }
+    if (tag < f.SHORT_ASCII) return tag;
+    if (tag < f.FREQUENT_STRING || tag === f.ASCII) return this.ascii.read(this.bytes, start, this.p);
+    if (tag < f.NULL) return this.frequentString(((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!);
+    if (tag === f.FLOAT64) return this.view.getFloat64(start, true);
     if (tag !== f.DATE && tag !== f.FROZEN_DATE) return this.scalar(tag, start);
     const date = new EngineDate(this.view.getFloat64(start, true));
     return tag === f.DATE ? date : Object.freeze(date);
@@ -190,7 +223,10 @@ export class ValueReader extends Cursor implements Classes {
     if (depth >= f.MAX_DEPTH && tag !== f.MESSAGE) this.fail(`a value is nested deeper than ${f.MAX_DEPTH}`);
     const outerEnd = this.end;
     this.enter();
-    if (depth === 0) allowSlots((this.#shared?.end ?? this.end) - this.p);
+    if (depth === 0) {
+      allowSlots((this.#shared?.end ?? this.end) - this.p);
+      this.ascii.startValue(this.end);
+    }
     let value: unknown;
     if (tag === f.RECORD) value = this.#readRecord(depth + 1);
     else if (tag === f.ARRAY) value = this.#readArray(depth + 1);
@@ -205,7 +241,7 @@ export class ValueReader extends Cursor implements Classes {
   #readRecord(depth: number): object {
     const shape = this.shape(this.readVarint());
     const { names, kind } = shape;
-    this.seek(0, names.length);
+    this.skipOffsets(names.length);
     const code = shape.code();
     const record = code === null ? this.#readValues(names, depth) : code(this, depth);
     return kind === null ? record : kind.apply(record, this);
@@ -219,7 +255,7 @@ export class ValueReader extends Cursor implements Classes {
 
   #readArray(depth: number): unknown[] {
     const length = this.readLength();
-    this.seek(0, length);
+    this.skipOffsets(length);
     const array = new Array<unknown>(Math.min(length, MAX_RESERVED_LENGTH));
     for (let i = 0; i < length; i++) array[i] = this.read(depth);
     return array;
@@ -231,11 +267,17 @@ export class ValueReader extends Cursor implements Classes {
     return length;
   }
 
+  /** Moves from the offset table of an array or record of `count` elements to its first element. */
+  skipOffsets(count: number): void {
+    this.p += 4 * f.offsetCount(count);
+    if (this.p > this.end) this.fail("an offset table is truncated");
+  }
+
   /** Moves from the offset table of an array or record of `count` elements to the element at `position`. */
-  seek(position: number, count: number): void {
+  #seek(position: number, count: number): void {
     const table = this.p;
-    const first = table + 4 * f.offsetCount(count);
-    if (first > this.end) this.fail("an offset table is truncated");
+    this.skipOffsets(count);
+    const first = this.p;
     const strides = position >> f.STRIDE_BITS;
     const offset = strides === 0 ? 0 : this.view.getUint32(table + 4 * (strides - 1), true);
     if (offset > this.end - first) this.fail("an offset lies beyond its container");
@@ -306,7 +348,7 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   frequentString(number: number): string {
-    return this.#strings[number] ?? this.#loadString(number);
+    return this.strings[number] ?? this.#loadString(number);
   }
 
   #loadShape(number: number): Shape {
@@ -327,7 +369,7 @@ export class ValueReader extends Cursor implements Classes {
       const text = this.#readString();
       return this.p === this.end ? text : this.fail(`frequent string ${number} is not one string`);
     });
-    this.#strings[number] = text;
+    this.strings[number] = text;
     return text;
   }
 
@@ -348,6 +390,7 @@ export class ValueReader extends Cursor implements Classes {
     const bufferBytes = this.#bufferBytes;
     const shared = this.#shared;
     const result = work();
+    this.ascii.close();
     this.#shared = shared;
     this.#bufferBytes = bufferBytes;
     this.bytes = bytes;
@@ -356,6 +399,10 @@ export class ValueReader extends Cursor implements Classes {
     this.end = end;
     return result;
   }
+}
+
+function sizeOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }
 
 /** Creates an object for `setProperty` to fill. */

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
-import { copyBytes, type Memory } from "./copy-bytes.ts";
+import { copyBytes } from "./copy-bytes.ts";
 import { free } from "./free.ts";
 
 /** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
@@ -12,8 +12,6 @@ const MAX_CHUNK_BYTES = 1 << 30;
 /** What iterators, promises and views allocate for each item. */
 const ITEM_GARBAGE_BYTES = 200;
 
-const NO_MEMORY: Memory = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)) };
-
 /** Appends items to an `Area`. */
 export class AreaBuilder {
   count = 0;
@@ -23,7 +21,8 @@ export class AreaBuilder {
   /** The number of bytes in use in each chunk. */
   readonly #used: number[] = [];
   readonly #alignment: number;
-  #last: Memory = NO_MEMORY;
+  /** The last chunk, once `addCopy` has written to it. */
+  #lastView: DataView | null = null;
 
   /** Items start at multiples of `alignment`. */
   constructor(alignment = 1) {
@@ -33,24 +32,23 @@ export class AreaBuilder {
   /** Copies an item into the area, and returns its number. */
   add(item: Uint8Array): number {
     const offset = this.#append(item.length);
-    this.#last.bytes.set(item, offset);
+    this.chunks[this.chunks.length - 1]!.set(item, offset);
     // The original of a streamed item is garbage now.
     noteGarbage(item.length * f.HEAP_BYTES_PER_BYTE + ITEM_GARBAGE_BYTES);
     return this.count - 1;
   }
 
   /** Adds the bytes `[start, end)` of `source` as an item, without allocating. */
-  addCopy(source: Memory, start: number, end: number): void {
+  addCopy(source: DataView, start: number, end: number): void {
     const offset = this.#append(end - start);
-    copyBytes(source, start, this.#last, offset, end - start);
+    this.#lastView ??= new DataView(this.chunks.at(-1)!.buffer);
+    copyBytes(source, start, this.#lastView, offset, end - start);
   }
 
   /** Appends an item that is not filled yet, and returns its offset in the last chunk. */
   #append(length: number): number {
     const size = this.#alignment === 1 ? length : Math.ceil(length / this.#alignment) * this.#alignment;
     const chunk = this.#chunkFor(size);
-    const bytes = this.chunks[chunk]!;
-    if (bytes !== this.#last.bytes) this.#last = { bytes, view: new DataView(bytes.buffer) };
     const offset = this.#used[chunk]!;
     this.#used[chunk] = offset + size;
     if (this.count === this.offsets.length)
@@ -63,8 +61,9 @@ export class AreaBuilder {
   #chunkFor(size: number): number {
     const { chunks } = this;
     const last = chunks.length - 1;
-    const needed = (this.#used[last] ?? 0) + size;
+    const needed = (last < 0 ? 0 : this.#used[last]!) + size;
     if (last >= 0 && needed <= chunks[last]!.length) return last;
+    this.#lastView = null;
     if (last <= 0 && needed <= MAX_MOVED_BYTES) {
       const grown = new Uint8Array(Math.max(needed * 2, 64));
       if (last === 0) grown.set(chunks[0]!);

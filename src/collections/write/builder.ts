@@ -84,11 +84,14 @@ export class Builder {
       const cursor = new Cursor();
       return item => {
         cursor.open(items, item);
-        entries.addCopy(cursor, items.offsets[item]!, cursor.end);
+        entries.addCopy(cursor.view, items.offsets[item]!, cursor.end);
       };
     }
     const copier = new EntryCopier(source, writer);
-    return item => entries.addCopy(writer, 0, writer.close(START, copier.copy(item, START, entries.count)));
+    return item => {
+      const size = writer.close(START, copier.copy(item, START, entries.count));
+      entries.addCopy(writer.view, 0, size);
+    };
   }
 
   /** Tries to give the source's shapes the same numbers here. Returns whether its entries are then valid as they are. */

@@ -1,18 +1,18 @@
-/** Bytes, and a view of the same range. */
-export interface Memory {
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-}
-
-/** Up to this size, a loop is faster than creating a view for a native copy. */
+/** Up to this size, a loop is faster than creating views for a native copy. */
 const MAX_LOOPED_BYTES = 256;
 
-export function copyBytes(source: Memory, from: number, target: Memory, to: number, size: number): void {
+export function copyBytes(source: DataView, from: number, target: DataView, to: number, size: number): void {
   if (size > MAX_LOOPED_BYTES) {
-    target.bytes.set(source.bytes.subarray(from, from + size), to);
-    return;
+    bytesOf(target, to, size).set(bytesOf(source, from, size));
+  } else if (size < 4) {
+    for (let i = 0; i < size; i++) target.setUint8(to + i, source.getUint8(from + i));
+  } else {
+    const last = size - 4;
+    for (let i = 0; i < last; i += 4) target.setInt32(to + i, source.getInt32(from + i, true), true);
+    target.setInt32(to + last, source.getInt32(from + last, true), true);
   }
-  let i = 0;
-  for (; i + 4 <= size; i += 4) target.view.setInt32(to + i, source.view.getInt32(from + i, true), true);
-  for (; i < size; i++) target.bytes[to + i] = source.bytes[from + i]!;
+}
+
+function bytesOf({ buffer, byteOffset }: DataView, start: number, size: number): Uint8Array {
+  return new Uint8Array(buffer, byteOffset + start, size);
 }

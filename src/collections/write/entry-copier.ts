@@ -12,6 +12,8 @@ import type { ValueWriter } from "./value-writer.ts";
 
 /** A message that contains a collection contains the name of its module. */
 const COLLECTION_MARK = Buffer.from(f.MODULE);
+const STRIDE = 1 << f.STRIDE_BITS;
+const MAX_FIXED_SIZE = 1 + f.TAG_PAYLOAD;
 
 /**
  * Copies encoded entries from one collection into another, without decoding them or needing their classes. Strings and
@@ -73,7 +75,7 @@ export class EntryCopier {
     reader.pass(tag);
     const size = reader.p - start;
     writer.ensure(p, size);
-    copyBytes(reader, start, writer, p, size);
+    copyBytes(reader.view, start, writer.view, p, size);
     return p + size;
   }
 
@@ -121,7 +123,7 @@ export class EntryCopier {
   #copyArray(tag: number, p: number, depth: number): number {
     const length = this.#reader.readLength();
     if (tag === f.FROZEN_ARRAY) this.#writer.version = 2;
-    this.#reader.seek(0, length);
+    this.#reader.skipOffsets(length);
     return this.#copyElements(tag, length, length, false, p, depth);
   }
 
@@ -129,7 +131,7 @@ export class EntryCopier {
     const old = this.#reader.readVarint();
     const shape: Shape = this.#reader.shape(old);
     const { names, kind } = shape;
-    this.#reader.seek(0, names.length);
+    this.#reader.skipOffsets(names.length);
     if (this.#shapeNumbers[old] === 0) this.#shapeNumbers[old] = 1 + this.#writer.shapeOf(names, kind);
     const number = this.#shapeNumbers[old]! - 1;
     if (number < 0) return this.#copyUnshaped(names, kind, false, p, depth);
@@ -156,11 +158,54 @@ export class EntryCopier {
     const table = writer.writeVarint(head, start);
     const first = writer.reserveOffsets(table, count);
     p = first;
-    for (let i = 0; i < count; i++) {
-      if (hasNames) this.#reader.skip(1);
-      p = this.#copy(writer.mark(i, table, first, p), depth);
+    if (hasNames) {
+      for (let i = 0; i < count; i++) {
+        this.#reader.skip(1);
+        p = this.#copy(writer.mark(i, table, first, p), depth);
+      }
+    } else {
+      for (let i = 0; i < count; i += STRIDE) {
+        p = this.#copyValues(Math.min(count - i, STRIDE), writer.mark(i, table, first, p), depth);
+      }
     }
     return writer.close(start, p);
+  }
+
+  /** Like `#copy` for each of `count` values, but handles the most common ones itself. */
+  #copyValues(count: number, p: number, depth: number): number {
+    const reader = this.#reader;
+    const writer = this.#writer;
+    const { bytes, view, end } = reader;
+    // Whole words are copied, so up to three bytes beyond a value are read.
+    const limit = Math.min(end, bytes.length - 3);
+    let from = reader.p;
+    writer.ensure(p, count * MAX_FIXED_SIZE);
+    let target = writer.view;
+    for (let i = 0; i < count; i++) {
+      const tag = from < limit ? bytes[from]! : 0xff;
+      const size = f.FIXED_SIZES[tag]!;
+      if (tag <= f.DATE && from + size <= limit) {
+        if ((tag & ~f.TAG_PAYLOAD) !== f.FREQUENT_STRING) {
+          for (let at = 0; at < size; at += 4) target.setInt32(p + at, view.getInt32(from + at, true), true);
+          from += size;
+          p = (tag & ~f.TAG_PAYLOAD) === f.SHORT_ASCII ? writer.shorten(p, p + size) : p + size;
+          continue;
+        }
+        const known = this.#stringNumbers[((tag & f.TAG_PAYLOAD) << 8) | bytes[from + 1]!] ?? 0;
+        if (known > 0) {
+          from += size;
+          p = writer.writeFrequent(known - 1, p);
+          continue;
+        }
+      }
+      reader.p = from;
+      p = this.#copy(p, depth);
+      from = reader.p;
+      writer.ensure(p, count * MAX_FIXED_SIZE);
+      target = writer.view;
+    }
+    reader.p = from;
+    return p;
   }
 
   #copyUnshaped(names: readonly string[], kind: Kind | null, hasNames: boolean, p: number, depth: number): number {

@@ -93,9 +93,11 @@ export class FrequentStrings {
 }
 
 function hashBytes({ bytes, view }: ByteWriter, start: number, end: number): number {
+  const last = end - 4;
+  // A string has at least two bytes. Longer ones end with a word that may overlap the one before it.
+  const tail = last < start ? view.getUint16(start, true) | (bytes[end - 1]! << 16) : view.getInt32(last, true);
   let hash = 0;
-  let p = start;
-  for (; p + 4 <= end; p += 4) hash = Math.imul((hash ^ (hash >>> 15)) + view.getInt32(p, true), 0x2c1b3c6d);
-  for (; p < end; p++) hash = Math.imul(hash ^ (hash >>> 15) ^ bytes[p]!, 0x297a2d39);
-  return hash;
+  for (let p = start; p < last; p += 4) hash = Math.imul((hash ^ (hash >>> 15)) + view.getInt32(p, true), 0x2c1b3c6d);
+  hash = Math.imul(hash ^ (hash >>> 15) ^ tail, 0x297a2d39);
+  return Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
 }

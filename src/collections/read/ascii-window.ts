@@ -1,0 +1,38 @@
+import { latin1Slice } from "../../codec/wire/text.ts";
+
+/** A string that the application retains keeps its window alive, so windows are small. */
+const MAX_WINDOW_BYTES = 512;
+
+/** Decodes the ASCII strings of one value as parts of a few longer ones. A native call costs as much as five substrings. */
+export class AsciiWindow {
+  #text = "";
+  #start = 0;
+  #end = 0;
+  /** No window extends beyond this position. */
+  #limit = 0;
+  #count = 0;
+
+  /** Starts a value that ends at `limit`. It gets windows only if the previous one had several strings. */
+  startValue(limit: number): void {
+    this.#end = 0;
+    this.#limit = this.#count > 1 ? limit : 0;
+    this.#count = 0;
+  }
+
+  /** Decodes each string on its own from now on. Call it whenever the bytes may be those of another entry. */
+  close(): void {
+    this.#end = this.#limit = 0;
+  }
+
+  read(bytes: Uint8Array, start: number, end: number): string {
+    this.#count++;
+    if (end > this.#end || start < this.#start) {
+      const windowEnd = Math.min(start + MAX_WINDOW_BYTES, this.#limit);
+      if (end >= windowEnd) return latin1Slice.call(bytes, start, end);
+      this.#text = latin1Slice.call(bytes, start, windowEnd);
+      this.#start = start;
+      this.#end = windowEnd;
+    }
+    return this.#text.substring(start - this.#start, end - this.#start);
+  }
+}
