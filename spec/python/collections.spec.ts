@@ -158,7 +158,8 @@ pythonTest(
     const queries = fc.array(fc.tuple(key, key, fc.oneof(text, array), fc.boolean(), fc.nat(3), fc.nat(3)), {
       minLength: 10,
     });
-    const samples = fc.sample(fc.tuple(fc.array(key, { maxLength: 40, size: "max" }), queries), { seed, numRuns: 60 });
+    const numRuns = scaled(20, 100);
+    const samples = fc.sample(fc.tuple(fc.array(key, { maxLength: 40, size: "max" }), queries), { seed, numRuns });
     const cases = samples.flatMap(([keys, queries]) =>
       [
         SharedMap.from(new Map(keys.map((key, i) => [key, i])), { sorted: true }),
@@ -190,6 +191,7 @@ answer([
     );
     expect(await inPython<unknown>(cases, program)).toEqual(expected);
   }),
+  60_000,
 );
 
 pythonTest("keys match as in a dict, and a number and its BigInt stay apart", async () => {
