@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "heap/heap.h"
+#include "lanes.h"
 #include "object/space/space_queue.h"
 #include "object/table/object_table.h"
 #include "promised.h"
@@ -263,9 +264,15 @@ static void large_objects_are_packed(bool is_batch) {
 	end();
 }
 
+static void end_with_large_objects(void) {
+	for (uint32_t i = 0; i < 16; i++)
+		WELL(put(HEAP / 16, PLASMID_ITEM_PIN));
+	end();
+}
+
 /* Small objects have filled the store. The entries that are preallocated for more of them remain, in one run or all over
  * the heap, and must not take the room of large objects. */
-static void an_emptied_store_holds_as_much_as_a_new_one(bool is_scattered, bool knows_owners) {
+static void an_emptied_store_holds_as_much_as_a_new_one(bool is_scattered) {
 	plasmid_ref ref;
 	begin((plasmid_options){0});
 	for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS; i++) {
@@ -284,12 +291,35 @@ static void an_emptied_store_holds_as_much_as_a_new_one(bool is_scattered, bool 
 	for (uint32_t i = 0; i < count; i++)
 		plasmid_free(store, REF(refs[i]));
 	CHECK(super->heap.used == PM_PREALLOCATION_SLOTS - 1 && (super->heap.free_count > 1) == is_scattered);
-	for (uint32_t node = 0; !knows_owners && (node = pm_heap_next(&super->heap, store->client->nodes, node)) != 0;)
-		if (pm_heap_is_used(store->client->nodes, node))
-			PM_EXTENT_OWNER(store->client->nodes[node]) = PM_OWNER_UNKNOWN;
-	for (uint32_t i = 0; i < 16; i++)
-		WELL(put(HEAP / 16, PLASMID_ITEM_PIN));
-	end();
+	end_with_large_objects();
+}
+
+/* The same for the entries that a lane makes of what it frees. If a handle retains the freed slot, the heap does not know
+ * their owner. */
+static void a_lane_keeps_no_room_from_large_objects(void) {
+	uint32_t tokens[2 * PM_PREALLOCATION_SLOTS], unknown = 0;
+	plasmid_ref first;
+	begin((plasmid_options){0});
+	WELL(put_item(store, HEAP / 32, (plasmid_item){0}, &first));
+	for (; count < 2 * PM_PREALLOCATION_SLOTS; count++) {
+		const int32_t token = plasmid_put_small(store, 8);
+		WELL(token);
+		tokens[count] = (uint32_t)token;
+		refs[count] = plasmid_exchange_of(store)->ref;
+	}
+	WELL(plasmid_free(store, REF(first)));
+	use_lane(store);
+	for (uint32_t i = 0; i < count; i++) {
+		WELL(plasmid_free(store, REF(refs[i])));
+		if (i == 0)
+			WELL(plasmid_check(store)); /* settles the lane, so that this handle yields a slot without an extent */
+		WELL(plasmid_forget(store, tokens[i]));
+	}
+	WELL(plasmid_drain(store));
+	for (uint32_t node = 0; (node = pm_heap_next(&super->heap, store->client->nodes, node)) != 0;)
+		unknown += pm_heap_is_used(store->client->nodes, node) && pm_extent_slot(store->client, node) == 0;
+	CHECK(unknown == PM_PREALLOCATION_SLOTS);
+	end_with_large_objects();
 }
 
 static void a_put_beyond_the_quota_evicts_nothing(void) {
@@ -506,8 +536,9 @@ int main(void) {
 	a_wasteful_region_is_the_last_resort();
 	for (uint32_t i = 0; i < scaled(16); i++)
 		large_objects_are_packed(i % 2 == 0);
-	for (uint32_t i = 0; i < 4; i++)
-		an_emptied_store_holds_as_much_as_a_new_one(i % 2 == 0, i < 2);
+	an_emptied_store_holds_as_much_as_a_new_one(false);
+	an_emptied_store_holds_as_much_as_a_new_one(true);
+	a_lane_keeps_no_room_from_large_objects();
 	a_put_that_cannot_fit_evicts_nothing();
 	a_batch_that_cannot_fit_evicts_nothing();
 	a_put_beyond_the_quota_evicts_nothing();
