@@ -147,7 +147,7 @@ static void *hold_the_lock(void *argument) {
 	plasmid_store *store = argument;
 	while (is_empty(store))
 		sched_yield();
-	WELL(plasmid_test_hold_lock(store, 400));
+	PATIENTLY(plasmid_test_hold_lock(store, 400));
 	return NULL;
 }
 

@@ -100,7 +100,8 @@ test("putAsync waits no longer than lockTimeoutMs", async () => {
 test("pending waits neither block nor fail, and can be aborted", async () => {
   const store = freshStore(NEVER);
   const other = sameStore(store);
-  const lock = await Lock.acquire(store, "L");
+  // After an awaited `acquire`, the waits below would count as a deadlock if the neighbour is slow to start.
+  const lock = Lock.tryAcquire(store, "L")!;
   const names = Array.from({ length: 3 }, (_, i) => `n${i}`);
   const waits = Promise.all([other.get(names), Lock.acquire(other, "L"), Channel.open(other, "c").leased().next()]);
   const impatient = new AbortController();

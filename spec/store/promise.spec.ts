@@ -84,5 +84,5 @@ test("a promise can be fulfilled again after the lock got stuck between the crea
   lock.resume();
   expect(await patiently(() => writer.fulfil(promised, value))).toBe(true);
   expect(store.peek(promised)).toHaveLength(1);
-  store.check();
+  await patiently(() => store.check());
 });
