@@ -371,8 +371,10 @@ export class Cache<T = unknown> implements Disposable {
     const ref = decoded.shouldCache() ? objects.find(name) : undefined;
     const built = builtObjects();
     const entry = ref && this.#entries.read(name, key, this.#levels, ref);
-    if (entry !== undefined && !decoded.isShared && builtObjects() !== built) return entry;
-    if (entry !== undefined) return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!), changes);
+    const hasBuilt = builtObjects() !== built;
+    if (entry !== undefined && !decoded.isShared && hasBuilt) return entry;
+    if (entry !== undefined)
+      return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!, hasBuilt), changes);
     // Read by name: either the lookup above was skipped, or the object that it found may have been replaced since.
     const other = this.#entries.read(name, key, this.#levels);
     if (decoded.isShared) deepFreeze(other?.value);

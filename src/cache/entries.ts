@@ -118,13 +118,20 @@ export class Entries {
     throw laterFormatError(`the cache entry ${JSON.stringify(key)}`, version, ENTRY_VERSION, this.store.name);
   }
 
-  /** Returns the size of the object that was just read. Calls the core only if the object has out-of-band arrays. */
-  sizeOfLastRead(ref: ObjectRef): ValueSize {
+  /**
+   * Returns the size of the object that was just read. Calls the core only if the object has out-of-band arrays, or if
+   * it `mayHaveParts`.
+   */
+  sizeOfLastRead(ref: ObjectRef, mayHaveParts: boolean): ValueSize {
     const { segment } = this.store.internals.structures;
     const inband = this.objects.lastReadBytes;
-    if (segment.counts[Exchange.buffers / 4] === 0) return { bytes: inband, hasArrays: false };
+    const hasArrays = segment.counts[Exchange.buffers / 4] !== 0;
+    if (!hasArrays && !mayHaveParts) return { bytes: inband, hasArrays };
+    const info = objectInfoOf(segment, ref);
     // If the object is already gone, report an infinite size, so that the caller doesn't cache its decoded value.
-    return { bytes: objectInfoOf(segment, ref)?.bytes ?? Infinity, hasArrays: true };
+    if (info === undefined) return { bytes: Infinity, hasArrays };
+    const partBytes = mayHaveParts ? this.store.internals.server.partBytesOf(info) : 0;
+    return { bytes: info.bytes + partBytes, hasArrays: hasArrays || partBytes > 0 };
   }
 
   /** Whether the entry is within its ttl or grace period. Also updates `entry.isFresh`. */

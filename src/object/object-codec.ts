@@ -106,6 +106,11 @@ export class ObjectCodec {
     this.#decoder = newDecoder(this.#mode, true, this.#store);
   }
 
+  /** Whether this is the codec of the store's server; see `disallowUserCode`. */
+  get isServer(): boolean {
+    return this.#runsNoCode;
+  }
+
   /** True if any call is using the exchange buffer, including an outer call that is suspended in a getter. */
   get inUse(): boolean {
     return this.busy || this.#depth > 0;
@@ -344,6 +349,23 @@ export class ObjectCodec {
   /** Decodes the object that was just leased, using copies of its buffers, and releases the leases. */
   leasedCopy(): ValueWithBuffers {
     return this.#leased(copiedLeases);
+  }
+
+  /** Returns the refs of the parts of the object that was just leased, and releases it. They retain nothing. */
+  leasedParts(): ObjectRef[] {
+    const segment = this.#segment;
+    const inband = segment.counts[Exchange.inband >> 2]!;
+    const token = segment.counts[Exchange.inbandToken >> 2]!;
+    const at = u64(segment.counts, Exchange.inbandAt);
+    const buffers = leasedBuffers(segment);
+    const references = leasedReferences(segment, this.#home);
+    try {
+      const source = at === 0 ? segment.data : new Uint8Array(segment.borrow(at, inband));
+      return envelopeOf(source, 0, inband)?.parts.flatMap(index => references[index] ?? []) ?? [];
+    } finally {
+      if (token !== 0) segment.core.plasmid_forget(segment.at, token);
+      releaseLeases(segment, buffers, references);
+    }
   }
 
   #leased(buffersOf: typeof leasedBuffers, remember?: (views: CachedViews) => void): ValueWithBuffers {

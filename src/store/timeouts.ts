@@ -24,6 +24,9 @@ export const GET_SYNC_TIMEOUT_MS = 60_000;
 /** How long a read waits for another process that is restoring the same spilled object. */
 export const OBJECT_RESTORE_TIMEOUT_MS = 60_000;
 
+/** How long a read without a timeout of its own waits for a part of its object from another node. */
+export const PART_FETCH_TIMEOUT_MS = 60_000;
+
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 

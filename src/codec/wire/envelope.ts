@@ -10,8 +10,6 @@ const IS_PART = 1;
 const FIXED_BYTES = 12;
 
 export interface Envelope {
-  /** Whether the object is a part of others, and so should be removed with the last of them. */
-  readonly isPart: boolean;
   /** The indexes of the references that a reader must replace with the values of their objects. */
   readonly parts: readonly number[];
   /** The offset of the enclosed message, which has format 1 or 2. */
@@ -19,16 +17,21 @@ export interface Envelope {
 }
 
 /** Returns a copy of a message in an envelope. */
-export function enclose(message: Uint8Array, parts: readonly number[], isPart = false): Uint8Array {
+export function enclose(message: Uint8Array, parts: readonly number[], asPart = false): Uint8Array<ArrayBuffer> {
   const start = FIXED_BYTES + 4 * parts.length;
   const bytes = new Uint8Array(start + message.length);
   const view = new DataView(bytes.buffer);
-  bytes.set([c.EXT32, 0, 0, 0, 0, c.EXT_GRAPH, c.ENVELOPE_FORMAT, isPart ? IS_PART : 0]);
+  bytes.set([c.EXT32, 0, 0, 0, 0, c.EXT_GRAPH, c.ENVELOPE_FORMAT, asPart ? IS_PART : 0]);
   view.setUint32(1, bytes.length - 6);
   view.setUint32(8, parts.length);
   for (const [i, index] of parts.entries()) view.setUint32(FIXED_BYTES + 4 * i, index);
   bytes.set(message, start);
   return bytes;
+}
+
+/** Whether a message is that of a part. It need not have been checked. */
+export function isPart(message: Uint8Array): boolean {
+  return versionOffset(message, 0, message.length) === 6 && message[6] === c.ENVELOPE_FORMAT && message[7] === IS_PART;
 }
 
 /** Reads the envelope of the message in `bytes[start, end)`, if it has one. @throws DecodeError */
@@ -43,5 +46,5 @@ export function envelopeOf(bytes: Uint8Array, start = 0, end = bytes.length): En
   const flags = bytes[at + 1]!;
   if (flags > IS_PART) throw new DecodeError(`unknown envelope flags ${flags}`, 7, "$");
   const parts = Array.from({ length: count }, (_, i) => view.getUint32(FIXED_BYTES + 4 * i));
-  return { isPart: flags === IS_PART, parts, start: start + FIXED_BYTES + 4 * count };
+  return { parts, start: start + FIXED_BYTES + 4 * count };
 }

@@ -22,7 +22,7 @@ export interface ObjectInfo {
    * are on another node or have not been created yet.
    */
   state: "created" | "sealed" | "freed" | "gone" | "spilled" | "promised";
-  /** Payload size in bytes. */
+  /** Payload size in bytes. The tables that versions of a collection share are unnamed objects, with sizes of their own. */
   bytes: number;
   /** Heap space used, in bytes. */
   extent: number;

@@ -12,6 +12,8 @@ import { type ObjectInfo, objectInfoOf } from "./object-info.ts";
 const CONTAINER_BATCH = 256;
 const MAX_CONTAINERS = 1000;
 const MAX_WAIT_ROWS = 1024;
+/** Reading an object takes a handle for each of its refs. */
+const MAX_INSPECTED_REFS = 1024;
 
 /** What a process waits for: an object or a name, space, or events. */
 export type Wait = (typeof Waits)[number];
@@ -63,6 +65,25 @@ export class ServerAccess {
 
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
     return objectInfoOf(this.#segment, ref);
+  }
+
+  /**
+   * Describes the parts of an object, without reading them. Finds none if the object is on disk, or has very many refs.
+   * For an object with refs, this counts as a use.
+   */
+  partsOf(info: ObjectInfo): ObjectInfo[] {
+    const { ref, state, references } = info;
+    if (state !== "sealed" || references === 0 || references > MAX_INSPECTED_REFS) return [];
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.partsOf(info));
+    const { core, at } = this.#segment;
+    const { slot, a, b, c, d } = ObjectRef.parse(ref);
+    if (this.#segment.checkLock(core.plasmid_lease_nonblocking(at, slot, a, b, c, d)) < 0) return [];
+    return this.#codec.leasedParts().flatMap(part => this.objectInfo(part) ?? []);
+  }
+
+  /** The total size of the parts that `partsOf` finds. */
+  partBytesOf(info: ObjectInfo): number {
+    return this.partsOf(info).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */

@@ -18,6 +18,11 @@ export interface FollowOptions extends CurrentOptions {
   whenUnbound?: "wait" | "end";
 }
 
+interface Reader {
+  get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
+  contains(ref: ObjectRef): boolean;
+}
+
 const OPTION_NAMES = new OptionNames<FollowOptions>("follow", { anywhere: 1, signal: 1, whenUnbound: 1 });
 
 const ENDS = [AbortedError, StoreClosedError, StoreDestroyedError];
@@ -43,7 +48,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   readonly [IDENTITY] = newIdentity();
   readonly #versions: Versions;
   readonly #waits: WaitQueue;
-  readonly #read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>;
+  readonly #reader: Reader;
   readonly #waiting: WaitOptions;
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
@@ -52,13 +57,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   #queue: Promise<void> = Promise.resolve();
 
   /** @internal */
-  constructor(
-    store: string,
-    versions: Versions,
-    waits: WaitQueue,
-    read: (ref: ObjectRef, options: WaitOptions) => Promise<unknown>,
-    options: FollowOptions | undefined,
-  ) {
+  constructor(store: string, versions: Versions, waits: WaitQueue, reader: Reader, options: FollowOptions | undefined) {
     checkOptionsStrict(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
     checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store });
@@ -67,7 +66,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     this.#endsUnbound = whenUnbound === "end";
     this.#versions = versions;
     this.#waits = waits;
-    this.#read = read;
+    this.#reader = reader;
   }
 
   /**
@@ -134,10 +133,11 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   async #take(ref: ObjectRef): Promise<unknown> {
     this.#found = undefined;
     try {
-      return await this.#read(ref, this.#waiting);
+      return await this.#reader.get(ref, this.#waiting);
     } catch (error) {
-      // The error may be transient, so retry this version on the next call.
-      if (!(error instanceof DecodeError)) this.#versions.repeat();
+      // The error may be transient, so retry this version on the next call. One that has lost a part stays bound.
+      const isDamaged = error instanceof ObjectLostError ? this.#reader.contains(ref) : error instanceof DecodeError;
+      if (!isDamaged) this.#versions.repeat();
       throw error;
     } finally {
       ref[Symbol.dispose]();

@@ -4,7 +4,6 @@ import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
 import type { CollectableObjects } from "../wait/collectable-objects.ts";
-import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { Current } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
@@ -37,8 +36,7 @@ export class Following {
   follow(name: string, options: FollowOptions | undefined, names: ClusterNames | undefined): Follower {
     this.#check();
     const versions = this.#versionsOf(name, names, false);
-    const read = (ref: ObjectRef, waiting: WaitOptions) => this.#reader.get(ref, waiting);
-    return new Follower(this.#segment.name, versions, this.#waits, read, options);
+    return new Follower(this.#segment.name, versions, this.#waits, this.#reader, options);
   }
 
   /** With `names`, tracks the published name. */

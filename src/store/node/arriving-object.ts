@@ -1,4 +1,5 @@
 import { startTimeout } from "../../base/clock.ts";
+import { envelopeOf } from "../../codec/wire/envelope.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { Item, Span, u64 } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
@@ -73,6 +74,14 @@ export class ArrivingObject {
       new Uint8Array(this.#segment.borrow(address, bytes)).set(payload.subarray(at, at + bytes));
       at += bytes;
     }
+  }
+
+  /** Returns the refs of the object's parts, once it has been filled. @throws DecodeError */
+  parts(): ObjectRef[] {
+    const { inband, references } = this.#layout;
+    if (references.length === 0 || inband === 0) return [];
+    const message = new Uint8Array(this.#segment.borrow(this.#items.reserved.address, inband));
+    return envelopeOf(message)?.parts.flatMap(index => references[index] ?? []) ?? [];
   }
 
   /** Seals the object, and keeps it in memory for `holdMs`. If this throws, the draft must be aborted. */

@@ -120,6 +120,19 @@ export class NodeAccess {
     this.#segment.check(core.plasmid_request(at, slot, a, b, c, d, 1));
   }
 
+  /** Requests objects, and waits until each has arrived or ended. @throws (rejects) the reason why one can't be fetched */
+  async fetch(refs: readonly ObjectRef[], signal: AbortSignal): Promise<void> {
+    const { core, at } = this.#segment;
+    let missing = refs;
+    const poll = () => {
+      missing = missing.filter(
+        ({ slot, a, b, c, d }) => this.#segment.check(core.plasmid_watch(at, slot, a, b, c, d)) !== 0,
+      );
+      return missing.length === 0;
+    };
+    await this.#waits.until(poll, { signal });
+  }
+
   /**
    * Calls `use` with a local ref for each remote ref in `remotes` (seven words each), and retains the objects
    * meanwhile. A missing object gets an entry to be fetched later. A new object can't contain refs to freed or lost

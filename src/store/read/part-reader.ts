@@ -1,11 +1,20 @@
+import { now } from "../../base/clock.ts";
+import { FreedError, NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
+import { statsOf } from "../admin/stats.ts";
+import type { Refs } from "../refs.ts";
+import { PART_FETCH_TIMEOUT_MS } from "../timeouts.ts";
+import type { GcTrigger } from "../wait/gc-trigger.ts";
+import { Readiness } from "../wait/readiness.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
+import type { SpilledObjects } from "./spilled-objects.ts";
 
 /** Maximum number of cached parts per store. */
 const MAX_CACHED_PARTS = 1024;
@@ -14,13 +23,24 @@ const MIN_LEASED_BYTES = 1 << 20;
 /** The limit on those copies for one value. If it has many parts, each gets an equal share. */
 const MAX_COPIED_BYTES = 8 << 20;
 
+/** Above this share of the store, the parts that a read has leased may leave no gap for the next one. */
+const MAX_RESTORED_SHARE = 0.5;
+
 interface CachedPart {
   readonly value: WeakRef<object>;
   /** See `CachedViews.privatized`. */
   readonly privatized: number;
 }
 
-type Resolve = (ref: ObjectRef, mode: ReadMode) => Found | Absent | Spilled;
+/** The components of a Store that read an object. */
+export interface Readers {
+  readonly segment: Segment;
+  readonly codec: ObjectCodec;
+  readonly refs: Refs;
+  readonly gc: GcTrigger;
+  readonly spilled: SpilledObjects;
+  resolve(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled;
+}
 
 /**
  * Reads all parts of an object before its value is decoded, so that the value never has to wait for one. Successive
@@ -29,13 +49,19 @@ type Resolve = (ref: ObjectRef, mode: ReadMode) => Found | Absent | Spilled;
 export class PartReader {
   readonly #segment: Segment;
   readonly #codec: ObjectCodec;
-  readonly #resolve: Resolve;
+  readonly #readiness: Readiness;
+  readonly #gc: GcTrigger;
+  readonly #spilled: SpilledObjects;
+  readonly #resolve: Readers["resolve"];
   /** By object id, least recently used first. */
   readonly #cache = new Map<string, CachedPart>();
 
-  constructor(segment: Segment, codec: ObjectCodec, resolve: Resolve) {
+  constructor({ segment, codec, refs, gc, spilled, resolve }: Readers) {
     this.#segment = segment;
     this.#codec = codec;
+    this.#readiness = new Readiness(segment, refs);
+    this.#gc = gc;
+    this.#spilled = spilled;
     this.#resolve = resolve;
   }
 
@@ -48,7 +74,7 @@ export class PartReader {
     const leases = [leased];
     try {
       for (const [i, ref] of refs.entries()) {
-        const found = this.#read(ref, mode, Math.min(MIN_LEASED_BYTES, MAX_COPIED_BYTES / refs.length));
+        const found = this.#readOrCopy(ref, mode, leased, refs);
         if ("spilled" in found || "absent" in found) {
           releaseLeases(this.#segment, leased.buffers, []);
           return "spilled" in found ? { ...found, held } : { absent: true, parts: refs.slice(i), held };
@@ -61,7 +87,7 @@ export class PartReader {
       // No application code has seen these buffers.
       if (mode !== ReadMode.COPY) for (const { buffers } of leases) releaseLeases(this.#segment, buffers, []);
       for (const ref of refs) ref[Symbol.dispose]();
-      throw error;
+      throw error instanceof FreedError || error instanceof ObjectLostError ? this.#lostPart(error) : error;
     }
     // Leases retain the large parts, and the small ones have been copied.
     for (const ref of refs) ref[Symbol.dispose]();
@@ -71,6 +97,29 @@ export class PartReader {
       contexts: leases.flatMap(({ contexts }) => contexts),
       references: leases.flatMap(({ references }) => references),
     };
+  }
+
+  // A value can be larger than the store, although each of its parts fits. Like an object of that size, it is then read
+  // into private memory.
+  #readOrCopy(
+    ref: ObjectRef,
+    mode: ReadMode,
+    { buffers }: ValueWithBuffers,
+    parts: readonly ObjectRef[],
+  ): Found | Absent | Spilled {
+    const read = () => this.#read(ref, mode, Math.min(MIN_LEASED_BYTES, MAX_COPIED_BYTES / parts.length));
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof StoreFullError)) throw error;
+      const sizes = [
+        ...buffers.map(({ byteLength }) => byteLength),
+        ...parts.map(part => objectInfoOf(this.#segment, part)?.bytes ?? 0),
+      ];
+      if (sizes.reduce((sum, size) => sum + size) <= statsOf(this.#segment).capacity * MAX_RESTORED_SHARE) throw error;
+      const copy = this.#spilled.restoreOrCopy(Code.NO_VIEW, ref, ref);
+      return copy === null ? read() : this.#located(copy, ref);
+    }
   }
 
   #read(ref: ObjectRef, mode: ReadMode, copiedBelow: number): Found | Absent | Spilled {
@@ -95,11 +144,39 @@ export class PartReader {
   }
 
   #load(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
-    const found = this.#resolve(ref, mode);
-    if ("spilled" in found || "absent" in found) return found;
+    // The server can't wait, because it is the one that fetches.
+    const waits = (mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE) && !this.#codec.isServer;
+    const found = waits ? this.#fetch(ref, mode) : this.#resolve(ref, mode);
+    return "spilled" in found || "absent" in found ? found : this.#located(found, ref);
+  }
+
+  #located(found: Found, ref: ObjectRef): Found {
     if (typeof found.value !== "object" || found.value === null) failDamaged("a part is not an object");
     addLocation(found.value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
     return found;
+  }
+
+  // Blocks until a part can be read. A full store may have dropped its copy, and kept the object that needs it.
+  #fetch(ref: ObjectRef, mode: ReadMode): Found | Spilled {
+    for (const deadline = now() + PART_FETCH_TIMEOUT_MS; now() < deadline; ) {
+      try {
+        const found = this.#resolve(ref, mode);
+        if (!("absent" in found)) return found;
+      } catch (error) {
+        if (!(error instanceof NotSealedError)) throw error;
+      }
+      this.#gc.serveRequest();
+      this.#readiness.block(ref, Math.max(0, deadline - now()));
+    }
+    throw new TimedOutError("timed out waiting for a part of the object from another node", {
+      store: this.#segment.name,
+    });
+  }
+
+  #lostPart(cause: Error): ObjectLostError {
+    const what = "a part that this version of a collection shares with others was freed or lost";
+    const error = new ObjectLostError(what, { store: this.#segment.name }, "Build the collection and put it again.");
+    return Object.assign(error, { cause });
   }
 }
 

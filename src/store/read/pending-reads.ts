@@ -35,6 +35,8 @@ interface PendingRead {
   readonly restore: Restore;
   /** The spilled object that `restore` is loading from disk. */
   spilled: ObjectRef | undefined;
+  /** The objects that were restored before that: the target, and its parts. */
+  readonly restored: ObjectRef[];
   /** The result of the last attempt, which retains the parts that it read. */
   incomplete: Absent | Spilled | undefined;
   /** How many reads had completed when this object last failed to fit in the store; initially -1. */
@@ -92,7 +94,7 @@ export class PendingReads {
 
   getSync(target: Target, options: WaitOptions | undefined): unknown {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
-    const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
+    const found = this.#resolver.resolve(target, ReadMode.LOCAL);
     if (!("absent" in found)) return found.value;
     using call = new BlockingCall();
     return this.#block(targetOf(target), deadline, call);
@@ -100,7 +102,7 @@ export class PendingReads {
 
   getSyncMany(targets: readonly Target[], options: WaitOptions | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
-    const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.BLOCKING);
+    const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.LOCAL);
     using call = new BlockingCall();
     for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline, call);
     return values;
@@ -154,6 +156,7 @@ export class PendingReads {
       group: 0,
       restore: new Restore(this.#segment),
       spilled: undefined,
+      restored: [],
       incomplete: undefined,
       completedWhenFull: -1,
       fullRetries: 0,
@@ -232,7 +235,7 @@ export class PendingReads {
       if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
       let found: Found | Absent | Spilled;
       try {
-        found = this.#resolver.resolve(target, isFull ? ReadMode.BLOCKING : ReadMode.NON_BLOCKING);
+        found = this.#resolver.resolve(target, isFull ? ReadMode.LOCAL : ReadMode.NON_BLOCKING);
       } catch (error) {
         // The current stack may keep unused views from being garbage collected, so retry from a fresh stack.
         if (!isFull || !(error instanceof StoreFullError) || ++read.fullRetries === MAX_FULL_RETRIES) throw error;
@@ -240,8 +243,7 @@ export class PendingReads {
       }
       read.incomplete = "spilled" in found || "absent" in found ? found : undefined;
       if ("spilled" in found) {
-        read.spilled = found.ref;
-        code = restore.begin(found.ref);
+        code = this.#beginRestore(read, found.ref);
       } else if ("absent" in found) {
         // Watching a part on another node also requests it.
         if (found.parts !== undefined) this.#readiness.watchMany(found.parts);
@@ -259,6 +261,17 @@ export class PendingReads {
     return false;
   }
 
+  #beginRestore(read: PendingRead, ref: ObjectRef): number | undefined {
+    if (read.restored.some(earlier => earlier.equals(ref))) {
+      // The object and its parts displace each other. Only a blocking read holds all of them at once.
+      read.restore.end();
+      return Code.STORE_FULL;
+    }
+    if (read.spilled !== undefined && !read.spilled.equals(ref)) read.restored.push(read.spilled);
+    read.spilled = ref;
+    return read.restore.begin(ref);
+  }
+
   #scheduleRetry(read: PendingRead): false {
     read.completedWhenFull = this.#completed;
     this.#pollSoon();
@@ -273,7 +286,7 @@ export class PendingReads {
         if (now() >= deadline) throw this.#timedOut(target);
         this.#gc.serveRequest();
         this.#readiness.block(absent?.parts?.[0] ?? target, call.nextSleepMs(deadline));
-        const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
+        const found = this.#resolver.resolve(target, ReadMode.LOCAL);
         if (!("absent" in found)) return found.value;
         absent = found;
       }

@@ -2,16 +2,18 @@ import type { ObjectRef } from "../../object/ref.ts";
 
 /** How `Resolver.resolve` reads an object. LEASE and COPY must come last: only lower modes reuse an earlier read's buffers. */
 export const ReadMode = {
-  /** Restores a spilled object synchronously. */
+  /** Restores a spilled object synchronously, and waits for parts that are on another node. */
   BLOCKING: 0,
   /** Returns `{ spilled, ref }` for a spilled object. */
   NON_BLOCKING: 1,
   /** Returns `{ absent }` for a spilled object. */
   IN_MEMORY: 2,
+  /** Like BLOCKING, but returns `{ absent, parts }` instead of waiting for another node. */
+  LOCAL: 3,
   /** Like BLOCKING, but returns a `ValueWithBuffers` and throws if the object is absent. */
-  LEASE: 3,
+  LEASE: 4,
   /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
-  COPY: 4,
+  COPY: 5,
 } as const;
 export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
 

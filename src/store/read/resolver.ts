@@ -70,7 +70,10 @@ export class Resolver {
 
   /** @throws FreedError, ObjectLostError, DecodeError; in LEASE mode also ObjectNotFoundError and NotSealedError. */
   resolve(target: Target, mode: typeof ReadMode.LEASE): ValueWithBuffers;
-  resolve(target: Target, mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY): Found | Absent;
+  resolve(
+    target: Target,
+    mode: typeof ReadMode.BLOCKING | typeof ReadMode.LOCAL | typeof ReadMode.IN_MEMORY,
+  ): Found | Absent;
   resolve(target: Target, mode: ReadMode): Found | Absent | Spilled;
   resolve(target: Target, mode: ReadMode): Found | Absent | Spilled {
     if (this.#codec.busy) return this.#resolveReentrant(target, mode);
@@ -104,7 +107,7 @@ export class Resolver {
       if (code >= 0) return { ref, value: this.#codec.peeked(code) };
       try {
         const found = this.#resolveInPlace(code, ref, ref, mode);
-        // A part is on another node. The caller must not mistake that for an unbound name.
+        // A server does not wait for a part. The caller must not mistake that for an unbound name.
         if ("absent" in found && mode === ReadMode.BLOCKING) throw targetFailure(this.#segment, Code.NOT_SEALED, name);
         return { ref, value: found.value, spilled: "absent" in found || "spilled" in found };
       } catch (error) {
@@ -149,7 +152,7 @@ export class Resolver {
   /** Resolves a list in as few native calls as possible. `absent` lists the indexes of targets without a value. */
   resolveMany(
     targets: readonly Target[],
-    mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY,
+    mode: typeof ReadMode.LOCAL | typeof ReadMode.IN_MEMORY,
   ): { values: unknown[]; absent: number[] } {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.resolveMany(targets, mode));
     const values = new Array<unknown>(targets.length).fill(undefined);
@@ -233,7 +236,14 @@ export class Resolver {
   #assemble(leased: ValueWithBuffers, mode: ReadMode): Found | Absent | Spilled {
     if (!(leased.value instanceof Unassembled)) return mode === ReadMode.LEASE ? leased : { value: leased.value };
     const { PartReader } = require("./part-reader.ts") as typeof import("./part-reader.ts");
-    this.#parts ??= new PartReader(this.#segment, this.#codec, (ref, partMode) => this.resolve(ref, partMode));
+    this.#parts ??= new PartReader({
+      segment: this.#segment,
+      codec: this.#codec,
+      refs: this.#refs,
+      gc: this.#gc,
+      spilled: this.#spilled,
+      resolve: (ref, partMode) => this.resolve(ref, partMode),
+    });
     return this.#parts.assemble(leased, mode);
   }
 
@@ -250,7 +260,7 @@ export class Resolver {
   // Leases the object in place. Returns NO_VIEW if there is no address space for a view, even after a GC.
   #lease(target: Target, mode: ReadMode): number {
     const { plasmid_lease, plasmid_lease_nonblocking } = this.#core;
-    const isBlocking = mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE;
+    const isBlocking = mode === ReadMode.BLOCKING || mode >= ReadMode.LOCAL;
     const lease = isBlocking ? plasmid_lease : plasmid_lease_nonblocking;
     const attempt = () => this.#refs.tryCall(target, lease);
     const code = attempt();

@@ -25,6 +25,8 @@ export interface MessageLayout {
   /** The lengths of the buffers. */
   buffers: readonly number[];
   references: readonly ObjectRef[];
+  /** Removes the object once nothing retains it. Default: false. */
+  isTransient?: boolean;
 }
 
 /** Allocates the drafts of one Store, and tracks those that are open. */
@@ -205,7 +207,8 @@ function messageBytes({ buffers }: MessageLayout): number {
 }
 
 function messageItems(message: MessageLayout, options: PutOptions | undefined): Items {
-  const items = new Items([{ ...message, buffers: [], flags: flagsOf(options), name: nameOf(options) }]);
+  const flags = flagsOf(options) | (message.isTransient ? ItemFlag.TRANSIENT : 0);
+  const items = new Items([{ ...message, buffers: [], flags, name: nameOf(options) }]);
   items.reserve(message.buffers);
   return items;
 }

@@ -2,12 +2,16 @@ import { runSteps, runStepsAsync } from "../../base/steps.ts";
 import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
 import { Part } from "../../codec/wire/parts.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { EncodedObject, EncodedValue } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { addLocation, locationsOf, releaseParts, setPartValue } from "../../object/parts.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
+
+const HOME = new Uint32Array(Home.size / 4);
 
 /**
  * Replaces the `Part`s among an encoded value's references with refs, and stores the parts that the store lacks. Parts
@@ -56,10 +60,20 @@ export class PartWriter {
       const ref = this.#refs.tryHold(Int32Array.of(slot, a, b, c, d));
       if (ref === undefined) continue;
       // The copy of another node's part may have been evicted, and that node may be gone by now.
-      if (core.plasmid_state(at, ref.slot, a, b, c, d) !== Code.NOT_SEALED) return ref;
+      if (core.plasmid_state(at, ref.slot, a, b, c, d) !== Code.NOT_SEALED && !this.#isStray(ref)) return ref;
       ref[Symbol.dispose]();
     }
     return undefined;
+  }
+
+  // Only a copy that is in use keeps its original. Other nodes could not fetch a part that its home has removed.
+  #isStray(ref: ObjectRef): boolean {
+    const { core, at } = this.#segment;
+    if (core.plasmid_node(at, HOME) !== 1) return false;
+    const code = core.plasmid_home_of(at, ref.slot, ref.a, ref.b, ref.c, ref.d, HOME);
+    if (code >= 0 && HOME[0] === 0 && HOME[1] === 0) return false;
+    const info = objectInfoOf(this.#segment, ref);
+    return info === undefined || info.leases + info.contained === 0;
   }
 
   #encode(value: object): EncodedObject {

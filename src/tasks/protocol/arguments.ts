@@ -48,11 +48,12 @@ export function isUnusable(store: Store, ref: ObjectRef): boolean {
   }
 }
 
-/** An object's size, or 0 if this node does not hold its data. */
+/** An object's size with its parts, or 0 if this node does not hold its data. */
 export function bytesHere(store: Store, ref: ObjectRef): number {
   try {
-    const info = store.internals.server.objectInfo(ref);
-    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes : 0;
+    const { server } = store.internals;
+    const info = server.objectInfo(ref);
+    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + server.partBytesOf(info) : 0;
   } catch {
     return 0;
   }
