@@ -37,6 +37,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/sync/soak.spec.ts": OTHERS,
   "spec/cache/soak.spec.ts": OTHERS,
   "spec/collections/processes.spec.ts": OTHERS,
+  "spec/collections/tools.spec.ts": OTHERS,
   "spec/channel/model-deaths.spec.ts": OTHERS,
   "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,

@@ -2,8 +2,10 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { version } from "../../package.json";
-import { encode } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
+import { SharedSet } from "../../src/collections/index.ts";
+import type { EncodedValue } from "../../src/object/item.ts";
+import { openMessages } from "../../src/store/store.ts";
 import { run } from "../cli/plasmid.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { TestServer } from "./client.ts";
@@ -12,9 +14,12 @@ cleanUpAfterEach();
 
 /** Takes the layout and the format from what this build writes, rather than from the constants that it reports. */
 function actual(): { version: string; layout: number; messageFormat: number } {
-  const { name } = freshStore({ capacity: "1MiB", maxObjects: 64 });
+  const store = freshStore({ capacity: "1MiB", maxObjects: 64 });
+  const { name } = store;
+  using messages = openMessages(name, { directory });
+  const { inband } = messages.peek(String(store.put(SharedSet.from([["an array key"]])))) as EncodedValue;
   const layout = readFileSync(join(directory, `${encodeURIComponent(name)}.plasmid`)).readUInt32LE(8);
-  return { version, layout, messageFormat: formatOf(encode(Array(100).fill("a repeated string"))) };
+  return { version, layout, messageFormat: formatOf(inband) };
 }
 
 test("plasmid --version prints the version alone to stdout, and the layout and message format to stderr", async () => {

@@ -8,6 +8,7 @@ import { StandardWriter } from "./standard.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { EncodeError } from "./wire/errors.ts";
 import type { MessageFormat } from "./wire/header.ts";
+import type { Destination } from "./wire/parts.ts";
 
 /**
  * The options of `encode`.
@@ -112,17 +113,23 @@ export async function encodeAsync(value: unknown, options?: EncodeOptions): Prom
 }
 
 /** @internal Like `encodeAsync`, but returns chunks that alias large buffers. Synchronous unless there are Blobs. */
-export function encodePieces(value: unknown, format: MessageFormat): Uint8Array[] | Promise<Uint8Array[]> {
+export function encodePieces(
+  value: unknown,
+  format: MessageFormat,
+  destination: Destination | null = null,
+): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
   const toPieces = (value: unknown) => {
     const encoder = cachedEncoder ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     cachedEncoder = null;
     encoder.attachment = blobs;
     encoder.format = format;
+    encoder.destination = destination;
     try {
       return encoder.encodePieces(value);
     } finally {
       encoder.format = checkFormat(undefined);
+      encoder.destination = null;
       encoder.attachment = null;
       cachedEncoder = encoder;
     }

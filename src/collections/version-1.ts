@@ -9,15 +9,24 @@ import { Items } from "./read/cursor.ts";
 import { layoutProblem } from "./read/layout.ts";
 import { ValueReader } from "./read/value-reader.ts";
 import { Builder } from "./write/builder.ts";
+import { seedsFrom } from "./write/index-builder.ts";
 
-/** Like its base class, but converts the layout of each collection in a message to version 1. */
-export class Version1Decoder extends InertDecoder {
+/** Like its base class, but replaces the layout of each collection in a message. */
+export abstract class LayoutDecoder extends InertDecoder {
+  protected abstract convert(layout: f.Layout, name: string): f.Layout;
+
   override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
     const [build, args] = parts;
     if (type.code === EXT_REDUCED && build instanceof OpaqueName && build.module === f.MODULE && Array.isArray(args)) {
-      args[0] = toVersion1(args[0]);
+      args[0] = this.convert(args[0], build.name);
     }
     return super.create(type, parts, slot, at);
+  }
+}
+
+export class Version1Decoder extends LayoutDecoder {
+  protected override convert(layout: f.Layout): f.Layout {
+    return toVersion1(layout);
   }
 }
 
@@ -48,8 +57,7 @@ export function toVersion1(layout: f.Layout): f.Layout {
   }
   if (!isKeyed) return builder.finishList();
   // The entries are in order already.
-  let attempts = 0;
-  const converted = builder.finishKeyed(false, () => layout.seed! + Math.imul(attempts++, 0x9e3779b2));
+  const converted = builder.finishKeyed(false, seedsFrom(layout.seed!));
   return layout.sorted === true ? { ...converted, sorted: true } : converted;
 }
 

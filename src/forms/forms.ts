@@ -1,6 +1,9 @@
 import { decodeText } from "../base/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
-import { decode, encode, type MessageFormat } from "../codec/index.ts";
+import { decode, EncodeError, encode, type MessageFormat } from "../codec/index.ts";
+import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
+import type { StoredFormat } from "../codec/wire/header.ts";
+import type { Destination } from "../codec/wire/parts.ts";
 import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
@@ -41,14 +44,28 @@ export const isNumeric = (value: unknown): value is TensorData =>
   ArrayBuffer.isView(value) && !(value instanceof DataView);
 const utf8 = new TextEncoder();
 
-/** Plasmid's own encoding. It writes messages of at most this `format`, and reads all. */
-export function encodedForm(format: MessageFormat): Form {
+/** A reader that knows only version 1 of collections. */
+const EARLIER_RELEASE: Destination = { store: "", allowsEnvelope: false };
+
+function piecesForEarlierRelease(value: unknown, format: MessageFormat): Pieces | Promise<Pieces> {
+  try {
+    return encodePieces(value, format, EARLIER_RELEASE);
+  } catch (error) {
+    if (!(error instanceof EncodeError)) throw error;
+    // Version 1 has no array keys. A reader of this release can still use the result.
+    return encodePieces(value, format);
+  }
+}
+
+/** Plasmid's own encoding. It writes for a reader of this format, but never an envelope, and reads all. */
+export function encodedForm(readerFormat: StoredFormat): Form {
+  const format = readerFormat === 1 ? 1 : 2;
   return {
     name: "encoded",
     type: "application/x-plasmid",
     fits: () => true,
     write: value => encode(value, { format }),
-    pieces: value => encodePieces(value, format),
+    pieces: value => (readerFormat === ENVELOPE_FORMAT ? encodePieces : piecesForEarlierRelease)(value, format),
     // Keep instances of unknown classes as opaque values, because this process doesn't have the application's classes.
     read: body => decode(body, { unknown: "keep" }),
   };

@@ -46,7 +46,11 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
   const prefix = query.get("prefix") ?? "";
   const selection: Selection = {
     matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
-    describe: info => info,
+    describe(info) {
+      // Finding the parts counts as a use, which must not decide what is evicted.
+      const partBytes = info.name !== undefined && info.pins > 0 ? store.internals.server.partBytesOf(info) : 0;
+      return partBytes === 0 ? info : { ...info, partBytes };
+    },
   };
   return jsonOf("objects", await finishInTurns(pageSteps(store, query, selection), signal));
 }

@@ -1,5 +1,5 @@
 import packageJson from "../../package.json" with { type: "json" };
-import { FORMAT_VERSION } from "../codec/wire/constants.ts";
+import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import protocol from "../tasks/protocol.json" with { type: "json" };
 
 /** What the CLI and the server report about this release. Only for display: no compatibility check reads `version`. */
@@ -14,5 +14,5 @@ export interface VersionInfo {
 export const VERSION_INFO: VersionInfo = {
   version: packageJson.version,
   layout: protocol.layout,
-  messageFormat: FORMAT_VERSION,
+  messageFormat: ENVELOPE_FORMAT,
 };

@@ -1,7 +1,9 @@
+import { isPart } from "../codec/wire/envelope.ts";
 import { SNIFF_BYTES } from "../forms/file-formats.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
+import { PUT_ASYNC_TIMEOUT_MS } from "../store/timeouts.ts";
 import { bufferStart, MAX_VIEW_BYTES } from "../store/write/drafts.ts";
 import type { ByteReader } from "./bytes.ts";
 import {
@@ -82,6 +84,8 @@ export class SavedStore {
       ...(name !== undefined && { name, replace }),
       ...(pinnedByName ? { pin: "name" } : pins > 0 && { pin: true }),
     };
+    // A part must end with the last object that contains it.
+    const isTransient = name === undefined && options.pin === undefined && isPart(inband);
     const bytes = buffers.reduce((end, length) => bufferStart(end) + length, 0);
     let ref: ObjectRef;
     // An object that is too large for one view is read into private memory first.
@@ -89,9 +93,12 @@ export class SavedStore {
       const parts: Uint8Array[] = [];
       for (const length of buffers) parts.push(await readPart(this.#from, length, sum));
       await verifyChecksum(this.#from, sum);
-      ref = await store.putAsync({ inband, buffers: parts, references }, options);
+      const message = { inband, buffers: parts, references };
+      ref = isTransient
+        ? (await store.internals.writer.putMeasured(message, { timeoutMs: PUT_ASYNC_TIMEOUT_MS })).ref
+        : await store.putAsync(message, options);
     } else {
-      using draft = store.internals.drafts.allocateMessage({ inband, buffers, references }, options);
+      using draft = store.internals.drafts.allocateMessage({ inband, buffers, references, isTransient }, options);
       let end = 0;
       for (const length of buffers) {
         const start = bufferStart(end);

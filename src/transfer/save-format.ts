@@ -83,9 +83,9 @@ export function readWord(bytes: Uint8Array): number {
 /** `format` is that of an object's message. */
 export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader, format = 1): Uint8Array {
   if (format === 1) return encode(header, { standard: true });
-  // With another key, release 0.2 refuses the record. Otherwise it would load an object that it cannot decode.
+  // With another key, an earlier release refuses the record. Otherwise it would load an object that it cannot decode.
   const { inband, ...others } = header as ObjectHeader;
-  return encode({ ...others, inband2: inband }, { standard: true });
+  return encode({ ...others, [`inband${format}`]: inband }, { standard: true });
 }
 
 const isCountArray = (value: unknown) => Array.isArray(value) && value.every(isCount);
@@ -99,7 +99,7 @@ export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | Objec
     throw new SaveFileError(`the record at byte ${at} is damaged: ${(error as Error).message}`);
   }
   if (typeof header === "object" && header !== null) {
-    if ("inband2" in header) header.inband = header.inband2;
+    for (const key of ["inband2", "inband3"]) if (key in header) header.inband = header[key];
     const { store, capacity, maxObjects, inband, buffers, contains = [], pins = 0, name = "", objects } = header;
     if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) return header as unknown as StoreHeader;
     const isObject = isCount(inband) && isCountArray(buffers) && isCountArray(contains);

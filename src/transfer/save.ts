@@ -1,6 +1,5 @@
 import { FreedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
-import { toFormat1 } from "../codec/convert.ts";
-import { FORMAT_VERSION } from "../codec/wire/constants.ts";
+import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -34,7 +33,7 @@ type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 export async function saveStore(
   store: Store,
   to: ByteWriter,
-  format = FORMAT_VERSION,
+  format = ENVELOPE_FORMAT,
   cacheState?: () => unknown,
 ): Promise<Saved> {
   const saver = new Saver(store, to, format);
@@ -69,11 +68,7 @@ class Saver {
   constructor(store: Store, to: ByteWriter, format: number) {
     this.#store = store;
     this.#to = to;
-    this.#copier = new ObjectCopier(store, object => {
-      const { message } = object;
-      if (formatOf(message.inband) <= format) return this.#write(object);
-      return this.#write({ ...object, message: { ...message, inband: toFormat1(message) } });
-    });
+    this.#copier = new ObjectCopier(store, { format, sharesParts: true }, object => this.#write(object));
   }
 
   remember(info: ObjectInfo): void {

@@ -1,3 +1,4 @@
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
@@ -15,6 +16,8 @@ interface Options extends StoreOptions {
   replace?: true;
   pin?: true;
 }
+
+const PLAIN = { format: ENVELOPE_FORMAT, sharesParts: false };
 
 export const cp = command("cp", {
   usage: "NAME... --to STORE",
@@ -54,7 +57,7 @@ export const cp = command("cp", {
         if (info?.structure !== undefined)
           throw new Failure(`${objectLabel(info)} belongs to its store, and cannot be copied`);
         const newName = as ?? (typeof object === "string" ? object : info?.name);
-        const copier = new ObjectCopier<ObjectRef>(from, ({ ref: copied, message, contained }) => {
+        const copier = new ObjectCopier<ObjectRef>(from, PLAIN, ({ ref: copied, message, contained }) => {
           const isRoot = copied.equals(ref);
           const { inband, buffers } = message;
           bytes += buffers.reduce((sum, { byteLength }) => sum + byteLength, inband.byteLength);

@@ -1,6 +1,6 @@
 import { NotSealedError } from "../../base/errors.ts";
 import { cacheNameOf, storeNameOf as storeOfCache } from "../../cache/entries.ts";
-import { DecodeError, encodeAsync } from "../../codec/index.ts";
+import { DecodeError } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../forms/arrow.ts";
 import { isCollection } from "../../forms/collections.ts";
 import { entryAt } from "../../forms/entry.ts";
@@ -11,6 +11,7 @@ import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
+import { withParts } from "../../transfer/stored-parts.ts";
 import { CacheKey } from "../shared/cache-key.ts";
 import {
   collect,
@@ -94,8 +95,7 @@ get.action(async (name: string, options: Options) => {
   const cacheKey = cacheKeyOf(store, name, options);
   const lease = await interruptible(signal => leaseOf(store, cacheKey?.name ?? parseTarget(store, name), signal));
   // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
-  await lease.use(async message => {
-    const stored = await decodeObject(message as EncodedValue);
+  const output = async (stored: unknown) => {
     const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, directory);
     const value = entryAt(whole, options.key ?? []);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
@@ -112,6 +112,10 @@ get.action(async (name: string, options: Options) => {
         for (const piece of pieces) await writer.write(piece);
       }),
     );
+  };
+  await lease.use(leased => {
+    const message = leased as EncodedValue;
+    return withParts(store, message, async parts => output(await decodeObject(message, parts)));
   });
 });
 
@@ -203,7 +207,7 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   if (form?.name === "json" && isCollection(value)) return streamedJson(collectionJson(value));
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // Async, because the value may contain Blobs.
-  if (form?.name === "encoded") return encodeAsync(value, { format: 1 });
+  if (form?.name === "encoded") return Promise.resolve(form.pieces!(value)).then(pieces => Buffer.concat(pieces));
   if (form !== undefined) return form.write(source);
   const forms = FORMS.filter(form => form.fits(source));
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];

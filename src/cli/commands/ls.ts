@@ -1,7 +1,8 @@
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
-import type { ObjectInfo } from "../../store/admin/object-info.ts";
+import { ObjectRow } from "../../native/layout.ts";
+import { type ObjectInfo, pagesOf } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { UsageError } from "../shared/command.ts";
 import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
@@ -15,9 +16,18 @@ interface Options extends StoreOptions {
   sort?: string;
 }
 
-const ORDERS: Record<string, (a: ObjectInfo, b: ObjectInfo) => number> = {
+interface Listed extends ObjectInfo {
+  /** The size of the parts that a named version of a collection shares with others. */
+  partBytes?: number;
+  /** For such a part, the name of one object that has it. */
+  partOf?: string;
+}
+
+const sizeOf = ({ bytes, partBytes = 0 }: Listed) => bytes + partBytes;
+
+const ORDERS: Record<string, (a: Listed, b: Listed) => number> = {
   name: (a, b) => ((a.name ?? "") < (b.name ?? "") ? -1 : 1),
-  size: (a, b) => b.bytes - a.bytes,
+  size: (a, b) => sizeOf(b) - sizeOf(a),
   age: (a, b) => a.made.getTime() - b.made.getTime(),
 };
 
@@ -30,7 +40,7 @@ export const ls = storeCommand("ls", {
     "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
     "of the object or refs to it. An object with no pins or holders is evicted when the store needs space. " +
     "On a terminal, lists the named objects in alphabetical order, with a cache's entries under their keys, and " +
-    "summarizes the others.",
+    "summarizes the others. The SIZE of a named version of a collection includes the unnamed parts that it shares.",
   examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
 })
   .argument("[store]")
@@ -79,9 +89,25 @@ function listObjects(options: Options): void {
   printLines(lines);
 }
 
+/** Yields the objects, and relates the named ones to their parts. */
+function* listed(store: Store): Generator<Listed> {
+  const { segment, server } = store.internals;
+  const additions = new Map<string, Pick<Listed, "partBytes" | "partOf">>();
+  for (const rows of pagesOf(segment)) {
+    for (let row = 0; row < rows.count; row++) {
+      if (rows.word(row, ObjectRow.references) === 0) continue;
+      const info = rows.info(row);
+      const parts = info.name === undefined ? [] : server.partsOf(info);
+      for (const { ref } of parts) additions.set(ref, { partOf: info.name });
+      if (parts.length > 0) additions.set(info.ref, { partBytes: parts.reduce((sum, { bytes }) => sum + bytes, 0) });
+    }
+  }
+  for (const info of store.objects()) yield Object.assign(info, additions.get(info.ref));
+}
+
 function* objectLines(store: Store, { prefix = "", sort, json }: Options): Generator<string> {
   const matches = ({ name = "" }: ObjectInfo) => name.startsWith(prefix);
-  const found = store.objects().filter(matches);
+  const found = listed(store).filter(matches);
   const objects = sort === undefined ? found : [...found].sort(ORDERS[sort]);
   let isFirst = true;
   for (const info of objects) {
@@ -102,13 +128,13 @@ function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Gene
   const named: { info: ObjectInfo; label: string }[] = [];
   const unnamed: ObjectInfo[] = [];
   const rest = { count: 0, bytes: 0 };
-  for (const info of store.objects()) {
+  for (const info of listed(store)) {
     const { name = "", structure, bytes } = info;
     const key = isCache ? keyLabel(name) : undefined;
     if (!name.startsWith(prefix) && !key?.startsWith(prefix)) continue;
     if (name !== "" || structure !== undefined) named.push({ info, label: key ?? objectLabel(info) });
     else if (all) unnamed.push(info);
-    else {
+    else if (info.partOf === undefined) {
       rest.count++;
       rest.bytes += bytes;
     }
@@ -131,10 +157,10 @@ function keyLabel(name: string): string | undefined {
   return printable(notes.length === 0 ? entry.key : `${entry.key}  (${notes.join(", ")})`);
 }
 
-function objectLine(info: ObjectInfo, label = objectLabel(info)): string {
-  const { bytes, made, state, pins, leases, handles } = info;
+function objectLine(info: Listed, label = objectLabel(info)): string {
+  const { partOf, made, state, pins, leases, handles } = info;
   const age = formatAge(Math.max(0, Date.now() - made.getTime()));
   const held = String(Math.max(leases, handles)).padStart(4);
-  const numbers = `${formatBytes(bytes).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
-  return `${numbers} ${held}  ${label}`;
+  const numbers = `${formatBytes(sizeOf(info)).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
+  return `${numbers} ${held}  ${label}${partOf === undefined ? "" : `  (part of ${printable(partOf)})`}`;
 }

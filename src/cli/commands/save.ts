@@ -11,6 +11,7 @@ import { counted } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   format1?: boolean;
+  format2?: boolean;
 }
 
 export const save = storeCommand("save", {
@@ -26,15 +27,16 @@ export const save = storeCommand("save", {
   .argument("[store]")
   .argument("[file]")
   .option("--format-1", "convert the values to message format 1, so that release 0.2 can load the file")
+  .option("--format-2", "write plain collections in message format 2, so that release 0.3 can load the file")
   .action(async (first: string | undefined, second: string | undefined, options: Options) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
-    const { directory, json, format1 } = options;
+    const { directory, json, format1, format2 } = options;
     using store = openMessages(name, { directory, ...AS_IS });
     const { used, diskBytes } = store.stats();
     const saved = await interruptible(signal =>
       writingFile(file, signal, async writer => {
         using _ = showProgress(`saving ${name}`, () => ({ bytes: writer.position, of: used + diskBytes }));
-        return await saveStore(store, writer, format1 ? 1 : undefined, () => saveCacheState(store));
+        return await saveStore(store, writer, format1 ? 1 : format2 ? 2 : undefined, () => saveCacheState(store));
       }),
     );
     // Print the summary to standard error, because standard output may be the saved file.

@@ -1,6 +1,7 @@
 import { Decoder } from "../../codec/index.ts";
 import { loadArrow } from "../../forms/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
+import { type PartMessages, tableOf } from "../../transfer/stored-parts.ts";
 
 /** Whether a message names a module of this package, or merely contains that text. */
 export function mentionsModule(message: Uint8Array, module: "arrow" | "collections"): boolean {
@@ -12,13 +13,12 @@ export function mentionsModule(message: Uint8Array, module: "arrow" | "collectio
  *
  * @throws DecodeError
  */
-export async function decodeObject({ inband, buffers, references }: EncodedValue): Promise<unknown> {
+export async function decodeObject(message: EncodedValue, parts: PartMessages = new Map()): Promise<unknown> {
+  const { inband } = message;
   // Load Arrow only on demand: it dominates startup time, and few objects need it. Any entry of a collection might.
   if (mentionsModule(inband, "arrow") || mentionsModule(inband, "collections")) await loadArrow();
   const noLimit = Number.POSITIVE_INFINITY;
-  return new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit }).decode(
-    inband,
-    buffers,
-    references,
-  );
+  const decoder = new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit });
+  const table = tableOf(message.references, parts, part => decoder.decode(part.inband, part.buffers, part.references));
+  return decoder.decode(inband, message.buffers, table);
 }

@@ -10,7 +10,7 @@ import { Cursor, Items } from "../read/cursor.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { EntryCopier } from "./entry-copier.ts";
-import { IndexBuilder, type Keys, randomSeed } from "./index-builder.ts";
+import { IndexBuilder, type Keys, seedsFrom } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
 
@@ -136,8 +136,7 @@ export class Builder {
 
   /** Indexes the entries as they are, with this seed if it suits them. Returns null if a key is repeated. */
   *finishInOrder(seed: number, slotsPerEntry?: number): Generator<void, f.Layout | null> {
-    const seeds = [seed];
-    const indexer = yield* IndexBuilder.build(this.#keys(), () => seeds.pop() ?? randomSeed(), slotsPerEntry);
+    const indexer = yield* IndexBuilder.build(this.#keys(), seedsFrom(seed), slotsPerEntry);
     if (indexer.winners !== null) return null;
     return { ...this.finishList(), index: indexer.finish(this.#entries.area()), seed: indexer.seed };
   }

@@ -106,6 +106,12 @@ function countTo(count: number): Int32Array<ArrayBuffer> {
   return numbers;
 }
 
-export function randomSeed(): number {
+/** Returns `seed` first. The later seeds depend only on it, so that every machine builds the same table. */
+export function seedsFrom(seed: number): () => number {
+  let attempts = 0;
+  return () => seed + Math.imul(attempts++, 0x9e3779b2);
+}
+
+function randomSeed(): number {
   return crypto.getRandomValues(new Int32Array(1))[0]!;
 }

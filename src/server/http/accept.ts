@@ -46,8 +46,10 @@ export function accepted<F extends { type: string }>(header: string | undefined,
   return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
 }
 
-/** Whether an Accept header allows messages of format 2, as `application/x-plasmid; format=2` does. */
-export function acceptsFormat2(header: string | undefined): boolean {
+/** The latest message format that an Accept header allows, as in `application/x-plasmid; format=2`. */
+export function acceptedFormat(header: string | undefined): 1 | 2 | 3 {
   const ranges = listOf(header ?? "").map(mediaRangeOf);
-  return ranges.some(({ type, format, quality }) => type === MESSAGE_TYPE && format >= 2 && quality > 0);
+  const allows = (min: number) =>
+    ranges.some(({ type, format, quality }) => type === MESSAGE_TYPE && format >= min && quality > 0);
+  return allows(3) ? 3 : allows(2) ? 2 : 1;
 }

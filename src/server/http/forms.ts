@@ -7,7 +7,7 @@ import { encodedForm, FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
-import { accepted, acceptsFormat2 } from "./accept.ts";
+import { accepted, acceptedFormat } from "./accept.ts";
 import { decodeExactly } from "./charset.ts";
 import { essenceOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
@@ -36,7 +36,8 @@ export const OFFERS: readonly Offer[] = [
   },
 ];
 
-const FORMAT_2_OFFERS = OFFERS.map(offer => (offer.name === "encoded" ? encodedForm(2) : offer));
+const offersWith = (encoded: Offer) => OFFERS.map(offer => (offer.name === "encoded" ? encoded : offer));
+const OFFERS_BY_FORMAT = { 1: OFFERS, 2: offersWith(encodedForm(2)), 3: offersWith(encodedForm(3)) };
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
@@ -98,7 +99,7 @@ let lastAccepted = { header: undefined as string | undefined, offers: OFFERS };
 
 function acceptedOffers(header: string | undefined): readonly Offer[] {
   if (header !== lastAccepted.header)
-    lastAccepted = { header, offers: accepted(header, acceptsFormat2(header) ? FORMAT_2_OFFERS : OFFERS) };
+    lastAccepted = { header, offers: accepted(header, OFFERS_BY_FORMAT[acceptedFormat(header)]) };
   return lastAccepted.offers;
 }
 

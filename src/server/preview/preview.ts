@@ -5,6 +5,7 @@ import { isTable } from "../../forms/arrow.ts";
 import { isNumeric } from "../../forms/forms.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
+import { type PartMessages, tableOf } from "../../transfer/stored-parts.ts";
 import { previewArray } from "./array.ts";
 import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
@@ -16,11 +17,15 @@ const MAX_ELEMENTS = 200_000;
 const MAX_LINES = 300;
 
 /** Builds a preview of bounded size, without running any code stored in the value. */
-export function previewOf({ inband, buffers, references }: EncodedValue): Preview {
+export function previewOf({ inband, buffers, references }: EncodedValue, parts: PartMessages = new Map()): Preview {
   if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
+  const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
   try {
+    const table = tableOf(references, parts, part =>
+      decode(part.inband, { ...options, buffers: part.buffers, references: part.references }),
+    );
     // Building the preview can fail too, because it decodes the first entries of collections.
-    return previewValue(decode(inband, { buffers, references, unknown: "keep", maxElements: MAX_ELEMENTS }));
+    return previewValue(decode(inband, { ...options, buffers, references: table }));
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));

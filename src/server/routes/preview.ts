@@ -1,9 +1,11 @@
 import { processId } from "../../base/process-id.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
+import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
+import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
@@ -71,15 +73,20 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   if (object.structure !== undefined) {
     return { object, holders, contains: [], containedIn, value: { kind: "structure" } };
   }
-  if (object.state === "spilled" && object.bytes > MAX_RESTORED_BYTES && !flag(query, "restore")) {
-    return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
-  }
+  const staysOnDisk = (info: ObjectInfo | undefined) =>
+    info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
+  if (staysOnDisk(object)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   using messages = open();
   const lease = messages.lease(ref);
   try {
     const message = lease.value as EncodedValue;
     const contains = relatedOf(store, message.references);
-    return { object, holders, contains, containedIn, value: previewOf(message) };
+    const infos = Array.from(partRefsOf(message).values(), part => store.internals.server.objectInfo(part));
+    const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
+    const value = infos.some(staysOnDisk)
+      ? { kind: "on-disk" }
+      : await withParts(messages, message, parts => previewOf(message, parts));
+    return { object: { ...object, ...(partBytes > 0 && { partBytes }) }, holders, contains, containedIn, value };
   } finally {
     lease.finish();
   }

@@ -1,4 +1,6 @@
 import type { Release } from "../../base/budget.ts";
+import { now } from "../../base/clock.ts";
+import { NotSealedError } from "../../base/errors.ts";
 import { entryAt } from "../../forms/entry.ts";
 import { bytesIn } from "../../forms/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
@@ -8,6 +10,7 @@ import type { ServerCall } from "../context.ts";
 import { type Body, bodyOf } from "../http/forms.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
+import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
@@ -25,6 +28,11 @@ interface Leased {
   readonly lease: Lease<unknown>;
 }
 
+interface MissingPart {
+  /** The ref string of a part that is on another node. */
+  readonly part: string;
+}
+
 /** Sends an object, or its entry for `?key`, in the client's preferred format. Small objects are sent synchronously. */
 export function sendObject(
   call: ServerCall,
@@ -36,6 +44,11 @@ export function sendObject(
   const sending = sendCached(get);
   if (sending !== undefined) return sending;
   const leased = leaseOf(store, name);
+  return "part" in leased ? fetchPartsAndSend(get, leased) : sendLeased(get, leased);
+}
+
+function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
+  const { call } = get;
   const fail = (error: unknown) => {
     leased.lease.finish();
     throw error;
@@ -93,12 +106,25 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
   }
 }
 
+/** Fetches the parts that a full store has dropped, starting with `missing`, and then sends the object. */
+async function fetchPartsAndSend(get: Get, missing: MissingPart): Promise<void> {
+  const { call, store, name } = get;
+  const deadline = now() + REMOTE_OBJECT_TIMEOUT_MS;
+  let leased: Leased | MissingPart = missing;
+  for (; "part" in leased; leased = leaseOf(store, name)) {
+    using part = store.parse(leased.part);
+    await store.get(part, { timeoutMs: Math.max(0, deadline - now()), signal: requestSignal(call) });
+  }
+  await sendLeased(get, leased);
+}
+
 /** Leases the object, retrying if its name is rebound concurrently. */
-function leaseOf(store: Store, text: string): Leased {
+function leaseOf(store: Store, text: string): Leased | MissingPart {
   const ref = lookUp(store, text);
   try {
     return { ref, lease: store.internals.server.withLongTexts(() => store.lease(ref)) };
   } catch (error) {
+    if (error instanceof NotSealedError && store.contains(ref)) return { part: error.object! };
     if (lookUp(store, text).equals(ref)) throw error;
     return leaseOf(store, text);
   }

@@ -161,6 +161,8 @@ export interface ObjectRow {
   structure?: StructureName;
   state: string;
   bytes: number;
+  /** The size of the parts that a version of a collection shares with others. */
+  partBytes?: number;
   extent: number;
   made: string;
   pins: number;

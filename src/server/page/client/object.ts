@@ -44,6 +44,7 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
     facts({
       Size:
         object.bytes < 1024 ? bytesText(object.bytes) : `${bytesText(object.bytes)} (${countText(object.bytes)} bytes)`,
+      ...(object.partBytes !== undefined && { "Shared parts": bytesText(object.partBytes) }),
       State: object.state,
       "Held by": reasonsOf(object),
       Created: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${creator}`}`,

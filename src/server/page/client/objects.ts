@@ -36,7 +36,7 @@ function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, s
     columns: ["Name", "Size", "Held by", "State", "Age"],
     cells: row => [
       el("a", { href: addressOf(store, "object", { name: row.name ?? row.ref }), title: titleOf(row) }, titleOf(row)),
-      bytesText(row.bytes),
+      bytesText(row.bytes + (row.partBytes ?? 0)),
       reasonsOf(row),
       row.state,
       ageText(row.made),

@@ -1,0 +1,75 @@
+import { InertDecoder, toFormat1 } from "../codec/convert.ts";
+import { Encoder } from "../codec/index.ts";
+import { ENVELOPE_FORMAT, REFERENCE_MARK } from "../codec/wire/constants.ts";
+import { enclose } from "../codec/wire/envelope.ts";
+import { formatOf } from "../codec/wire/header.ts";
+import { type EncodedValue, refWords } from "../object/item.ts";
+import { BUFFER_THRESHOLD } from "../object/object-codec.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import type { Store } from "../store/store.ts";
+import { type PartMessages, tableOf, withParts } from "./stored-parts.ts";
+
+/** A converted message. It has no views of the store, so it can be cached, or passed to another thread. */
+export interface Converted {
+  readonly inband: Uint8Array<ArrayBuffer>;
+  /** A number stands for that buffer of the original. Default: the original's buffers. */
+  readonly buffers?: readonly (Uint8Array<ArrayBuffer> | number)[];
+  /** Five words per ref. Default: the original's references. */
+  readonly references?: Int32Array;
+}
+
+/**
+ * Rewrites a stored message without parts, and in at most this format. It needs no classes, and the result is the same
+ * on every machine. `store` must have been opened with `openMessages`.
+ *
+ * @throws (rejects) DecodeError, also if the format can't hold a collection; EncodeError if the result is too large;
+ * the errors of `Store.get` for a part
+ */
+export async function convertMessage(store: Store, message: EncodedValue, format: number): Promise<Converted> {
+  if (formatOf(message.inband) < ENVELOPE_FORMAT) return { inband: toFormat1(message) };
+  const flat = await withParts(store, message, parts => flatten(message, parts, format));
+  // By way of format 2, so that a node which has only that form converts it to the same bytes.
+  return formatOf(flat.inband) > format ? { ...flat, inband: toFormat1(applied(store, message, flat)) } : flat;
+}
+
+/** Returns the whole result of converting `original`. Its refs retain nothing. */
+export function applied(
+  store: Store,
+  original: EncodedValue,
+  { inband, buffers, references }: Converted,
+): EncodedValue {
+  const refAt = (_: unknown, i: number) => store.internals.node.refOf(references!, 5 * i);
+  return {
+    inband,
+    buffers:
+      buffers?.map(buffer => (typeof buffer === "number" ? original.buffers[buffer]! : buffer)) ?? original.buffers,
+    references: references === undefined ? original.references : Array.from({ length: references.length / 5 }, refAt),
+  };
+}
+
+/** The memory of a conversion's own. */
+export function memoryOf({ inband, buffers = [] }: Converted): ArrayBuffer[] {
+  return [inband, ...buffers].flatMap(bytes => (typeof bytes === "number" ? [] : bytes.buffer));
+}
+
+function flatten(message: EncodedValue, parts: PartMessages, format: number): Converted {
+  const { FlatteningDecoder } =
+    require("../collections/versions/flatten.ts") as typeof import("../collections/versions/flatten.ts");
+  // A merge would retain real refs, until a garbage collection.
+  const standIns = ({ references }: EncodedValue) => references.map(ref => ({ [REFERENCE_MARK]: true, ref }));
+  const table = tableOf(standIns(message), parts, part =>
+    new InertDecoder().decode(part.inband, part.buffers, standIns(part)),
+  );
+  const decoder = new FlatteningDecoder(format < ENVELOPE_FORMAT);
+  const encoder = new Encoder({ bufferThreshold: BUFFER_THRESHOLD, acceptReferences: true });
+  const inband = encoder.encode(decoder.decode(message.inband, message.buffers, table));
+  const originals = new Map(message.buffers.map(({ buffer }, index) => [buffer, index]));
+  return {
+    inband: decoder.version > 1 ? enclose(inband, []) : inband.slice(),
+    buffers: encoder.buffers.map(bytes => {
+      const index = originals.get(bytes.buffer);
+      return index !== undefined && message.buffers[index]!.length === bytes.length ? index : bytes.slice();
+    }),
+    references: refWords(encoder.references.map(standIn => (standIn as { ref: ObjectRef }).ref)),
+  };
+}
