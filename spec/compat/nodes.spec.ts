@@ -90,11 +90,13 @@ const TASKS_APP = `
     const rows = Array.from({ length: 100 }, (_, id) => ({ id, kind: "a repeated string" }));
     const samples = new Float64Array(10_000).fill(2);
     const { server, worker, args } = await pool.run(echo.with(far), rows, SharedMap.from({ a: [1] }), pool.store.put(samples));
+    // This version stores these in format 3, although they are small enough to travel with the call.
+    const { args: [compact] } = await pool.run(echo.with(far), SharedMap.from({ a: Object.freeze({ b: 1 }) }));
     console.log(JSON.stringify({
       published,
       server,
       worker,
-      echoed: Bun.deepEquals([args[0], args[1].get("a"), args[2]], [rows, [1], samples], true),
+      echoed: Bun.deepEquals([args[0], args[1].get("a"), args[2], compact.getIn("a", "b")], [rows, [1], samples, 1], true),
       error: await pool.run(fail.with(far)).catch(error => error.cause.name),
       stream: await pool.store.get(await Array.fromAsync(count.with(far).submit(3))),
       actor: await (await Host.lookup(other)).server(),

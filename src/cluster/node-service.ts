@@ -25,6 +25,7 @@ import { LockedNodes } from "./objects/locked-nodes.ts";
 import { MovedObjects } from "./objects/moved-objects.ts";
 import { ObjectReader } from "./objects/object-reader.ts";
 import { ObjectService } from "./objects/object-service.ts";
+import { adoptParts } from "./objects/orphaned-parts.ts";
 import { Orphans } from "./objects/orphans.ts";
 import { Peers } from "./objects/peers.ts";
 import { PublishedNames } from "./objects/published-names.ts";
@@ -459,6 +460,7 @@ export class NodeService {
     this.#held.forget(node);
     this.#notices.forget(node);
     this.#moved.forget(node);
+    adoptParts(this.#store, node).catch(error => this.#log("adopting parts failed", error));
   }
 
   async #update(): Promise<void> {

@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../object/ref.ts";
+import type { Converted } from "../transfer/convert.ts";
 import type { DirectoryTls } from "./directory/dialer.ts";
 import type { EventLog } from "./directory/membership-log.ts";
 
@@ -17,7 +18,7 @@ export interface ClusterSettings {
   /** Receives changes of membership and of the contact with the directory. */
   readonly logEvent: EventLog;
   /** Converts a large object for an older node without blocking the event loop. Default: none, which blocks it. */
-  readonly convertInThread?: (ref: ObjectRef) => Promise<Uint8Array>;
+  readonly convertInThread?: (ref: ObjectRef, format: number) => Promise<Converted>;
   /** How long others wait for this node after its server has stopped. Default: 0. */
   readonly restartGraceMs?: number;
   /** Identifies the machine and location of the store, which a new store with another id may take over. */

@@ -1,4 +1,5 @@
 import type { Message } from "../rpc/dispatch.ts";
+import type { Converted } from "../transfer/convert.ts";
 import type { SpillThresholds, StoreConfig } from "./housekeeper.ts";
 
 /** Where and how often to remove the files that killed processes left behind. */
@@ -25,8 +26,11 @@ export type ListRequest = PageRequest | CachesRequest;
 /** `memory` is an optional buffer for a large result. */
 export type Listing<Request = ListRequest> = Request & { memory: SharedArrayBuffer | undefined };
 
-/** Work offloaded from a request: evicting an object by name or ref, converting one to format 1, or a listing. */
-export type HousekeepingRequest = { store: string; evict: string } | { store: string; convert: string } | Listing;
+/** Work offloaded from a request: evicting an object by name or ref, converting one to an earlier format, or a listing. */
+export type HousekeepingRequest =
+  | { store: string; evict: string }
+  | { store: string; convert: string; format: number }
+  | Listing;
 
 /** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
@@ -34,7 +38,7 @@ export interface Commands {
   sweep: { sweep: Sweep };
   thresholds: { thresholds: SpillThresholds };
   evict: { id: number; store: string; evict: string };
-  convert: { id: number; store: string; convert: string };
+  convert: { id: number; store: string; convert: string; format: number };
   list: { id: number } & Listing<PageRequest>;
   caches: { id: number } & Listing<CachesRequest>;
   /** The id of a request whose result is no longer needed. */
@@ -43,8 +47,8 @@ export interface Commands {
 
 export type Command = Message<Commands>;
 
-/** A message, or a listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
-export type Body = Uint8Array | number;
+/** A converted message, or a listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
+export type Body = Converted | Uint8Array | number;
 
 /** Messages from the housekeeping thread to the server. */
 export interface Reports {

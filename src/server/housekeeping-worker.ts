@@ -2,13 +2,13 @@
 
 import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
-import { toFormat1 } from "../codec/convert.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
+import { type Converted, convertMessage, memoryOf } from "../transfer/convert.ts";
 import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
 import type { Commands, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
@@ -60,15 +60,12 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
     report({ id, body: Buffer.from(memory).write(json) });
     return;
   }
-  reportBytes(id, new TextEncoder().encode(json));
-}
-
-function reportBytes(id: number, body: Uint8Array<ArrayBuffer>): void {
+  const body = new TextEncoder().encode(json);
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-/** JSON, bytes or nothing. */
-type Result = Promise<string | Uint8Array<ArrayBuffer> | undefined> | undefined;
+/** JSON, a message or nothing. */
+type Result = Promise<string | Converted | undefined> | undefined;
 
 /** Runs a request's work, and reports the result. */
 async function run(
@@ -82,7 +79,7 @@ async function run(
     const result = await work(cancelled.signal);
     if (result === undefined) report({ id });
     else if (typeof result === "string") reportPage(id, result, request.memory);
-    else reportBytes(id, result);
+    else self.postMessage({ id, body: result } satisfies Report, memoryOf(result));
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);
     report({ id, error: { status, code, message } });
@@ -122,8 +119,10 @@ const dispatch = dispatcher<Commands>({
   evict: request =>
     runOnStore(request, store => void store.internals.server.evict(parseTarget(ObjectRef, request.evict))),
   convert: request =>
-    runOnStore(request, async store =>
-      store.lease(ObjectRef.parse(request.convert)).use(value => toFormat1(value as EncodedValue)),
+    runOnStore(request, store =>
+      store
+        .lease(ObjectRef.parse(request.convert))
+        .use(value => convertMessage(store, value as EncodedValue, request.format)),
     ),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });

@@ -3,6 +3,7 @@ import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
+import type { Converted } from "../transfer/convert.ts";
 import type { StoreConfig } from "./housekeeper.ts";
 import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
@@ -72,9 +73,9 @@ export class Housekeeping {
     await this.#run({ store, evict: target });
   }
 
-  /** Returns an object's message in format 1. @throws HttpError */
-  async convert(store: string, ref: ObjectRef): Promise<Uint8Array> {
-    return (await this.#run({ store, convert: `plasmid:${idText(ref)}@${ref.slot >>> 0}` })) as Uint8Array;
+  /** Returns an object's message in an earlier format. @throws HttpError */
+  async convert(store: string, ref: ObjectRef, format: number): Promise<Converted> {
+    return (await this.#run({ store, convert: `plasmid:${idText(ref)}@${ref.slot >>> 0}`, format })) as Converted;
   }
 
   /**
@@ -102,7 +103,7 @@ export class Housekeeping {
     const release = await this.#listings.take(1, queueSignal);
     try {
       const body = (await this.#run(listing, signal))!;
-      return typeof body === "number" ? new Uint8Array(listing.memory!, 0, body) : body;
+      return typeof body === "number" ? new Uint8Array(listing.memory!, 0, body) : (body as Uint8Array);
     } finally {
       release();
     }

@@ -7,6 +7,7 @@ import { NodeService } from "../cluster/node-service.ts";
 import { taskRecordOf } from "../cluster/tasks/task-node.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
+import type { Converted } from "../transfer/convert.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { Listener } from "./listeners.ts";
 import type { Log } from "./log.ts";
@@ -18,7 +19,7 @@ import { SettingsError } from "./settings/settings-error.ts";
 export async function joinCluster(
   settings: ServeSettings,
   listener: Listener,
-  convert: (store: string, ref: ObjectRef) => Promise<Uint8Array>,
+  convert: (store: string, ref: ObjectRef, format: number) => Promise<Converted>,
   log: Log,
 ): Promise<NodeService> {
   const { cluster, clusterName, clusterCa, clusterCert, clusterKey, nodeName, advertise, tokenFile } = settings;
@@ -54,7 +55,7 @@ export async function joinCluster(
       ).toString(16),
       nodeTimeoutMs: settings.nodeTimeout && settings.nodeTimeout * 1000,
       logEvent: (event, details) => log.write(event, details),
-      convertInThread: ref => convert(store, ref),
+      convertInThread: (ref, format) => convert(store, ref, format),
       secret: nodeSecret,
       restartGraceMs: Math.ceil(settings.restartGrace * 1000),
       ...(clusterCa !== undefined && { authority: readAuthorities(clusterCa) }),

@@ -8,6 +8,7 @@ import { decode, encode } from "../../../src/codec/index.ts";
 import { formatOf } from "../../../src/codec/wire/header.ts";
 import type { ObjectRef } from "../../../src/index.ts";
 import { openMessages, Store } from "../../../src/store/store.ts";
+import type { Converted } from "../../../src/transfer/convert.ts";
 import { TestFolder } from "../../server/serve.ts";
 import { until } from "../../support/until.ts";
 
@@ -123,12 +124,12 @@ describe("for a peer that reads only format 1", () => {
     using messages = openMessages("main", { directory: folder.path });
     const rows = rowsOf(20_000);
     const ref = store.put(rows);
-    const { promise, resolve } = Promise.withResolvers<Uint8Array>();
+    const { promise, resolve } = Promise.withResolvers<Converted>();
     const convert = mock(() => promise);
     const reader = new ObjectReader(messages, new ExportedObjects(messages.internals.node), convert);
     expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([{ state: "unsealed" }]);
     const converted = encode(rows, { format: 1 });
-    resolve(converted);
+    resolve({ inband: converted });
     expect((await reader.describe(wordsOf(ref), 1)).objects).toMatchObject([{ inband: converted.length }]);
     expect((await bytesOf(reader, ref, 1)).equals(converted)).toBe(true);
     expect(convert).toHaveBeenCalledTimes(1);
@@ -140,7 +141,9 @@ describe("for a peer that reads only format 1", () => {
     using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
     using messages = openMessages("main", { directory: folder.path });
     const ref = store.put(rowsOf(20_000));
-    const convert = async () => toFormat1({ inband: encode(rowsOf(20_000)), buffers: [], references: [] }, 100_000);
+    const convert = async () => ({
+      inband: toFormat1({ inband: encode(rowsOf(20_000)), buffers: [], references: [] }, 100_000),
+    });
     const reader = new ObjectReader(messages, new ExportedObjects(messages.internals.node), convert);
     const failed = { state: "failed" as const, reason: expect.stringContaining("upgrade its reader") };
     expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([failed]);

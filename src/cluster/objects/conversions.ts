@@ -1,7 +1,10 @@
 import { startTimeout, type Timeout } from "../../base/clock.ts";
-import { toFormat1 } from "../../codec/convert.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
+import { formatOf } from "../../codec/wire/header.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import { applied, type Converted, convertMessage, memoryOf } from "../../transfer/convert.ts";
 import { CONVERSION_TTL_MS } from "../timeouts.ts";
 
 /** Longer messages are converted on another thread, because they would delay this node's heartbeats. */
@@ -10,38 +13,51 @@ const MAX_INLINE_BYTES = 16_384;
 /** Maximum total size of the cached results. The latest one is kept whatever its size. */
 const MAX_CACHED_BYTES = 256 * 2 ** 20;
 
-/** Returns an object's message in format 1. */
-export type Convert = (ref: ObjectRef) => Promise<Uint8Array>;
+/** Returns an object's message in at most this format. */
+export type Convert = (ref: ObjectRef, format: number) => Promise<Converted>;
 
 interface Conversion {
-  readonly result: Promise<Uint8Array>;
+  readonly result: Promise<Converted>;
   bytes: number;
   expiry?: Timeout;
 }
 
 /**
- * Converts messages to format 1 for the nodes that can read no other. Results are cached for a while, because a peer
+ * Converts messages for the nodes that only read earlier formats. Results are cached for a while, because a peer
  * first asks for an object's size, and then for its bytes.
  */
 export class Conversions {
+  readonly #store: Store;
   readonly #inThread: Convert | undefined;
-  /** By object id, least recently used first. */
+  /** By object id and format, least recently used first. */
   readonly #cache = new Map<string, Conversion>();
   #bytes = 0;
 
-  constructor(inThread?: Convert) {
+  constructor(store: Store, inThread?: Convert) {
+    this.#store = store;
     this.#inThread = inThread;
   }
 
-  /** @throws EncodeError if the result is too large */
-  async of(ref: ObjectRef, value: EncodedValue): Promise<Uint8Array> {
-    if (value.inband.length <= MAX_INLINE_BYTES || this.#inThread === undefined) return toFormat1(value);
-    const id = idText(ref);
-    const conversion = this.#cache.get(id) ?? { result: this.#inThread(ref), bytes: 0 };
+  /** Returns a message in at most this format. It may share buffers with `value`. @throws as `convertMessage` */
+  async of(ref: ObjectRef, value: EncodedValue, format: number): Promise<EncodedValue> {
+    if (formatOf(value.inband) <= format) return value;
+    const converted =
+      isSmall(value) || this.#inThread === undefined
+        ? convertMessage(this.#store, value, format)
+        : this.#cached(`${idText(ref)} ${format}`, () => this.#inThread!(ref, format));
+    return applied(this.#store, value, await converted);
+  }
+
+  async #cached(id: string, convert: () => Promise<Converted>): Promise<Converted> {
+    const conversion = this.#cache.get(id) ?? { result: convert(), bytes: 0 };
     this.#cache.set(id, conversion);
     try {
       const result = await conversion.result;
-      this.#retain(id, conversion, result.length);
+      this.#retain(
+        id,
+        conversion,
+        memoryOf(result).reduce((sum, { byteLength }) => sum + byteLength, 0),
+      );
       return result;
     } catch (error) {
       // Cache the failure too, because the request that started a slow conversion has been answered long ago.
@@ -69,4 +85,10 @@ export class Conversions {
     this.#bytes -= conversion?.bytes ?? 0;
     this.#cache.delete(id);
   }
+}
+
+// In format 3, the work also depends on the collections in the buffers and the parts.
+function isSmall({ inband, buffers, references }: EncodedValue): boolean {
+  const isWhole = formatOf(inband) < ENVELOPE_FORMAT || buffers.length + references.length === 0;
+  return isWhole && inband.length <= MAX_INLINE_BYTES;
 }

@@ -24,6 +24,8 @@ interface Exported {
   /** Whether the store reports the object's removal. */
   isTracked: boolean;
   isPinned: boolean;
+  /** Whether it is a version of a collection, or something that one contains. */
+  isVersion?: true;
 }
 
 /** Tracks the local objects that peers know about. An object that peers need has one pin for all of them. */
@@ -37,6 +39,8 @@ export class ExportedObjects {
   /** Objects whose pins in the store may not match their interests yet. */
   readonly #unsynced = new Set<Exported>();
   readonly #restoring = new Set<string>();
+  /** The versions that are gone, by the peers that may still cache them. */
+  readonly #ended = new Map<string, Uint32Array[]>();
   /** For each peer, the sequence number of its last full list of references. Older requests are obsolete. */
   readonly #fullListAt = new Map<string, number>();
   #pinned = 0;
@@ -93,6 +97,24 @@ export class ExportedObjects {
     for (let i = 0; i < drop.length; i += REF_WORDS) this.#drop(this.#objects.get(refKey(drop, i)), node, at);
     for (let i = 0; i < free.length; i += REF_WORDS) this.#access.free(free.subarray(i, i + REF_WORDS));
     this.#access.lock.run(this.#sync);
+  }
+
+  /** Makes `takeEnded` report these objects, if they are exported. */
+  markVersions(refs: Uint32Array): void {
+    for (let i = 0; i < refs.length; i += REF_WORDS) {
+      const object = this.#objects.get(refKey(refs, i));
+      if (object !== undefined) object.isVersion = true;
+    }
+  }
+
+  /**
+   * Returns the versions and parts that `takeFreed` has found gone without a free, grouped by the peers to notify. A
+   * cached copy of a version would keep its parts pinned here.
+   */
+  takeEnded(): Map<string, Uint32Array> {
+    const ended = joined(this.#ended);
+    this.#ended.clear();
+    return ended;
   }
 
   /** Takes over the pin that a previous server left on an object. */
@@ -155,8 +177,8 @@ export class ExportedObjects {
       } else if (state === Code.FREED || state === Code.LOST) {
         // Notify peers of a free, but not of an eviction, which leaves their copies valid. Pinned objects are never
         // evicted, so a pinned object that is gone was freed.
-        if (state === Code.FREED || object.isPinned)
-          for (const { node } of object.interests) freed.getOrInsert(node, []).push(object.words);
+        const notices = state === Code.FREED || object.isPinned ? freed : object.isVersion && this.#ended;
+        if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.words);
         this.#remove(object);
       } else {
         // The object may have been lost and promised again, which gives it a new entry without a pin.
@@ -165,7 +187,7 @@ export class ExportedObjects {
       }
     }
     this.#access.lock.run(this.#sync);
-    return new Map([...freed].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
+    return joined(freed);
   }
 
   readonly #sync = (): void => {
@@ -235,6 +257,10 @@ export class ExportedObjects {
     this.#inherited.delete(object);
     this.#unsynced.delete(object);
   }
+}
+
+function joined(lists: ReadonlyMap<string, Uint32Array[]>): Map<string, Uint32Array> {
+  return new Map([...lists].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
 }
 
 function interestOf({ interests }: Exported, node: string): Interest | undefined {

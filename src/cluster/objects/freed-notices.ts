@@ -1,19 +1,22 @@
 import { FREED_NOTICE_TIMEOUT_MS } from "../timeouts.ts";
 import type { Peers } from "./peers.ts";
 
-/** Notifies peers that objects they know about were freed here, retrying until the notice is delivered. */
+/** `refs` lists freed objects, and `ended` those whose unused copies should be evicted. */
+type Notice = Record<"refs" | "ended", Uint32Array[]>;
+
+/** Notifies peers that objects they know about are gone here, retrying until the notice is delivered. */
 export class FreedNotices {
   readonly #peers: Peers;
-  readonly #waiting = new Map<string, Uint32Array[]>();
+  readonly #waiting = new Map<string, Notice>();
   readonly #busy = new Set<string>();
 
   constructor(peers: Peers) {
     this.#peers = peers;
   }
 
-  /** Queues a notice for `node` that these objects were freed. `refs` has five words per object. */
-  add(node: string, refs: Uint32Array): void {
-    this.#waiting.getOrInsert(node, []).push(refs);
+  /** Queues a notice for `node` about these objects. `refs` has five words per object. */
+  add(node: string, refs: Uint32Array, list: keyof Notice = "refs"): void {
+    this.#waiting.getOrInsert(node, { refs: [], ended: [] })[list].push(refs);
   }
 
   /** Starts sending the queued notices, without waiting for replies. */
@@ -28,14 +31,16 @@ export class FreedNotices {
     this.#waiting.delete(node);
   }
 
-  async #send(node: string, lists: Uint32Array[]): Promise<void> {
+  async #send(node: string, lists: Notice): Promise<void> {
     this.#busy.add(node);
     this.#waiting.delete(node);
-    const refs = new Uint32Array(Bun.concatArrayBuffers(lists));
+    const refs = new Uint32Array(Bun.concatArrayBuffers(lists.refs));
+    const ended = new Uint32Array(Bun.concatArrayBuffers(lists.ended));
     try {
-      await this.#peers.send(node, "/v1/cluster/freed", { refs }, { timeoutMs: FREED_NOTICE_TIMEOUT_MS });
+      await this.#peers.send(node, "/v1/cluster/freed", { refs, ended }, { timeoutMs: FREED_NOTICE_TIMEOUT_MS });
     } catch {
       this.add(node, refs);
+      this.add(node, ended, "ended");
     } finally {
       this.#busy.delete(node);
     }

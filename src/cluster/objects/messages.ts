@@ -82,8 +82,11 @@ export const checkObjectsRequest = validator(
   is.object({ refs, at: is.count, format: is.optional(is.count) }),
 );
 
-/** Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. */
-export const checkRefsMessage = validator("a list of refs", is.object({ refs }));
+/**
+ * Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. The first
+ * may also list versions of collections, and their parts, that have `ended` without a free.
+ */
+export const checkRefsMessage = validator("a list of refs", is.object({ refs, ended: is.optional(refs) }));
 
 /** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */
 export function refsOf(node: string, remotes: Uint32Array): Uint32Array {

@@ -9,7 +9,7 @@ import {
 } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { FORMAT_VERSION } from "../../codec/wire/constants.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
@@ -46,7 +46,7 @@ export class ObjectReader {
 
   /** `store` must have been opened with `openMessages`. */
   constructor(store: Store, exported: ExportedObjects, convertInThread?: Convert) {
-    this.#conversions = new Conversions(convertInThread);
+    this.#conversions = new Conversions(store, convertInThread);
     this.#exported = exported;
     this.#store = store;
   }
@@ -55,7 +55,7 @@ export class ObjectReader {
    * Describes the objects in `refs` (five words each), inlining small ones. Objects beyond a reply's limits are
    * reported as "unsealed", which makes the peer retry. `format` is the latest message format that the peer can read.
    */
-  async describe(refs: Uint32Array, format = FORMAT_VERSION): Promise<PackedAnswers> {
+  async describe(refs: Uint32Array, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
     const access = this.#store.internals.node;
     const small = new Int32Array(refs.length / REF_WORDS);
     let bytes = 0;
@@ -92,12 +92,17 @@ export class ObjectReader {
       await work(payload);
     };
     if (file !== undefined) return await workIfSame(file.format, file).finally(() => file.close());
-    await this.#store.lease(ref).use(async leased => {
-      const value = leased as EncodedValue;
-      const stored = formatOf(value.inband);
-      const inband = stored > format ? await this.#conversions.of(ref, value) : value.inband;
-      await workIfSame(stored, [inband, ...value.buffers]);
-    });
+    await this.#withConverted(ref, format, ({ inband, buffers }) => workIfSame(formatOf(inband), [inband, ...buffers]));
+  }
+
+  // Unlike `use`, `finish` also releases the refs. They would keep the parts of old versions until a garbage collection.
+  async #withConverted<R>(ref: ObjectRef, format: number, work: (value: EncodedValue) => R | Promise<R>): Promise<R> {
+    const lease = this.#store.lease(ref);
+    try {
+      return await work(await this.#conversions.of(ref, lease.value as EncodedValue, format));
+    } finally {
+      lease.finish();
+    }
   }
 
   async #describe(ref: ObjectRef, format: number, deadline: number, attempts = MAX_ATTEMPTS): Promise<ObjectAnswer> {
@@ -110,7 +115,7 @@ export class ObjectReader {
       if (ready !== undefined) return ready;
       // If the disk read or the conversion is too slow, report "unsealed" so that the peer retries.
       if (now() >= deadline) return { state: "unsealed" };
-      const slow = isSpilled ? this.#describeSpilled(ref, format) : this.#describeConverted(ref);
+      const slow = isSpilled ? this.#describeSpilled(ref, format) : this.#describeConverted(ref, format);
       return (await race(slow, { timeoutMs: deadline - now() })) ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
@@ -127,17 +132,17 @@ export class ObjectReader {
 
   // Returns undefined if the object's message is of a later format.
   #describeAsStored(ref: ObjectRef, format: number): ObjectAnswer | undefined {
-    return this.#store.lease(ref).use(leased => {
-      const value = leased as EncodedValue;
+    const lease = this.#store.lease(ref);
+    try {
+      const value = lease.value as EncodedValue;
       return formatOf(value.inband) > format ? undefined : this.#describeValue(value);
-    });
+    } finally {
+      lease.finish();
+    }
   }
 
-  #describeConverted(ref: ObjectRef): Promise<ObjectAnswer> {
-    return this.#store.lease(ref).use(async leased => {
-      const value = leased as EncodedValue;
-      return this.#describeValue({ ...value, inband: await this.#conversions.of(ref, value) });
-    });
+  #describeConverted(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
+    return this.#withConverted(ref, format, value => this.#describeValue(value));
   }
 
   #describeValue({ inband, buffers, references }: EncodedValue): ObjectAnswer {
@@ -148,7 +153,7 @@ export class ObjectReader {
 
   async #describeSpilled(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
     const file = await this.#openOrRestore(ref, format);
-    if (file === undefined) return this.#describeAsStored(ref, format) ?? (await this.#describeConverted(ref));
+    if (file === undefined) return this.#describeAsStored(ref, format) ?? (await this.#describeConverted(ref, format));
     try {
       const { lengths, references } = file;
       const payload = isInline(lengths) ? Buffer.concat(await Array.fromAsync(file.chunks(0))) : undefined;

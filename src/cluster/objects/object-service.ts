@@ -1,4 +1,6 @@
 import type { ServerResponse } from "node:http";
+import { PlasmidError } from "../../base/errors.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { Copies } from "./copies.ts";
@@ -55,7 +57,12 @@ export class ObjectService {
       i = answers.small.indexOf(-1, i + 1);
       if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
       if (object.state !== "sealed") continue;
-      exported.add(peer, at, refsOf(store.internals.node.number!, object.references));
+      const contained = refsOf(store.internals.node.number!, object.references);
+      exported.add(peer, at, contained);
+      if (object.format === ENVELOPE_FORMAT && object.references.length > 0) {
+        exported.markVersions(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
+        exported.markVersions(contained);
+      }
       traffic.addSent(peer, object.payload?.length ?? 0);
     }
     // While the lock is stuck, sealed objects are reported as unsealed too.
@@ -73,15 +80,29 @@ export class ObjectService {
     this.#parts.exported.apply(peer, checkReferencesRequest(body));
   }
 
-  /** Frees local copies of objects that were freed on their home node. */
+  /** Frees local copies of objects that were freed on their home node, and evicts unused ones of ended versions. */
   free(peer: string, body: unknown): void {
     const { store } = this.#parts;
-    const { refs } = checkRefsMessage(body);
+    const { refs, ended = [] } = checkRefsMessage(body);
     const access = store.internals.node;
     for (let at = 0; at < refs.length; at += REF_WORDS) {
       const words = refs.slice(at, at + REF_WORDS);
       words[0] = 0;
       if (store.internals.originOf(access.refOf(words))?.node === peer) access.free(words);
+    }
+    for (let at = 0; at < ended.length; at += REF_WORDS) this.#evictIfUnused(access.refOf(ended, at));
+  }
+
+  #evictIfUnused(remote: ObjectRef): void {
+    const { internals } = this.#parts.store;
+    const ref = internals.server.localRef(remote);
+    const info = ref && internals.server.objectInfo(ref);
+    if (info?.state !== "sealed" || info.pins + info.contained + info.leases + info.handles > 0) return;
+    try {
+      if (!internals.originOf(ref!)?.isHere) internals.server.evict(ref!);
+    } catch (error) {
+      // It has been evicted meanwhile, or will be when its space is needed.
+      if (!(error instanceof PlasmidError)) throw error;
     }
   }
 

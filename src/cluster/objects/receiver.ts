@@ -87,10 +87,13 @@ export class Receiver {
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#signal };
       try {
-        return await this.#transfers.run(bytes, wanted.priority, async () => {
+        const filled = await this.#transfers.run(bytes, wanted.priority, async () => {
           const object = await this.#access.receive(wanted.words, { inband, buffers, references }, options);
-          await this.#complete(object, wanted, answer, bytes, source, holdMs);
+          return (await this.#download(object, wanted, answer, bytes, source)) ? object : undefined;
         });
+        // This is outside the budget, which the transfers of its parts need.
+        if (filled !== undefined) await this.#complete(filled, wanted, bytes, holdMs);
+        return;
       } catch (error) {
         // The object is no longer wanted, or is already here.
         if (!this.#access.isPromised(wanted.words)) return;
@@ -100,29 +103,45 @@ export class Receiver {
     }
   }
 
-  async #complete(
+  // Returns false if the draft has been discarded.
+  async #download(
     object: ArrivingObject,
     wanted: PendingFetch,
     answer: Sealed,
     bytes: number,
     source: string,
-    holdMs: number,
-  ): Promise<void> {
+  ): Promise<boolean> {
     try {
       if (answer.payload === undefined) {
         if (!(await this.#fill(object, wanted, bytes, answer.format ?? 1, source))) {
           object.abort();
-          return this.#outcomes.retry(wanted);
+          this.#outcomes.retry(wanted);
+          return false;
         }
       } else {
         object.fill(answer.payload);
         this.#traffic.addReceived(source, bytes);
       }
+      return true;
     } catch (error) {
-      // Record the failure before discarding the draft, or its waiters would immediately request the object again.
-      this.#outcomes.failed(wanted, error);
-      object.abort();
-      return;
+      this.#fail(object, wanted, error);
+      return false;
+    }
+  }
+
+  #fail(object: ArrivingObject, wanted: PendingFetch, error: unknown): void {
+    // Record the failure before discarding the draft, or its waiters would immediately request the object again.
+    this.#outcomes.failed(wanted, error);
+    object.abort();
+  }
+
+  async #complete(object: ArrivingObject, wanted: PendingFetch, bytes: number, holdMs: number): Promise<void> {
+    try {
+      // Whoever waits for the object expects to read it without another transfer.
+      const parts = object.parts();
+      if (parts.length > 0) await this.#access.fetch(parts, this.#signal);
+    } catch (error) {
+      return this.#fail(object, wanted, error);
     }
     try {
       await this.#access.lock.retry(() => object.seal(holdMs), { signal: this.#signal });

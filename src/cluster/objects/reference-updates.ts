@@ -67,6 +67,7 @@ export class ReferenceUpdates {
     });
     held.update(at);
     for (const [node, refs] of exported.takeFreed()) notices.add(node, refs);
+    for (const [node, refs] of exported.takeEnded()) notices.add(node, refs, "ended");
     notices.send();
     copies.update();
     orphans.update();

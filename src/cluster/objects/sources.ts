@@ -1,7 +1,7 @@
 import { now } from "../../base/clock.ts";
 import { FreedError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { FORMAT_VERSION } from "../../codec/wire/constants.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { idText } from "../../object/ref.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { formatNode } from "../../store/remote/origins.ts";
@@ -76,7 +76,7 @@ export class Sources {
       REF_WORDS,
     );
     const at = this.#held.next();
-    const message = { refs: isHome ? refs : withoutSlots(refs), at, format: FORMAT_VERSION };
+    const message = { refs: isHome ? refs : withoutSlots(refs), at, format: ENVELOPE_FORMAT };
     const options = { timeoutMs: timeouts.fetchAnswerMs, signal: this.#signal };
     try {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);

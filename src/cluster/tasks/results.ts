@@ -1,6 +1,8 @@
 /** The results of calls that run on one node for another. */
 
 import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
+import { formatOf } from "../../codec/wire/header.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
@@ -16,10 +18,14 @@ const scratch = new Uint8Array(INLINE_BYTES);
 const WORDS = new Uint32Array(5);
 const LENGTH = new Int32Array(1);
 
-/** Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. */
+/**
+ * Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. A value
+ * in format 3 must be fetched, which converts it for a node of 0.3.
+ */
 export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
   const length = store.internals.node.copy(wordsOf(ref), 0, scratch, usedBytes);
-  return length < 0 ? undefined : scratch.slice(usedBytes, usedBytes + length);
+  if (length < 0 || formatOf(scratch, usedBytes, usedBytes + length) === ENVELOPE_FORMAT) return undefined;
+  return scratch.slice(usedBytes, usedBytes + length);
 }
 
 /** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */
