@@ -234,6 +234,18 @@ describe("repeated strings", () => {
     expect(occurrences(roundTrip(keyed(5000, url)), "example.com")).toBeLessThan(600);
   });
 
+  test("each of a record's first strings is found again, however many there are", () => {
+    const textOf = (i: number) => `${i}`.padStart(200, "é");
+    for (let count = 1; count < 20; count++) {
+      const once = keyed(count, textOf);
+      for (const again of [0, count - 1]) {
+        const value = { ...once, again: textOf(again) };
+        expect(encode(value).length).toBeLessThan(encode(once).length + 20);
+        expect(decode(encode(value))).toEqual(value);
+      }
+    }
+  });
+
   test("repeats are found again after more unique strings than the table holds", () => {
     const unique = keyed(STRING_NUMBERS + 1000, i => `unique ${i}`);
     const bytes = roundTrip([PRIMER, text, unique, keyed(20_000, () => text), "unique 5"]);

@@ -41,3 +41,10 @@ test("a string far from the start is refused if it is truncated or not UTF-8", (
   bytes[bytes.length - 1] = 0xff;
   expect(() => decode(bytes)).toThrow(/invalid UTF-8/);
 });
+
+test("a character beyond ASCII is noticed at every position of a string", () => {
+  const texts = [9, 15, 16, 17, 100].flatMap(size =>
+    Array.from({ length: size - 1 }, (_, at) => `${"a".repeat(at)}é`.padEnd(size - 1, "a")),
+  );
+  for (const text of texts) expect(decode(encode([text, "x".repeat(1024)]))).toEqual([text, "x".repeat(1024)]);
+});

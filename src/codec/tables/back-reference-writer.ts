@@ -5,6 +5,7 @@ import * as c from "../wire/constants.ts";
 import type { MessageFormat } from "../wire/header.ts";
 import { MIN_FIXINT } from "../wire/output.ts";
 import { ReusableOutput } from "../wire/reusable-output.ts";
+import { FirstStrings } from "./first-strings.ts";
 import { Memo } from "./memo.ts";
 import type { Layout } from "./pending-list.ts";
 import { borrowStringTable, returnStringTable, type StringTable } from "./string-table.ts";
@@ -71,7 +72,9 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** The bytes that format 2 would have saved so far. */
   private forgoneBytes = 0;
   private stringCount = 0;
-  /** Null until the message looks up a string. */
+  /** Null until this encoder looks up a string. */
+  private firstStrings: FirstStrings | null = null;
+  /** Null until `firstStrings` no longer suffices for the message. */
   private strings: StringTable | null = null;
   protected referenceEncoder: ReferenceEncoder | null = null;
   /** Back-reference numbers of objects whose creation arguments are being written. Referring to one is an error. */
@@ -109,6 +112,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     this.referenceMemo.clear();
     this.usedRanges.clear();
     this.rewrites.clear();
+    this.firstStrings?.clear();
     if (this.strings === null) return;
     returnStringTable(this.strings);
     this.strings = null;
@@ -166,8 +170,11 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal Writes a string that is a value, or a reference to an equal one. `writeString` is for keys and names. */
   writeText(text: string, p: number): number {
-    const number = this.mayRepeat(text.length, p) ? this.numberOf(text) : -1;
-    if (number >= 0) return this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+    if (this.mayRepeat(text.length, p)) {
+      if (this.strings === null) return this.writeFirstText(text, p);
+      const number = this.numberOf(text, this.strings);
+      if (number >= 0) return this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+    }
     this.stringCount++;
     return this.writeString(text, p);
   }
@@ -176,10 +183,24 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     return length >= MIN_REPEATED_LENGTH && p + length * LENGTH_WEIGHT >= this.shortUntil * 2 && this.format === 2;
   }
 
+  private writeFirstText(text: string, p: number): number {
+    this.firstStrings ??= new FirstStrings();
+    // The output must not grow, or fail, for a string that turns out to be a repeat.
+    if (this.firstStrings.accepts(text) && p + 5 + text.length * 3 <= this.capacity) {
+      const end = this.writeString(text, p);
+      if (this.firstStrings.add(text, this.stringCount, this.view, p, end)) {
+        this.stringCount++;
+        return end;
+      }
+    }
+    this.strings = borrowStringTable();
+    this.firstStrings.copyTo(this.strings);
+    return this.writeText(text, p);
+  }
+
   /** Returns the number of an earlier string that may stand for `text`, or -1. */
-  private numberOf(text: string): number {
-    this.strings ??= borrowStringTable();
-    const number = this.strings.add(text, this.stringCount);
+  private numberOf(text: string, strings: StringTable): number {
+    const number = strings.add(text, this.stringCount);
     return number >= 0 && this.allowsFormat2(text.length - 2) ? number : -1;
   }
 

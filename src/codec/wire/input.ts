@@ -254,9 +254,12 @@ export abstract class Input {
    */
   private readWindowed(p: number, end: number): string | null {
     const { bytes } = this;
-    let union = 0;
-    for (let i = p; i < end; i++) union |= bytes[i]!;
-    if (union >= 0x80) return null;
+    // Check eight bytes at a time. The string is longer than that, so the last eight may overlap the others.
+    const view = this.dataView();
+    const last = end - 8;
+    let union = view.getInt32(last, true) | view.getInt32(last + 4, true);
+    for (let i = p; i < last; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
+    if ((union & 0x80808080) !== 0) return null;
     if (p < this.windowStart || end > this.windowEnd) {
       if (this.windowUses < MIN_WINDOW_USES) {
         if (++this.unwindowed <= UNWINDOWED_STRINGS) return null;
@@ -264,7 +267,8 @@ export abstract class Input {
       }
       this.windowUses = 0;
       this.windowStart = p;
-      this.windowEnd = Math.min(p + WINDOW_BYTES, this.end);
+      // A short remainder would not pay for a window of its own.
+      this.windowEnd = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
       this.window = latin1Slice.call(bytes, p, this.windowEnd);
     }
     this.windowUses++;
