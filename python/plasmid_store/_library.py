@@ -84,6 +84,7 @@ class Stats(ctypes.Structure):
 # Constants of plasmid.h, without the PLASMID_ prefix. spec/python/bindings.spec.ts checks them.
 OPEN_EXISTING, OPEN_LAST_CLOSE, OPEN_WARN = 1, 2, 64
 ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW = 1, 2, 8, 32
+IF_BOUND, IF_UPDATE = 1, 2
 EVENT_COLLECT = 2
 COPIED_IN_USE = 1
 
@@ -109,6 +110,10 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "error_message": (c_char_p, [c_int32]),
     "put_small": (c_int32, [c_void_p, c_uint32]),
     "put_many": (c_int32, [c_void_p, POINTER(Item), c_uint32]),
+    "put_if": (c_int32, [c_void_p, c_uint32, c_uint32, c_uint64, c_uint32, *REF]),
+    "turn_ticket": (c_int32, [c_void_p]),
+    "turn_wait": (c_int32, [c_void_p, c_uint32, c_uint32, c_uint32, c_int32]),
+    "turn_end": (c_int32, [c_void_p, c_uint32]),
     "create": (c_int32, [c_void_p, POINTER(Item)]),
     "seal": (c_int32, [c_void_p, c_uint32]),
     "peek": (c_int32, [c_void_p, *REF]),
@@ -122,6 +127,7 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "retain": (c_int32, [c_void_p, *REF]),
     "context": (c_uint64, [c_void_p, c_uint32]),
     "pin": (c_int32, [c_void_p, *REF]),
+    "pin_named": (c_int32, [c_void_p, *REF]),
     "unpin": (c_int32, [c_void_p, *REF]),
     "adopt": (c_int32, [c_void_p, *REF, c_uint32, c_uint32, c_uint32]),
     "touch": (c_int32, [c_void_p, *REF]),

@@ -29,7 +29,7 @@ class Pool:
     def __init__(self, first: Session, directory: str) -> None:
         self.closed = False
         self._directory = directory
-        self._name = first.name
+        self.name = first.name
         self._client = first.client
         self._forks = _forks
         self._idle = deque([first])
@@ -42,7 +42,7 @@ class Pool:
     def run(self, work: Callable[..., T], *arguments: object) -> T:
         """Borrows a session, and returns the result of `work(session, *arguments)`."""
         if self._forks != _forks:
-            raise ForkedError("a forked child cannot use the store of its parent", self._name)
+            raise ForkedError("a forked child cannot use the store of its parent", self.name)
         loan = None
         try:
             while loan is None:
@@ -96,21 +96,21 @@ class Pool:
         if not self._openings:
             options = Options(flags=OPEN_EXISTING)
             in_persistent_thread(
-                lambda: open_into(self._openings, self._directory, self._name, options)
+                lambda: open_into(self._openings, self._directory, self.name, options)
             )
         try:
-            session = Session(self._name, self._openings.pop())
+            session = Session(self.name, self._openings.pop())
         except IndexError:
             return
         except StoreNotFoundError:
             session = None
         # The store may have been destroyed, and another one created under the same name.
         if session is None or session.client != self._client:
-            raise StoreDestroyedError("the store was destroyed", self._name)
+            raise StoreDestroyedError("the store was destroyed", self.name)
         self._idle.append(session)
 
     def _closed_error(self) -> StoreClosedError:
-        return StoreClosedError("the store was closed in this process", self._name)
+        return StoreClosedError("the store was closed in this process", self.name)
 
 
 _Request = tuple[Callable[[], Any], "queue.SimpleQueue[Any]"]

@@ -84,7 +84,7 @@ class _Leased:
         self._buffers = _rows(BUFFER_ROW, rows, buffers)
         self._references = _rows(REFERENCE_ROW, reference_rows, references)
         contexts = [row[-1] for row in self._buffers + self._references if row[-1]]
-        return [*contexts, *session.token(token)] if token else contexts
+        return [*contexts, *session.token(token)]
 
     def parts(self, session: Session, store: RefOwner) -> Parts:
         """Returns the message, arrays and refs. Each array owns its lease, each ref its handle."""

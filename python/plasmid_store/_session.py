@@ -10,7 +10,8 @@ import struct
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 from itertools import repeat, starmap
-from typing import Any
+from operator import itemgetter
+from typing import Any, Optional
 
 from . import errors
 from ._finalizer import Finalizer, hide_from_collector
@@ -63,6 +64,9 @@ Contexts = Callable[["Session", int], Iterable[int]]
 """A function that lists the leases, handles or drafts that a native call acquired, given the call's
 result. Each is a release context: the number that plasmid_release takes to release it.
 """
+
+Condition = Optional[tuple[int, ...]]
+"""The arguments of plasmid_put_if after the store, or None for an unconditional put."""
 
 
 def failure(
@@ -138,13 +142,23 @@ class Session:
         exchange = (ctypes.c_ubyte * EXCHANGE_BYTES).from_address(core.exchange_of(self.at))
         self._memory = memoryview(exchange).cast("B")
 
-    def acquire(self, contexts_of: Contexts, function: Callable[..., int], *arguments: Any) -> int:
+    def acquire(
+        self,
+        contexts_of: Contexts,
+        function: Callable[..., int],
+        *arguments: Any,
+        condition: Condition = None,
+    ) -> int:
         """Calls the core, adds the resources it acquired to `holds`, and returns its result."""
+        calls: Iterable[tuple[Any, ...]] = ((self.at, *arguments),)
+        if condition is not None:
+            # Part of the same step, or an interrupt could leave the condition to another put.
+            calls = map(itemgetter(1), zip(starmap(core.put_if, ((self.at, *condition),)), calls))
         self.is_unsettled = True
         self._contexts_of = contexts_of
         # Make the call and record its result and error message in a single C-level step. An
         # interrupt then cannot lose the result, and a nested call cannot overwrite the message.
-        self._results.extend(zip(starmap(function, ((self.at, *arguments),)), details))
+        self._results.extend(zip(starmap(function, calls), details))
         self._claim(contexts_of)
         return self._last[0]
 
@@ -168,9 +182,9 @@ class Session:
         self._last = (0, b"")
         self.is_unsettled = False
 
-    def token(self, token: int) -> tuple[int]:
-        """For `acquire`: converts a call's token to the argument for plasmid_release."""
-        return (self.client + token,)
+    def token(self, token: int) -> tuple[int, ...]:
+        """For `acquire`: converts a call's token, if any, to the argument for plasmid_release."""
+        return (self.client + token,) if token else ()
 
     def nothing(self, _: int) -> tuple[()]:
         """For `acquire`: lists nothing to release, for calls that take no lease or handle."""

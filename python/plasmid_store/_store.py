@@ -38,6 +38,7 @@ from ._session import (
     is_ref_text,
     open_session,
 )
+from ._update import Update
 from ._waiter import Waiter
 from ._write import put
 from .errors import (
@@ -50,6 +51,8 @@ from .errors import (
 
 Target = Union[str, ObjectRef]
 """Identifies an object: a ref, a ref string, or a name that is bound to the object."""
+
+_GET_TIMEOUT_S = 60.0
 
 
 class Store:
@@ -153,12 +156,9 @@ class Store:
         Raises StoreFullError, NameTakenError, or EncodeError with the path of the unsupported
         value.
         """
-        if isinstance(pin, str) and pin != "name":
-            raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', self.name)
+        flags = _pin_flag(pin, self.name) | (ITEM_REPLACE if replace else 0)
         encoder = self._encoder()
         message = encoder.encode(value)
-        pin_flag = ITEM_PIN_NAME if pin == "name" else ITEM_PIN if pin else 0
-        flags = pin_flag | (ITEM_REPLACE if replace else 0)
         return self._pool.run(self._put, encoder, message, name, flags)
 
     def _encoder(self) -> Encoder:
@@ -177,9 +177,41 @@ class Store:
         words = put(session, encoder, message, name, flags, self._full_timeout)
         return ObjectRef(words, self, session.holds[-1])
 
+    def update(
+        self,
+        name: str,
+        change: Callable[[Any], Any],
+        *,
+        default: Any = None,
+        pin: bool | Literal["name"] = False,
+    ) -> Any:
+        """Atomically replaces the name's value with `change(value)`, and returns the stored value.
+
+        `change` runs again if another writer got there first, so it should have no side effects. If
+        it raises an exception, nothing changes. The name keeps its pin.
+
+        default: the argument of `change` if the name is unbound.
+        pin: as for `put`, if the name has no pin yet.
+
+        Raises the errors of `put` and `peek`; TimedOutError if plain puts spoil every attempt for 3
+        seconds.
+        """
+        if not callable(change):
+            raise InvalidArgumentError(f"change is {change!r:.80}, not a function", self.name)
+        update = Update(
+            self,
+            self._pool,
+            name,
+            _pin_flag(pin, self.name),
+            self._full_timeout,
+            self._encoder,
+            lambda parts: self._assemble(parts, _GET_TIMEOUT_S, time.monotonic()),
+        )
+        return update.run(change, default)
+
     # ---- get ----------------------------------------------------------------------------------
 
-    def get(self, target: Target, timeout: float | None = 60.0) -> Any:
+    def get(self, target: Target, timeout: float | None = _GET_TIMEOUT_S) -> Any:
         """Returns the target's value, waiting until the object is sealed or the name is bound.
 
         timeout: maximum wait in seconds; None waits indefinitely.
@@ -306,7 +338,8 @@ class Store:
 
     def pin(self, target: Target) -> None:
         """Pins the object: it stays until `unpin` or `free`, even after this process exits."""
-        self._change(target, core.pin)
+        is_name = isinstance(target, str) and not is_ref_text(target)
+        self._change(target, core.pin_named if is_name else core.pin)
 
     def unpin(self, target: Target) -> None:
         """Removes a pin. Raises NotPinnedError if there is none."""
@@ -363,6 +396,12 @@ class Store:
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a Store cannot be pickled: open it by name in the other process")
+
+
+def _pin_flag(pin: bool | str, store: str) -> int:
+    if isinstance(pin, str) and pin != "name":
+        raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', store)
+    return ITEM_PIN_NAME if pin == "name" else ITEM_PIN if pin else 0
 
 
 def _deadline(timeout: float | None, begin: float) -> float:

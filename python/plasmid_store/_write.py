@@ -23,6 +23,7 @@ from ._session import (
     SPILL_LIMIT,
     STORE_FULL,
     TABLE_FULL,
+    Condition,
     Session,
     name_bytes,
 )
@@ -41,27 +42,40 @@ _writers: dict[int, int] = {}
 
 
 def put(
-    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
+    session: Session,
+    encoder: Encoder,
+    message: bytes,
+    name: str | None,
+    flags: int,
+    timeout: float,
+    condition: Condition = None,
 ) -> tuple[int, ...]:
     """Stores an encoded value, and returns its ref's slot and four id words.
 
-    The handle that keeps the object alive is the last item of `session.holds`.
+    The handle that keeps the object alive is the last item of `session.holds`. An update of a
+    value without buffers or refs gets none.
     """
     is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
     if is_plain and session.fits(len(message)):
         session.write_data(message)
         code, words = session.acquire(Session.token, core.put_small, len(message)), session.ref()
     else:
-        code, words = _put_item(session, encoder, message, name, flags)
+        code, words = _put_item(session, encoder, message, name, flags, condition)
     if code in OUT_OF_SPACE:
-        code, words = _retry(session, encoder, message, name, flags, timeout)
+        code, words = _retry(session, encoder, message, name, flags, timeout, condition)
     if code < 0:
         raise session.failure(code, name and repr(name))
     return words
 
 
 def _retry(
-    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
+    session: Session,
+    encoder: Encoder,
+    message: bytes,
+    name: str | None,
+    flags: int,
+    timeout: float,
+    condition: Condition,
 ) -> tuple[int, tuple[int, ...]]:
     size = len(message) + sum(data.size for data in encoder.buffers)
     stats = session.stats()
@@ -73,7 +87,7 @@ def _retry(
 
     def attempt() -> int:
         nonlocal words
-        code, words = _put_item(session, encoder, message, name, flags)
+        code, words = _put_item(session, encoder, message, name, flags, condition)
         return code
 
     code = _reclaim(session, attempt, size, timeout)
@@ -81,7 +95,12 @@ def _retry(
 
 
 def _put_item(
-    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int
+    session: Session,
+    encoder: Encoder,
+    message: bytes,
+    name: str | None,
+    flags: int,
+    condition: Condition,
 ) -> tuple[int, tuple[int, ...]]:
     inband = np.frombuffer(message, np.uint8)
     spans = np.array([(_address(data), data.size) for data in encoder.buffers], np.uint64)
@@ -103,17 +122,22 @@ def _put_item(
         if encoder.buffers:
             _writers[thread] = session.client
             if Stream in map(type, encoder.buffers):
-                return _put_draft(session, item, encoder.buffers), session.ref()
-        code = session.acquire(lambda own, _: own.token(item.token), core.put_many, item, 1)
+                return _put_draft(session, item, encoder.buffers, condition), session.ref()
+        code = session.acquire(
+            lambda own, _: own.token(item.token), core.put_many, item, 1, condition=condition
+        )
         return code, tuple(item.ref)
     finally:
         _writers.pop(thread, None)
 
 
-def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream]) -> int:
+def _put_draft(
+    session: Session, item: Item, buffers: list[np.ndarray | Stream], condition: Condition
+) -> int:
     """Puts an object by writing into a draft, because put_many cannot copy a chunked Stream."""
     item.flags |= ITEM_RAW
     try:
+        held = len(session.holds)
         draft = session.acquire(Session.token, core.create, item)
         if draft < 0:
             return draft
@@ -123,8 +147,8 @@ def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream])
             for piece in data.pieces if isinstance(data, Stream) else [data]:
                 ctypes.memmove(item.room + offset, _address(piece), piece.size)
                 offset += piece.size
-        code = session.acquire(Session.token, core.seal, draft)
-        del session.holds[0]
+        code = session.acquire(Session.token, core.seal, draft, condition=condition)
+        del session.holds[held]
         return code
     except BaseException:
         session.settle()

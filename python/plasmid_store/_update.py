@@ -1,0 +1,128 @@
+"""Updates a name atomically. See src/store/update/ for the same protocol in TypeScript."""
+
+from __future__ import annotations
+
+import gc
+import inspect
+import math
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from ._arrow import Stream
+from ._encoder import Encoder
+from ._library import IF_BOUND, IF_UPDATE, ITEM_REPLACE, core
+from ._pool import Pool
+from ._read import Parts, read
+from ._ref import ObjectRef, RefOwner
+from ._session import Session
+from ._write import put
+from .errors import InvalidArgumentError, NameTakenError, PlasmidError, TimedOutError
+
+# These match TURN_MS and UPDATE_RETRY_MS in src/store/timeouts.ts, which explains them.
+_WASTED_S, _PATIENCE_S, _SLACK_S, _POLL_MS = 0.001, 0.05, 0.05, 10
+_RETRY_S, _MAX_LOST_TURNS = 3.0, 10
+
+_UNBOUND = (0, 0, 0, 0, 0)
+
+
+@dataclass
+class Update:
+    """One call of `Store.update`. If it loses too often, it queues for a turn."""
+
+    _store: RefOwner
+    _pool: Pool
+    _name: str
+    _pin_flag: int
+    _full_timeout: float
+    _new_encoder: Callable[[], Encoder]
+    _decode: Callable[[Parts], Any]
+    _ticket: int = 0
+    _longest: float = 0.0
+
+    def run(self, change: Callable[[Any], Any], default: Any) -> Any:
+        pool = self._pool
+        wasted, lost_turns = 0.0, 0
+        try:
+            while wasted < _RETRY_S or lost_turns < _MAX_LOST_TURNS:
+                pool.run(self._wait, 0 if wasted >= _WASTED_S else _PATIENCE_S)
+                begin = time.monotonic()
+                parts, owner = pool.run(self._read)
+                value = _checked(change(default if parts is None else self._decode(parts)))
+                del parts  # its arrays would keep the old version from being spilled
+                encoder = self._new_encoder()
+                stored = pool.run(self._put, encoder, encoder.encode(value), owner)
+                if stored is not None:
+                    return (
+                        self._read_back(stored, value) if encoder.buffers or encoder.refs else value
+                    )
+                took = time.monotonic() - begin
+                self._longest = max(self._longest, took)
+                wasted += took
+                lost_turns += self._ticket != 0
+        finally:
+            if self._ticket and not pool.closed:
+                pool.run(lambda session: core.turn_end(session.at, self._ticket))
+        raise TimedOutError(
+            "the name changed during every attempt to update it: don't write to it from within "
+            "the function, and let the other writers use update instead of put",
+            pool.name,
+            repr(self._name),
+        )
+
+    def _wait(self, session: Session, patience: float) -> None:
+        """Blocks until an attempt may begin. Takes a ticket after `patience` seconds."""
+        enqueue_at = time.monotonic() + patience
+        while True:
+            if not self._ticket and time.monotonic() >= enqueue_at:
+                self._ticket = session.check(core.turn_ticket(session.at))
+            if self._is_next(session, _POLL_MS):
+                return
+            if core.collection_asked(session.at) == 1:
+                gc.collect()  # the update whose turn it is may be waiting for space
+                core.drain(session.at)
+
+    def _is_next(self, session: Session, block_ms: int) -> bool:
+        hold_ms = math.ceil(1000 * (2 * self._longest + _SLACK_S))
+        size = session.write_name(self._name)
+        return session.check(core.turn_wait(session.at, size, self._ticket, hold_ms, block_ms)) == 1
+
+    def _read(self, session: Session) -> tuple[Parts | None, tuple[int, ...]]:
+        parts = read(session, self._name, self._store)
+        return parts, _UNBOUND if parts is None else session.ref()
+
+    def _put(
+        self, session: Session, encoder: Encoder, message: bytes, owner: tuple[int, ...]
+    ) -> ObjectRef | None:
+        """Returns None if the name has changed, or another update's turn has begun."""
+        if not self._is_next(session, 0):
+            return None
+        condition = (0, 0, 0, IF_UPDATE | (0 if owner is _UNBOUND else IF_BOUND), *owner)
+        flags, timeout = self._pin_flag | ITEM_REPLACE, self._full_timeout
+        # A Stream is written into a draft, whose allocation could evict the previous version.
+        if Stream in map(type, encoder.buffers):
+            session.acquire(Session.token, core.retain, *owner)
+        try:
+            words = put(session, encoder, message, self._name, flags, timeout, condition)
+        except NameTakenError as error:
+            if not str(error).lower().startswith("the name has changed"):
+                raise
+            return None
+        return ObjectRef(words, self._store, session.holds[-1] if session.holds else None)
+
+    def _read_back(self, ref: ObjectRef, value: Any) -> Any:
+        """Returns the stored value. The update has happened, so a failure must not be reported."""
+        try:
+            parts = self._pool.run(read, ref, self._store)
+            return value if parts is None else self._decode(parts)
+        except PlasmidError:
+            return value
+
+
+def _checked(value: Any) -> Any:
+    if not inspect.isawaitable(value):
+        return value
+    if inspect.iscoroutine(value):
+        value.close()
+    raise InvalidArgumentError("the function of an update returned an awaitable: pass a plain one")
