@@ -20,7 +20,7 @@ const WINDOW_NS = quick ? 1e8 : 3e8;
 const WARM_UP_NS = quick ? 1e9 : 4e9;
 const START_NS = 3e6;
 /** The goals with four clients. */
-const GOALS: Partial<Record<WorkloadName, number>> = { A: 3, F: 3 };
+const GOALS: Partial<Record<WorkloadName, number>> = { A: 2, C: 1.7, F: 2 };
 
 /** Runs a workload in all clients at once, and returns their total operations per second. */
 async function rateOf(

@@ -3,7 +3,6 @@
  * a read returns all fields, and an update of one field never undoes another client's update of another field.
  */
 import { Store } from "../../src/index.ts";
-import { Lock } from "../../src/sync/index.ts";
 import { installed, NotInstalled } from "../run/installed.ts";
 import { FIELDS, type Operation, type UserRecord } from "./workloads.ts";
 
@@ -20,26 +19,21 @@ export interface Place {
   redisUrl: string | undefined;
 }
 
-const LOCKS = Array.from({ length: 64 }, (_, i) => `stripe/${i}`);
-
-/** One object per record. An update replaces it under one of 64 locks, because objects are immutable. */
+/** One object per record, which an update replaces. */
 async function plasmid({ directory, store: name }: Place): Promise<Database> {
   const store = Store.open(name, { directory, mustExist: true });
-  const write = (key: string, record: UserRecord) => store.put(record, { name: key, replace: true, pin: "name" });
   return {
     async run(operations, use) {
       for (const operation of operations) {
         const { key } = operation;
         if (operation.kind === "read") use(store.peek<UserRecord>(key)!);
-        else if (operation.kind === "insert") write(key, operation.record);
+        else if (operation.kind === "insert") store.put(operation.record, { name: key, replace: true, pin: "name" });
         else {
-          // A key ends with the digits of a hash.
-          const stripe = LOCKS[Number(key.slice(-4)) % LOCKS.length]!;
-          using _ = Lock.tryAcquire(store, stripe) ?? (await Lock.acquire(store, stripe));
-          const record = store.peek<UserRecord>(key)!;
-          if (operation.kind === "read-modify-write") use(record);
-          record[operation.field] = operation.value;
-          write(key, record);
+          store.update<UserRecord>(key, record => {
+            if (operation.kind === "read-modify-write") use(record!);
+            record![operation.field] = operation.value;
+            return record!;
+          });
         }
       }
     },
