@@ -85,6 +85,15 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   set(key: string, value: T, options?: SetOptions<T>): boolean;
   /**
+   * Atomically replaces a value with the result of `change`, and returns that. `change` gets the value if it is fresh,
+   * and otherwise undefined. It runs again if the value changes or expires meanwhile. A fresh value keeps its expiry,
+   * `grace` and tags, unless options replace them. If there is no space, the key is left without a value.
+   *
+   * @throws the error of `change`; as `set`; TimedOutError as for `store.update`.
+   * @example `cache.update("/users", (page = "") => page + "<li>Ada</li>");`
+   */
+  update(key: string, change: (old: T | undefined) => T, options?: SetOptions<T>): T;
+  /**
    * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
    * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
    *

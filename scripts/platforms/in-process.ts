@@ -31,6 +31,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/store/spill.spec.ts": DISK,
   "spec/store/spill-large.spec.ts": DISK,
   "spec/store/sweep.spec.ts": OTHERS,
+  "spec/store/update-processes.spec.ts": OTHERS,
   "spec/store/workers.spec.ts": OTHERS,
   "spec/sync/list-locks.spec.ts": OTHERS,
   "spec/sync/model.spec.ts": OTHERS,
@@ -127,6 +128,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   ],
   "spec/cache/cache.spec.ts": [[OTHERS, "of another process do not keep a full cache"]],
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
+  "spec/cache/update.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
   "spec/store/weak-pins.spec.ts": [

@@ -8,6 +8,7 @@ import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { Store } from "../store/store.ts";
+import { checkUpdate } from "../store/update/update-options.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { aborted, checkSignal } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
@@ -28,8 +29,10 @@ import {
   SET_OPTION_NAMES,
   type SetOptions,
   tagsOf,
+  UPDATE_OPTION_NAMES,
 } from "./options.ts";
 import { type CacheStats, cacheStatsOf, Stat } from "./stats.ts";
+import { updateEntry } from "./update.ts";
 
 const NO_SLOTS: readonly number[] = [];
 
@@ -193,6 +196,22 @@ export class Cache<T = unknown> implements Disposable {
   set(key: string, value: T, options?: SetOptions<T>): boolean {
     const times = this.#timesOf(options, SET_OPTION_NAMES);
     return this.#entries.write(this.#names.of(key), key, value, times, this.#slotsOf(options)) !== undefined;
+  }
+
+  /**
+   * Atomically replaces a value with the result of `change`, and returns that. `change` gets the value if it is fresh,
+   * and otherwise undefined. It runs again if the value changes or expires meanwhile. A fresh value keeps its expiry,
+   * `grace` and tags, unless options replace them. If there is no space, the key is left without a value.
+   *
+   * @throws the error of `change`; as `set`; TimedOutError as for `store.update`.
+   * @example `cache.update("/users", (page = "") => page + "<li>Ada</li>");`
+   */
+  update(key: string, change: (old: T | undefined) => T, options?: SetOptions<T>): T {
+    checkUpdate(change, options, this.#entries.store.name);
+    const times = this.#timesOf(options, UPDATE_OPTION_NAMES);
+    const name = this.#names.of(key);
+    const tagSlots = this.#slotsOf(options);
+    return updateEntry(this.#entries, { name, key, levels: this.#levels, change, options, times, tagSlots }) as T;
   }
 
   /**

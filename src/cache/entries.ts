@@ -9,12 +9,15 @@ import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
+import { ReadMode } from "../store/read/read-mode.ts";
+import type { Version } from "../store/read/resolver.ts";
 import { claimBytes } from "../store/shared/claims.ts";
 import { laterFormatError } from "../store/shared/format-versions.ts";
 import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";
 import { Store } from "../store/store.ts";
+import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
-import type { PutCondition } from "../store/write/put-condition.ts";
+import { type PutCondition, stillBoundTo } from "../store/write/put-condition.ts";
 import type { ValueSize } from "./decoded.ts";
 import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
 import { EXPIRATIONS_NAME, Expirations, expirationBytes } from "./expirations.ts";
@@ -258,16 +261,32 @@ export class Entries {
   expire(name: string, key: string, levels: readonly number[]): boolean {
     // A computation in progress started before this call, so its result must be discarded too.
     this.invalidate(this.invalidations.slotOfKey(name));
-    // Write conditionally, so that a concurrent delete is not undone.
-    const state = { ...this.stateOf(name), isBound: true };
-    const entry = state.owner && this.read(name, key, levels, state.owner);
-    if (entry === undefined) return false;
-    // An entry that is already stale keeps its grace deadline.
-    if (!entry.isFresh) return true;
-    const { value, createdAt, grace, since, slots } = entry;
-    const ttl = Math.floor(this.clock() - createdAt);
-    this.put(name, packEntry(value, createdAt, ttl, grace, since, slots, entry.key), grace, state);
-    return true;
+    // Write conditionally, so that a concurrent set or delete is not undone.
+    using turn = this.store.internals.updater.turnFor(name);
+    let first: Entry | undefined;
+    for (; ; turn.lost(UPDATE_RETRY_MS)) {
+      turn.wait();
+      const { ref, value: stored } = this.versionOf(name);
+      const entry = this.validEntry(stored, name, key, levels);
+      first ??= entry;
+      if (entry === undefined) return first !== undefined;
+      // A stale entry keeps its grace deadline. A replacement is expired only if it is an update that kept the expiry.
+      if (!entry.isFresh || entry.createdAt !== first!.createdAt) return true;
+      const { value, createdAt, grace, since, slots } = entry;
+      const packed = packEntry(value, createdAt, Math.floor(this.clock() - createdAt), grace, since, slots, entry.key);
+      // Without a grace period, this frees the object, which may have been replaced already.
+      const isWritten = this.put(name, packed, grace, stillBoundTo(ref));
+      if (isWritten && (grace > 0 || this.objects.find(name) === undefined)) return true;
+    }
+  }
+
+  /** Reads a name's packed entry, and identifies its object. */
+  versionOf(name: string): Version {
+    try {
+      return this.store.internals.resolver.resolveVersion(name, ReadMode.BLOCKING);
+    } catch (error) {
+      throw withValuePath(error);
+    }
   }
 
   /** Stores a packed entry for `life` milliseconds. */
@@ -416,7 +435,7 @@ function offsetOf(clock: () => number): number {
 }
 
 /** Rewrites a codec error's path to be relative to the value, which is element 0 of the packed entry. */
-function withValuePath(error: unknown): unknown {
+export function withValuePath(error: unknown): unknown {
   return withPath(error, "$[0]", "$");
 }
 

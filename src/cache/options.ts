@@ -82,6 +82,8 @@ export interface ComputeContext<T> {
 
 export const SET_OPTION_NAMES = new OptionNames<SetOptions>("cache.set", { ttl: 1, grace: 1, jitter: 1, tags: 1 });
 
+export const UPDATE_OPTION_NAMES = SET_OPTION_NAMES.extend("cache.update", {});
+
 export const GET_OR_SET_OPTION_NAMES = SET_OPTION_NAMES.extend<GetOrSetOptions>("cache.getOrSet", {
   timeout: 1,
   hardTimeout: 1,

@@ -1,4 +1,4 @@
-import { checkOptionsStrict, showValue } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { isThenable } from "../../base/race.ts";
@@ -30,7 +30,7 @@ export const UPDATE_ASYNC_OPTION_NAMES = UPDATE_OPTION_NAMES.extend<UpdateOption
 );
 
 /** @throws InvalidArgumentError */
-export function checkUpdate(change: unknown, options: object | undefined, names: OptionNames, store: string): void {
+export function checkUpdate(change: unknown, options: object | undefined, store: string): void {
   if (typeof change !== "function") {
     const advice = "pass a function that returns the new value, given the old one";
     throw new InvalidArgumentError(`the function of the update is ${showValue(change)}`, { store }, advice);
@@ -43,7 +43,6 @@ export function checkUpdate(change: unknown, options: object | undefined, names:
       advice,
     );
   }
-  checkOptionsStrict(options, '{ pin: "name" }', names);
 }
 
 /** Returns the result of a synchronous update's function. @throws InvalidArgumentError if it is a promise. */

@@ -1,3 +1,4 @@
+import { checkOptionsStrict } from "../../base/arguments.ts";
 import { nextTurn, now } from "../../base/clock.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
 import { isThenable } from "../../base/race.ts";
@@ -23,6 +24,8 @@ import {
   type UpdateOptions,
 } from "./update-options.ts";
 
+const OPTIONS = '{ pin: "name" }';
+
 /** The components of a Store that an update uses. */
 interface Parts {
   readonly segment: Segment;
@@ -39,7 +42,7 @@ export interface Updated {
   readonly ref: ObjectRef;
 }
 
-type NamedPutOptions = PutOptions & { name: string };
+type NamedPutOptions = PutOptions & { name: string; replace: true };
 type Change = (old: never) => unknown;
 
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
@@ -60,29 +63,35 @@ export class Updater {
   }
 
   update(name: string, change: Change, options: UpdateOptions | undefined): Updated {
-    checkUpdate(change, options, UPDATE_OPTION_NAMES, this.#store);
-    const { resolver, writer } = this.#parts;
+    checkUpdate(change, options, this.#store);
+    checkOptionsStrict(options, OPTIONS, UPDATE_OPTION_NAMES);
     const putOptions = putOptionsOf(name, options);
     using turn = this.turnFor(name);
     for (; ; turn.lost(UPDATE_RETRY_MS)) {
       turn.wait();
-      const old = resolver.resolveVersion(name, ReadMode.BLOCKING);
+      const old = this.#parts.resolver.resolveVersion(name, ReadMode.BLOCKING);
       const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
-      if (!turn.mayPut()) continue;
-      let ref: BareRef;
-      try {
-        ref = writer.putIf(value, putOptions, updateOf(old.ref));
-      } catch (error) {
-        if (isConflict(error)) continue;
-        throw error;
-      }
-      if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
-      return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
+      const updated = turn.mayPut() ? this.put(value, old, putOptions) : undefined;
+      if (updated !== undefined) return updated;
     }
   }
 
+  /** Stores the version that follows `old`. Returns undefined if the name has changed. */
+  put(value: unknown, old: Version, options: NamedPutOptions): Updated | undefined {
+    let ref: BareRef;
+    try {
+      ref = this.#parts.writer.putIf(value, options, updateOf(old.ref));
+    } catch (error) {
+      if (isConflict(error)) return undefined;
+      throw error;
+    }
+    if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
+    return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
+  }
+
   async updateAsync(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
-    checkUpdate(change, given, UPDATE_ASYNC_OPTION_NAMES, this.#store);
+    checkUpdate(change, given, this.#store);
+    checkOptionsStrict(given, OPTIONS, UPDATE_ASYNC_OPTION_NAMES);
     const options = { ...putOptionsOf(name, given), signal: given?.signal };
     const deadline = now() + timeoutOf(given);
     const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));

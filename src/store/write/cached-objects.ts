@@ -24,9 +24,14 @@ export class CachedObjects {
    * @throws as `Store.put`; NameTakenError if the condition fails.
    */
   put(value: unknown, name: string, ttlMs: number, condition?: PutCondition): void {
+    const ref = this.#writer.putIf(value, { name, replace: true }, condition);
+    this.#segment.core.plasmid_forget(this.#segment.at, ref.token);
+    this.expire(ref, ttlMs);
+  }
+
+  /** Has the object evicted before others once `ttlMs` have passed. */
+  expire({ slot, a, b, c, d }: ObjectRef, ttlMs: number): void {
     const { core, at } = this.#segment;
-    const { token, slot, a, b, c, d } = this.#writer.putIf(value, { name, replace: true }, condition);
-    if (token !== 0) core.plasmid_forget(at, token);
     // Ignore the result: the object may already have been evicted.
     if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot, a, b, c, d, Math.max(0, ttlMs));
   }

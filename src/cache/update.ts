@@ -1,0 +1,75 @@
+import { isFull } from "../native/failure.ts";
+import type { Version } from "../store/read/resolver.ts";
+import type { Store } from "../store/store.ts";
+import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
+import { checkResult } from "../store/update/update-options.ts";
+import type { Updated } from "../store/update/updater.ts";
+import { type Entries, withValuePath } from "./entries.ts";
+import { type Entry, packEntry } from "./entry.ts";
+import { isHashed } from "./names.ts";
+import { type Durations, type SetOptions, ttlOf } from "./options.ts";
+
+/** The arguments of `Cache.update`, and what the cache derives from them. */
+export interface EntryUpdate {
+  readonly name: string;
+  readonly key: string;
+  readonly levels: readonly number[];
+  readonly change: (old: never) => unknown;
+  readonly options: SetOptions<never> | undefined;
+  readonly times: Durations;
+  readonly tagSlots: readonly number[];
+}
+
+/** Implements `Cache.update`. */
+export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
+  const { store, invalidations } = entries;
+  const { name, key, levels, change } = update;
+  const isFresh = (entry: Entry) => entries.revalidate(entry, levels) && entries.isServable(entry) && entry.isFresh;
+  using turn = store.internals.updater.turnFor(name);
+  for (; ; turn.lost(UPDATE_RETRY_MS)) {
+    turn.wait();
+    // Read the sequence number first, so that any later deletion has a greater one.
+    const { sequence } = invalidations;
+    const version = entries.versionOf(name);
+    const found = entries.validEntry(version.value, name, key, levels);
+    const old = found?.isFresh ? found : undefined;
+    const value = checkResult(change(old?.value as never), store.name, "await what it needs before the update");
+    if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
+    const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);
+    let stored = lifeMs > 0 ? put(store, name, packed, version) : "not stored";
+    // As for `set`, the old value must not remain. Its space may be just what is missing.
+    if (stored === "not stored" && version.ref !== undefined) {
+      if (!store.free(version.ref)) continue;
+      if (lifeMs > 0) stored = put(store, name, packed, { ref: undefined });
+    }
+    if (stored === "not stored") return value;
+    if (stored === undefined) continue;
+    entries.objects.expire(stored.ref, lifeMs);
+    return (stored.value as unknown[])[0];
+  }
+}
+
+/** Returns undefined if the name no longer has the version `old`. */
+function put(store: Store, name: string, packed: unknown[], old: Version): Updated | "not stored" | undefined {
+  try {
+    return store.internals.updater.put(packed, old, { name, replace: true });
+  } catch (error) {
+    if (isFull(error)) return "not stored";
+    throw withValuePath(error);
+  }
+}
+
+/** Packs the entry that follows `old`, and computes how long it lives from now. */
+function successorOf(entries: Entries, update: EntryUpdate, old: Entry | undefined, value: unknown, sequence: number) {
+  const { name, key, options, times } = update;
+  const time = entries.clock();
+  const keepsTtl = old !== undefined && options?.ttl === undefined;
+  // Counting from the original time keeps rounding errors from adding up over many updates.
+  const createdAt = keepsTtl ? old.createdAt : time;
+  const ttl = keepsTtl ? Math.round(old.freshUntil - createdAt) : ttlOf(times, value, key);
+  const grace = old !== undefined && options?.grace === undefined ? old.grace : times.grace;
+  const { since, slots } =
+    old !== undefined && options?.tags === undefined ? old : { since: sequence, slots: update.tagSlots };
+  const packed = packEntry(value, createdAt, ttl, grace, since, slots, isHashed(name) ? key : undefined);
+  return { packed, lifeMs: createdAt - time + ttl + grace };
+}
