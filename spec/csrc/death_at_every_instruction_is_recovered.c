@@ -413,6 +413,24 @@ static int32_t bytes_of(const char *label) {
 	memcpy(plasmid_exchange_of(store)->name, label, strlen(label));
 	return plasmid_peek_name(store, (uint32_t)strlen(label));
 }
+static void begin_counted_pin(void) {
+	open_store();
+	target = put(300, "version", NULL, 0, PLASMID_ITEM_PIN);
+	WELL(plasmid_forget(store, token));
+}
+static void do_update(void) {
+	WELL(plasmid_put_if(store, 0, 0, 0, PLASMID_IF_UPDATE | PLASMID_IF_BOUND, REF(target)));
+	do_replace_unpinned();
+}
+/* The name is pinned, and no other version is left. */
+static void look_for_one_pinned_version(void) {
+	const uint32_t bound = named("version").slot;
+	for (uint32_t slot = 1; slot <= store->client->super->entries_used; slot++) {
+		const pm_entry *entry = pm_entry_at(store->client, slot);
+		if (pm_state_of(entry) == PLASMID_SEALED && (entry->bytes == 300 || entry->bytes == 310))
+			CHECK(slot == bound && pm_entry_pinned(entry));
+	}
+}
 static void look_for_both_or_none(void) {
 	CHECK(bytes_of("many/0") == bytes_of("many/1"));
 }
@@ -1173,6 +1191,7 @@ typedef struct operation {
 	bool told;                 /* the survivor is subscribed to events */
 	bool promises;             /* the survivor retains promised objects */
 	bool sums;                 /* the store has checksums */
+	bool moves_pins;           /* the pins of the object that it removes change first; `look` must check them */
 	bool repeats;              /* see is_stepped */
 	void (*look)(void);        /* additional checks after the death */
 } operation;
@@ -1185,6 +1204,11 @@ static const operation OPERATIONS[] = {
 		{.what = "put, named, replaces", .prepare = begin, .act = do_put_named},
 		{.what = "put, named, replaces through a draft", .prepare = begin, .act = do_put_named_draft},
 		{.what = "put, named, takes over", .prepare = begin_full, .act = do_put_new_name},
+		{.what = "update",
+     .prepare = begin_counted_pin,
+     .act = do_update,
+     .moves_pins = true,
+     .look = look_for_one_pinned_version},
 		{.what = "put, moves a name's pin", .prepare = begin_name_pinned, .act = do_replace_pinned},
 		{.what = "put, ends a name's pin", .prepare = begin_name_pinned, .act = do_replace_unpinned},
 		{.what = "put, contains", .prepare = begin, .act = do_put_container},
@@ -1593,7 +1617,7 @@ static void between(const findings *all, uint32_t points, const picture *before,
 	for (uint32_t i = 0; i < points; i++) {
 		for (uint32_t k = 0; k < before->count; k++) {
 			CHECK(whole.missing[k] || !all[i].missing[k]);
-			CHECK(whole.repinned[k] || !all[i].repinned[k]);
+			CHECK(whole.repinned[k] || !all[i].repinned[k] || (now_stepped->moves_pins && whole.missing[k]));
 		}
 		for (uint32_t k = 0; k < all[i].fresh.count; k++)
 			CHECK(find(&whole.fresh, &all[i].fresh.objects[k]) != NULL);

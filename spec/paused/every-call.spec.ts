@@ -59,6 +59,24 @@ describe("objects", () => {
     });
   });
 
+  test.each([10, 100_000])("an update of %d bytes takes effect exactly if it returns", async bytes => {
+    const store = open();
+    const change = (old?: { count: number }) => ({ count: (old?.count ?? 0) + 1, padding: new Uint8Array(bytes) });
+    let count = 0;
+    await pauseAtEachCall(store, {
+      async run(call) {
+        count = (await call(() => store.update("n", change, { pin: true }))).count;
+        count = (await call(() => store.updateAsync("n", change))).count;
+      },
+      check() {
+        expect(store.peek<{ count: number }>("n")?.count ?? 0).toBe(count);
+        expect([...store.objects()].filter(({ name, pins, handles }) => handles > 0 || (pins > 0 && !name))).toEqual(
+          [],
+        );
+      },
+    });
+  });
+
   test("drafts, leases and subscriptions are released", async () => {
     const store = open();
     await pauseAtEachCall(store, {

@@ -14,7 +14,7 @@ const PAUSE_MS = 3 * lockTimeoutMs;
 
 /** A pause before one of these is the same as a pause before the next call. */
 const LOCK_FREE =
-  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_timeout|is_bound|(collect|wake_|write_)\w*|unwatch|events|woken|lookup_done|group_of|tokens|share)$/;
+  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_timeout|is_bound|(turn_|collect|wake_|write_)\w*|unwatch|events|woken|lookup_done|group_of|tokens|share)$/;
 /** These give up long before the timeout. */
 const BRIEF = /^plasmid_(claim_holds|claim_awaited|await_resident)$/;
 

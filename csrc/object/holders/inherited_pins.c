@@ -1,6 +1,5 @@
 #include "object/holders/inherited_pins.h"
 
-#include "base/failpoint.h"
 #include "platform/atomic.h"
 #include "segment/entry.h"
 
@@ -33,5 +32,4 @@ void pm_inherit_pins(pm_client *client, uint32_t slot, uint32_t replaced) {
 	/* A pin by name ends with the commit. So whenever this process dies, the name is pinned and no old version is. */
 	old->name_pins = 1;
 	pm_store(&old->pins, old->pins - moved);
-	PM_FAILPOINT("update:unpinned");
 }
