@@ -61,6 +61,8 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Store.put": options => freshStore().put(1, options),
   "Store.putMany": options => freshStore().putMany([1], options),
   "Store.putAsync": options => freshStore().putAsync(1, options),
+  "Store.update": options => freshStore().update("name", () => 1, options),
+  "Store.updateAsync": options => freshStore().updateAsync("name", () => 1, options),
   "Store.allocate": options => freshStore().allocate(Uint8Array, 1, options).seal(),
   "Store.allocateUnsafe": options =>
     freshStore()
@@ -99,6 +101,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Cache.open": options => Cache.open(freshName(), { ...temporary, ...options }).close(),
   "Cache.destroy": options => within(openCache(), cache => Cache.destroy(cache.name, { directory, ...options })),
   "Cache.set": options => within(openCache(), cache => cache.set("key", 1, options)),
+  "Cache.update": options => within(openCache(), cache => cache.update("key", () => 1, options)),
   "Cache.getOrSet": options => within(openCache(), cache => cache.getOrSet("key", () => 1, options)),
   KeyvPlasmid: options => new KeyvPlasmid({ name: freshName(), ...temporary, ...options }).disconnect(),
   plasmidDriver: options => plasmidDriver({ name: freshName(), ...temporary, ...options }).dispose(),
