@@ -201,9 +201,8 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`
    */
-  with(
-    entries: Iterable<readonly [K, V]> | (K extends string ? Readonly<Partial<Record<K, V>>> : never),
-  ): SharedMap<K, V>;
+  with(entries: Iterable<readonly [K, V]>): SharedMap<K, V>;
+  with(object: K extends string ? Readonly<Partial<Record<K, V>>> : never): SharedMap<K, V>;
   /**
    * Like `with`, but deletes keys. Those that the map lacks are ignored.
    *

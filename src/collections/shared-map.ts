@@ -154,9 +154,9 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`
    */
-  with(
-    entries: Iterable<readonly [K, V]> | (K extends string ? Readonly<Partial<Record<K, V>>> : never),
-  ): SharedMap<K, V> {
+  with(entries: Iterable<readonly [K, V]>): SharedMap<K, V>;
+  with(object: K extends string ? Readonly<Partial<Record<K, V>>> : never): SharedMap<K, V>;
+  with(entries: unknown): SharedMap<K, V> {
     const builder = newLayerBuilder();
     for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
     return new SharedMap(withEntries(this.#entries.stack, builder));
