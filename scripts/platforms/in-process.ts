@@ -39,6 +39,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/cache/soak.spec.ts": OTHERS,
   "spec/collections/processes.spec.ts": OTHERS,
   "spec/collections/tools.spec.ts": OTHERS,
+  "spec/collections/soak.spec.ts": OTHERS,
   "spec/channel/model-deaths.spec.ts": OTHERS,
   "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,
