@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { capture, encode, encodeAsync } from "../../src/codec/index.ts";
+import { enclose } from "../../src/codec/wire/envelope.ts";
 import { Point } from "./sample-classes.ts";
 import { samples } from "./samples.ts";
 
@@ -39,6 +40,8 @@ function linked(): Uint8Array[] {
     encode([out, out.buffer, new Uint8Array(512)], { buffers: [], bufferThreshold: 64 }),
     encode([SHARED[0], new Uint16Array(SHARED[0]!, 2)], { shared: SHARED.slice() }),
     encode([ref, { ref }], { references: { index: () => 0 } }),
+    enclose(encode([ref], { references: { index: () => 0 } }), [0]),
+    enclose(encode([out, out]), [], true),
   ];
 }
 

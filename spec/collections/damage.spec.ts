@@ -8,7 +8,8 @@ import { toVersion1 } from "../../src/collections/version-1.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { DecodeError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
-import { type Random, randomFrom, seeded } from "../support/random.ts";
+import { randomFrom, seeded } from "../support/random.ts";
+import { bytesIn, fails, mutate } from "./mutate.ts";
 import { inlineShapesOf, layoutOf, merge, product, products, ROWS } from "./support.ts";
 
 /** Decodes a collection of this class from any layout. */
@@ -31,30 +32,6 @@ const mixed: [Key, unknown][] = [
   [["DE", 70_000, 2n ** 70n, "é"], 1],
   ["é", { map: new Map([[1, [2]]]), nested: SharedList.from([{ a: 1 }]), rows: new Uint8Array(32_768) }],
 ];
-
-function mutate(bytes: Uint8Array, random: Random): void {
-  for (let count = 1 + random(3); count > 0; count--) {
-    const at = random(bytes.length);
-    const tags = [0, 0x7f, 0x80, 0xff, 0xc4 + random(8), 0xe0 + random(11)];
-    bytes[at] = [random(256), bytes[at]! ^ (1 << random(8)), tags[random(tags.length)]!][random(3)]!;
-  }
-}
-
-function bytesIn(layout: Layout): Uint8Array[] {
-  const views = [layout.entries, layout.strings, layout.shapes, layout.buffers?.slice(0, 2), layout.index].flat(2);
-  return views.flatMap(view => (view ? [new Uint8Array(view.buffer, view.byteOffset, view.byteLength)] : []));
-}
-
-/** Runs a read, and returns whether it failed. It may only fail with a DecodeError. */
-function fails(read: () => unknown): boolean {
-  try {
-    read();
-    return false;
-  } catch (error) {
-    if (error instanceof DecodeError) return true;
-    throw error;
-  }
-}
 
 function readAll(map: SharedMap): boolean {
   const paths = [[], ["price", "currency"], [35, "name 35"], ["nested", 0, "a"]];

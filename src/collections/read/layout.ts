@@ -8,7 +8,7 @@ export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null
   if (layout.version !== 1 && layout.version !== f.VERSION) {
     return `it has format version ${String(layout.version)}, but this release reads 1 and ${f.VERSION}; upgrade plasmid-store`;
   }
-  const { entries, index, seed, strings, shapes, buffers, refs } = layout;
+  const { entries, index, seed, strings, shapes, buffers, refs, positions, removed } = layout;
   const isValid =
     isArea(entries, f.MAX_ENTRIES) &&
     entries[2].every(chunk => chunk.length < 2 ** 31) &&
@@ -16,6 +16,8 @@ export function layoutProblem(layout: f.Layout, isKeyed: boolean): string | null
     (shapes === undefined || isArea(shapes, f.MAX_SHAPES)) &&
     (buffers === undefined || isArea(buffers, f.MAX_ENTRIES)) &&
     (refs === undefined || Array.isArray(refs)) &&
+    (positions === undefined || types.isUint32Array(positions)) &&
+    (removed === undefined || types.isUint32Array(removed)) &&
     (!isKeyed || (isIndex(index) && typeof seed === "number" && (seed | 0) === seed));
   return isValid ? null : DAMAGED;
 }
@@ -32,7 +34,7 @@ export function layeredProblem({ version, parts }: f.Layered, isKeyed: boolean):
     const items = part.entries[0].length;
     const { positions, removed } = part;
     if (i === 0) count = items;
-    else if (!types.isUint32Array(positions) || !types.isUint32Array(removed)) return DAMAGED;
+    else if (positions === undefined || removed === undefined) return DAMAGED;
     else if (positions.length > items || removed.length > count) return DAMAGED;
     else count += positions.length - removed.length;
   }

@@ -62,8 +62,11 @@ function positionOf(stack: Stack, key: Key): number {
   if (stack.base.layout.sorted !== true) return stack.positionOf(key);
   if (stack.find(key) === null) return -1;
   // Keys such as 1 and 1n are tied.
-  for (let position = upperBound(stack, key) - 1; position >= 0; position--)
-    if (isSameKey(stack.open(position).readKey(), key)) return position;
+  for (let position = upperBound(stack, key) - 1; position >= 0; position--) {
+    const other = stack.open(position).readKey();
+    if (isSameKey(other, key)) return position;
+    if (compareKeys(other, key) !== 0) break;
+  }
   return stack.fail();
 }
 

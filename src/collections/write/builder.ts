@@ -9,6 +9,7 @@ import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
+import { CopyBudget } from "./copy-budget.ts";
 import { EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, type Keys, seedsFrom } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
@@ -82,8 +83,10 @@ export class Builder {
     if (this.#isLayer && this.#adoptTables(source)) {
       const items = new Items(source.entries);
       const cursor = new Cursor();
+      const budget = new CopyBudget(source);
       return item => {
         cursor.open(items, item);
+        budget.spend(cursor.end - cursor.p, cursor);
         entries.addCopy(cursor.view, items.offsets[item]!, cursor.end);
       };
     }

@@ -6,6 +6,7 @@ import { Items } from "../read/cursor.ts";
 import type { Shape } from "../read/shape.ts";
 import { StoredKind } from "../read/stored-kind.ts";
 import { ValueReader } from "../read/value-reader.ts";
+import { CopyBudget } from "./copy-budget.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import { writeKind } from "./shapes.ts";
 import type { ValueWriter } from "./value-writer.ts";
@@ -28,6 +29,7 @@ export class EntryCopier {
   /** One more than the writer's number for each frequent string and shape of the source, or 0 while it has none. */
   readonly #stringNumbers: number[];
   readonly #shapeNumbers: number[];
+  readonly #budget: CopyBudget;
 
   constructor(source: f.Layout, writer: ValueWriter) {
     this.#writer = writer;
@@ -37,6 +39,7 @@ export class EntryCopier {
     this.#version = source.version;
     this.#stringNumbers = new Array(source.strings?.[0].length ?? 0).fill(0);
     this.#shapeNumbers = new Array(source.shapes?.[0].length ?? 0).fill(0);
+    this.#budget = new CopyBudget(source);
   }
 
   /**
@@ -47,6 +50,7 @@ export class EntryCopier {
   copy(item: number, p: number, entry: number): number {
     const reader = this.#reader;
     reader.open(this.#entries, item);
+    this.#budget.spend(reader.end - reader.p, reader);
     reader.startValue();
     const tag = reader.peek();
     if (tag === f.ARRAY_KEY) this.#writer.version = 2;
@@ -226,6 +230,7 @@ export class EntryCopier {
     reader.enter();
     const message = reader.readMessage();
     reader.end = outerEnd;
+    for (const { length } of message.buffers) this.#budget.spend(length, reader);
     if (this.#version > 1 && Buffer.prototype.includes.call(message.bytes, COLLECTION_MARK)) writer.version = 2;
     // A new number may need more bytes than the old one, which changes the size of everything around it.
     if (this.#hasRefs && mayHaveRefs(message.bytes)) return writer.writeMessage(reader.decode(message), p, null);

@@ -55,6 +55,7 @@ export class PartReader {
   readonly #resolve: Readers["resolve"];
   /** By object id, least recently used first. */
   readonly #cache = new Map<string, CachedPart>();
+  #isReading = false;
 
   constructor({ segment, codec, refs, gc, spilled, resolve }: Readers) {
     this.#segment = segment;
@@ -67,11 +68,14 @@ export class PartReader {
 
   /** Decodes a leased object whose value is `Unassembled`, or reports the first part that is not in memory. */
   assemble(leased: ValueWithBuffers, mode: ReadMode): ValueWithBuffers | Absent | Spilled {
+    // Parts of parts could make one read visit the same objects any number of times.
+    if (this.#isReading) failDamaged("a part has parts");
     const { inband, parts } = leased.value as Unassembled;
     const table: unknown[] = [...leased.references];
     const refs = parts.map(index => leased.references[index] ?? failDamaged(`it has no part ${index}`));
     const held: object[] = [];
     const leases = [leased];
+    this.#isReading = true;
     try {
       for (const [i, ref] of refs.entries()) {
         const found = this.#readOrCopy(ref, mode, leased, refs);
@@ -88,6 +92,8 @@ export class PartReader {
       if (mode !== ReadMode.COPY) for (const { buffers } of leases) releaseLeases(this.#segment, buffers, []);
       for (const ref of refs) ref[Symbol.dispose]();
       throw error instanceof FreedError || error instanceof ObjectLostError ? this.#lostPart(error) : error;
+    } finally {
+      this.#isReading = false;
     }
     // Leases retain the large parts, and the small ones have been copied.
     for (const ref of refs) ref[Symbol.dispose]();
