@@ -142,6 +142,7 @@ test("a put that fails leaves no parts", async () => {
   store.put(0, { name: "taken" });
   expect(() => store.put(catalog, { name: "taken" })).toThrow(/taken/);
   expect(() => store.put([catalog, new Uint8Array(3_900_000)])).toThrow(StoreFullError);
+  expect(() => store.putMany([catalog, () => {}])).toThrow(/can't be encoded/);
   await expect(store.putAsync(catalog, { name: "taken" })).rejects.toThrow(/taken/);
   expect(store.stats().objects).toBe(1);
 });
@@ -157,6 +158,71 @@ test("putAsync waits for space for a part, and lets timers run during a large me
   while (tableCount(catalog) > 1) await Bun.sleep(1);
   store.free(blocker);
   expect([store.peek(await putting)!.size, hasTurned]).toEqual([40_000, true]);
+});
+
+test.each(["update", "updateAsync"] as const)("%s doesn't evict the old version to store a part", async method => {
+  const catalog = newCatalog();
+  const store = freshStore({ capacity: Math.ceil(1.6 * catalog.byteLength), fullTimeoutMs: 0 });
+  store.put(catalog, { name: "catalog" })[Symbol.dispose]();
+  const next = (old: Catalog | undefined) => (old === undefined ? SharedMap.from(products(1)) : change(old, 1));
+  const update = async () =>
+    method === "update" ? store.update("catalog", next) : store.updateAsync("catalog", next, { timeoutMs: 200 });
+  await update().catch(error => expect(error).toBeInstanceOf(StoreFullError));
+  expect(store.peek<Catalog>("catalog")!.size).toBeGreaterThanOrEqual(COUNT - 1);
+});
+
+test("the ref of a deleted entry may be freed before the version is put", () => {
+  const store = freshStore();
+  const ref = store.put("gone");
+  const stored = store.put(SharedMap.from<string, unknown>([["gone", [ref]], ...products(COUNT)]));
+  const [plain, base] = [store.peek(stored)!, store.peek(stored)!];
+  const shared = store.peek(store.put(change(newCatalog(), 1)))! as SharedMap<string>;
+  const versions = [plain, shared.with([["gone", [ref]], ...products(100)])].map(map => map.without(["gone"]));
+  // As long as the ref exists, siblings share the first copy of their base.
+  const before = storedBytes(store);
+  for (const n of [1, 2, 3]) store.put(base.without([`sku-${n}`]));
+  expect(storedBytes(store) - before).toBeLessThan(1.1 * base.byteLength);
+  store.free(ref);
+  expect(versions.map(version => store.peek(store.put(version))!.size)).toEqual([COUNT, COUNT - 1]);
+});
+
+test("a version beside a Blob is shared, and one that occurs twice in a tree is merged once", async () => {
+  const store = freshStore();
+  const catalog = store.peek(store.put(change(newCatalog(), 1), NAMED))!;
+  const before = storedBytes(store);
+  using withBlob = await store.putAsync({ catalog: change(catalog, 2), logo: new Blob(["logo"]) });
+  expect(storedBytes(store) - before).toBeLessThan(2000);
+  expectChanges(store.peek(withBlob)!.catalog, 2);
+  const half = catalog.without(catalog.keys().take(COUNT / 2));
+  store.put([half, half], { identity: false });
+  expect(storedBytes(store) - before).toBeLessThan(1.2 * half.byteLength);
+});
+
+test("a value that is changed while its put is deferred still shares its collections", () => {
+  const store = freshStore();
+  const item = { catalog: change(newCatalog(), 1), n: 1 };
+  const preserved = store.internals.codec.preserve(item);
+  item.n = 2;
+  const refs = [store.put(item), store.put(preserved.restore() as typeof item)];
+  expect(refs.map(ref => [store.peek(ref)!.n, formatIn(store, ref)])).toEqual([
+    [2, 3],
+    [1, 3],
+  ]);
+  expect(storedBytes(store)).toBeLessThan(item.catalog.byteLength + 2000);
+});
+
+test("a send and a task's result wait for space for their parts", async () => {
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  using channel = Channel.open<Catalog>(store, "catalogs");
+  const result = store.internals.refs.promise() as ObjectRef<Catalog>;
+  const blocker = store.put(new Uint8Array(3_900_000));
+  const sent = channel.send(change(newCatalog(), 1));
+  const fulfilled = store.internals.writer.fulfilAsync(result, change(newCatalog(), 1), { timeoutMs: 60_000 });
+  store.free(blocker);
+  await Promise.all([sent, fulfilled, channel.end()]);
+  const catalogs = [...(await Array.fromAsync(channel)), store.peek(result)];
+  expect(catalogs).toHaveLength(2);
+  for (const catalog of catalogs) expectChanges(catalog, 1);
 });
 
 test("another store, and one that writes format 2, get a plain collection", () => {

@@ -5,6 +5,7 @@ import { Encoder, type EncoderOptions } from "./encoder.ts";
 import type { Composite } from "./extension.ts";
 import type { BlobSource } from "./types/blob.ts";
 import * as c from "./wire/constants.ts";
+import { type Destination, withPartValues } from "./wire/parts.ts";
 
 /** Buffers of this size or more go straight to the clone. Smaller ones are copied into a message and out again. */
 const MIN_BUFFER_BYTES = 4096;
@@ -13,6 +14,10 @@ const MIN_BUFFER_BYTES = 4096;
 export interface CloneOptions extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold"> {
   /** If true, the clone shares SharedArrayBuffers with the original instead of copying them. */
   readonly keepsShared?: boolean;
+  /** The store that the clones are for. They share the original's parts. */
+  readonly destination?: Destination;
+  /** The module of the classes that have `REDUCE_FOR_STORE`. Their instances are rebuilt, so that they keep that method. */
+  readonly builtModule?: string;
 }
 
 /**
@@ -24,11 +29,13 @@ export class Cloner {
   readonly #decoder: CloneDecoder;
   readonly #scratch = new Uint8Array(MIN_BUFFER_BYTES);
 
-  constructor({ code, errorStacks, plainErrors, bufferThreshold = MIN_BUFFER_BYTES, keepsShared }: CloneOptions) {
+  constructor(options: CloneOptions) {
+    const { code, errorStacks, plainErrors, bufferThreshold = MIN_BUFFER_BYTES, keepsShared } = options;
     const shared = keepsShared ? [] : undefined;
     this.#encoder = new Encoder({ code, errorStacks, plainErrors, shared, bufferThreshold, acceptReferences: true });
     this.#encoder.copiesShared = !keepsShared;
-    this.#decoder = new CloneDecoder({ code }, shared);
+    this.#encoder.destination = options.destination ?? null;
+    this.#decoder = new CloneDecoder(options, shared);
   }
 
   /**
@@ -43,7 +50,7 @@ export class Cloner {
     const [source, end] = typeof encoded === "number" ? [this.#scratch, encoded] : [encoded, encoded.length];
     // `splice` empties the encoder's lists, which would otherwise keep the value's buffers and refs alive.
     const buffers = encoder.buffers.length === 0 ? null : encoder.buffers.splice(0).map(bytes => copy(bytes));
-    const references = encoder.references.length === 0 ? null : encoder.references.splice(0);
+    const references = encoder.references.length === 0 ? null : withPartValues(encoder.references.splice(0));
     return this.#decoder.decodeFrom(source, 0, end, buffers, references);
   }
 }
@@ -51,14 +58,17 @@ export class Cloner {
 /** Decodes a message that this thread encoded, leaving class instances opaque. */
 export class CloneDecoder extends Decoder {
   blobs: BlobSource | null = null;
+  readonly #builtModule: string | undefined;
 
-  constructor({ code }: CloneOptions, shared?: SharedArrayBuffer[]) {
+  constructor({ code, builtModule }: CloneOptions, shared?: SharedArrayBuffer[]) {
     super({ code, shared, maxWorkMs: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });
+    this.#builtModule = builtModule;
   }
 
   override resolve(name: Name, at: number): unknown {
     // With `code`, resolve names normally, because rebuilt functions need the real classes that they refer to.
-    return this.code ? super.resolve(name, at) : new OpaqueName(name.name, name.module);
+    const isBuilt = this.code || (this.#builtModule !== undefined && name.module === this.#builtModule);
+    return isBuilt ? super.resolve(name, at) : new OpaqueName(name.name, name.module);
   }
 
   override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {

@@ -10,10 +10,10 @@ export interface EncodedValue {
   inband: Uint8Array;
   /** The out-of-band buffers. */
   buffers: readonly Uint8Array[];
-  /** The refs that the value contains. */
+  /** The refs that the value contains. Until a put has stored them, its parts are among them as `Part`s. */
   references: readonly ObjectRef[];
-  /** The refs among them that were acquired for parts. They should be released once the object is stored. */
-  parts?: ObjectRef[];
+  /** Set if the value has parts: the refs that a put has acquired for them, and releases once the object is stored. */
+  parts?: readonly ObjectRef[];
 }
 
 /** An object to create, from which a `plasmid_item` is built. */

@@ -6,7 +6,8 @@ import { Decoder, type DecoderOptions, Encoder } from "../codec/index.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { enclose, envelopeOf } from "../codec/wire/envelope.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
-import { type FromStore, Part } from "../codec/wire/parts.ts";
+import { type Destination, type FromStore, Part, withPartValues } from "../codec/wire/parts.ts";
+import { Code } from "../native/code.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
@@ -14,7 +15,7 @@ import { type EncodedObject, type EncodedValue, payloadBytes } from "./item.ts";
 import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases } from "./lease-rows.ts";
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
-import { Unassembled, withPartValues } from "./parts.ts";
+import { Unassembled } from "./parts.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
 import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
@@ -28,9 +29,11 @@ const KEEP_FROM_BYTES = 1 << 14;
 
 const NONE: never[] = [];
 
+const COLLECTIONS = "plasmid-store/collections";
+
 // A reader often imports only the type of a collection, which leaves a bundler no reason to include the module.
 provideModule(
-  "plasmid-store/collections",
+  COLLECTIONS,
   () => (require("../collections/namespace.ts") as typeof import("../collections/namespace.ts")).collections,
 );
 
@@ -68,8 +71,6 @@ export class ObjectCodec {
   busy = false;
   /** If true, leasing a long string returns a `LongText` instead of decoding it. */
   returnsLongText = false;
-  /** Replaces the `Part`s among the references of a value with refs. The store sets this. */
-  writeParts: (encoded: EncodedValue) => void = () => {};
   #runsNoCode = false;
   readonly #segment: Segment;
   /** Counts this process's writes through views; see `Segment.privatized`. */
@@ -78,8 +79,7 @@ export class ObjectCodec {
   readonly #mode: CodecMode;
   readonly #identity: boolean;
   readonly #format: StoredFormat;
-  /** See `Destination.store`. */
-  readonly #store: string;
+  readonly #destination: Destination;
   #encoder: Encoder;
   #decoder: Decoder;
   #cloneDecoder: CloneDecoder | undefined;
@@ -92,9 +92,13 @@ export class ObjectCodec {
     this.#mode = mode;
     this.#identity = identity;
     this.#format = format;
-    this.#store = `${segment.directory}/${segment.name}`;
-    this.#encoder = newEncoder(mode, format, this.#store);
-    this.#decoder = newDecoder(mode, false, this.#store);
+    this.#destination = {
+      store: `${segment.directory}/${segment.name}`,
+      allowsEnvelope: format === ENVELOPE_FORMAT,
+      isGone: ref => isRef(ref) && isGone(segment, ref),
+    };
+    this.#encoder = newEncoder(mode, format, this.#destination);
+    this.#decoder = newDecoder(mode, false, this.#destination.store);
   }
 
   /**
@@ -103,7 +107,7 @@ export class ObjectCodec {
    */
   disallowUserCode(): void {
     this.#runsNoCode = true;
-    this.#decoder = newDecoder(this.#mode, true, this.#store);
+    this.#decoder = newDecoder(this.#mode, true, this.#destination.store);
   }
 
   /** Whether this is the codec of the store's server; see `disallowUserCode`. */
@@ -123,8 +127,8 @@ export class ObjectCodec {
     const savedCounts = counts.slice();
     const encoder = this.#encoder;
     const decoder = this.#decoder;
-    this.#encoder = newEncoder(this.#mode, this.#format, this.#store);
-    this.#decoder = newDecoder(this.#mode, this.#runsNoCode, this.#store);
+    this.#encoder = newEncoder(this.#mode, this.#format, this.#destination);
+    this.#decoder = newDecoder(this.#mode, this.#runsNoCode, this.#destination.store);
     this.busy = false;
     this.#depth++;
     try {
@@ -208,12 +212,13 @@ export class ObjectCodec {
   }
 
   get cloneOptions(): CloneOptions {
-    return { code: this.#mode === "code", bufferThreshold: BUFFER_THRESHOLD };
+    const destination = this.#destination;
+    return { code: this.#mode === "code", bufferThreshold: BUFFER_THRESHOLD, destination, builtModule: COLLECTIONS };
   }
 
   /**
    * Encodes into new memory. Out-of-band buffers are the value's own, not copies. With `blobs`, the value may contain
-   * Blobs, and the caller must write its parts. With `keep`, a large message is encoded into scratch memory and passed to `keep` to be retained.
+   * Blobs. With `keep`, a large message is encoded into scratch memory and passed to `keep` to be retained.
    */
   encode(
     value: unknown,
@@ -228,7 +233,7 @@ export class ObjectCodec {
     encoder.attachment = blobs;
     try {
       const message = keep === null ? encoder.encode(value) : this.#encodeAndKeep(value, keep);
-      const { inband, buffers, references, parts } = this.#takeOutput(message, blobs === null);
+      const { inband, buffers, references, parts } = this.#takeOutput(message);
       return { inband, buffers, references, parts, flags, name };
     } finally {
       encoder.attachment = null;
@@ -249,9 +254,9 @@ export class ObjectCodec {
   }
 
   /** Moves the buffers and refs that the encoder collected for `inband` out of the encoder and into the result. */
-  #takeOutput(inband: Uint8Array, writesParts = true): EncodedValue {
+  #takeOutput(inband: Uint8Array): EncodedValue {
     const encoder = this.#encoder;
-    if (encoder.needsEnvelope) return this.#takeEnclosed(inband, writesParts);
+    if (encoder.needsEnvelope) return this.#takeEnclosed(inband);
     if (encoder.buffers.length === 0 && encoder.references.length === 0)
       return { inband, buffers: NONE, references: NONE };
     const buffers = encoder.buffers.slice();
@@ -261,18 +266,14 @@ export class ObjectCodec {
     return { inband, buffers, references };
   }
 
-  #takeEnclosed(message: Uint8Array, writesParts: boolean): EncodedValue {
+  #takeEnclosed(message: Uint8Array): EncodedValue {
     const buffers = this.#encoder.buffers.splice(0);
     const references = this.#encoder.references.splice(0);
     const indexes = references.flatMap((ref, i) =>
       ref instanceof Part ? i : isRef(ref) ? [] : this.#refuseForeignRef(),
     );
-    const encoded: EncodedValue = { inband: enclose(message, indexes), buffers, references: references as ObjectRef[] };
-    if (indexes.length === 0) return encoded;
-    encoded.parts = [];
-    // The caller may have other data in the exchange area.
-    if (writesParts) this.reentrant(() => this.writeParts(encoded));
-    return encoded;
+    const parts = indexes.length === 0 ? undefined : NONE;
+    return { inband: enclose(message, indexes), buffers, references: references as ObjectRef[], parts };
   }
 
   #refuseForeignRef(): never {
@@ -439,7 +440,7 @@ function newDecoder(mode: CodecMode, keepsUnknown: boolean, store: string): Deco
   return new Decoder(options, true);
 }
 
-function newEncoder(mode: CodecMode, format: StoredFormat, store: string): Encoder {
+function newEncoder(mode: CodecMode, format: StoredFormat, destination: Destination): Encoder {
   if (mode === "messages") return new MessageEncoder();
   const encoder = new Encoder({
     bufferThreshold: BUFFER_THRESHOLD,
@@ -447,9 +448,14 @@ function newEncoder(mode: CodecMode, format: StoredFormat, store: string): Encod
     code: mode === "code",
     format: format === 1 ? 1 : 2,
   });
-  encoder.destination = { store, allowsEnvelope: format === ENVELOPE_FORMAT };
+  encoder.destination = destination;
   encoder.copiesShared = true;
   return encoder;
+}
+
+function isGone({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): boolean {
+  const code = core.plasmid_state(at, slot, a, b, c, d);
+  return code === Code.FREED || code === Code.LOST;
 }
 
 // The encoder would otherwise keep its last buffers and refs alive until the next call.

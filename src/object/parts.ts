@@ -9,8 +9,6 @@ const MAX_LOCATIONS = 4;
 
 /** The objects in which the value of a part has been seen, latest first. These refs retain nothing. */
 const locations = new WeakMap<object, readonly ObjectRef[]>();
-/** The value of each ref that an encoding uses for a part. */
-const values = new WeakMap<ObjectRef, object>();
 
 /** A leased object that can't be decoded until its parts have been read. */
 export class Unassembled {
@@ -31,15 +29,6 @@ export function locationsOf(value: object): readonly ObjectRef[] {
 /** Records that an object has this value. `location` must have no handle. */
 export function addLocation(value: object, location: ObjectRef): void {
   locations.set(value, [location, ...locationsOf(value).slice(0, MAX_LOCATIONS - 1)]);
-}
-
-export function setPartValue(ref: ObjectRef, value: object): void {
-  values.set(ref, value);
-}
-
-/** Returns the reference table with which a value that this process has encoded can be decoded again. */
-export function withPartValues(references: readonly ObjectRef[]): readonly object[] {
-  return references.map(ref => values.get(ref) ?? ref);
 }
 
 /** Call once the object has been stored, or has failed. Otherwise its parts would stay until a garbage collection. */

@@ -10,11 +10,14 @@ export class Snapshot implements EncodedValue {
   readonly inband: Uint8Array;
   readonly buffers: readonly Uint8Array[];
   readonly references: readonly ObjectRef[];
+  /** Parts are immutable, so they are not copied. */
+  readonly parts?: readonly ObjectRef[];
 
-  constructor({ inband, buffers, references }: EncodedValue) {
+  constructor({ inband, buffers, references, parts }: EncodedValue) {
     this.inband = inband.slice();
     this.buffers = buffers.length === 0 ? buffers : buffers.map(privateCopy);
     this.references = references;
+    this.parts = parts;
   }
 
   /** Whether another encoding has the same bytes and refs. */

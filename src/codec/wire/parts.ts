@@ -16,12 +16,22 @@ export abstract class Part {
   abstract build(): Generator<void, object>;
 }
 
+/** Returns the reference table with which a message that this thread has encoded can be decoded again. */
+export function withPartValues(references: readonly object[]): readonly object[] {
+  return references.map(ref => {
+    if (!(ref instanceof Part)) return ref;
+    return (require("../../base/steps.ts") as typeof import("../../base/steps.ts")).runSteps(ref.build());
+  });
+}
+
 /** The store that an encoder writes for. */
 export interface Destination {
   /** Identifies the store on this machine. */
   readonly store: string;
   /** Whether the store's readers understand format 3. Otherwise, a value must have no parts. */
   readonly allowsEnvelope: boolean;
+  /** Whether a reference's object has been freed or lost. A put refuses a value that contains it. */
+  isGone(reference: unknown): boolean;
 }
 
 /** What a store adds to the options of its decoder. */

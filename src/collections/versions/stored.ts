@@ -2,7 +2,7 @@
 
 import { runSteps } from "../../base/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
-import { Part } from "../../codec/wire/parts.ts";
+import { type Destination, Part } from "../../codec/wire/parts.ts";
 import { type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import type { Stack } from "../read/stack.ts";
@@ -49,7 +49,7 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): Layout |
   if (allowsEnvelope && stack.byteLength >= MIN_SHARED_BYTES && (stores.length === 0 || stores.includes(store))) {
     if (sharing.hasDerived) {
       encoder.needsEnvelope = true;
-      return { version: VERSION, parts: partsOf(entries, store) };
+      return { version: VERSION, parts: partsOf(entries, encoder.destination!) };
     }
     sharing.hasPlain = true;
   }
@@ -60,18 +60,26 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): Layout |
   return layout;
 }
 
-function partsOf(entries: Entries, store: string): Part[] {
+function partsOf(entries: Entries, { store, isGone }: Destination): Part[] {
   const { stack } = entries;
-  const { tables, base } = stack;
-  // The base is about to be copied anyway, and `with` finds positions faster if its bytes are in order.
-  const isRewritten = tables.length > 1 && !base.isPart && base.layout.sorted !== true && base.isScattered();
-  const start = isRewritten ? 0 : mergeStart(stack);
+  const { tables } = stack;
+  const rewritten = tables.slice(0, -1).findIndex((table, level) => needsRewrite(table, level, isGone));
+  const start = Math.min(mergeStart(stack), rewritten < 0 ? Infinity : rewritten);
   const isMerged = start < tables.length - 1;
   const kept = (isMerged ? tables.slice(0, start) : tables).map(table => {
     addStore(table, store);
     return parts.getOrInsertComputed(table, () => new TablePart(table));
   });
   return isMerged ? [...kept, new MergedPart(entries, start, store)] : kept;
+}
+
+/** Whether a table that is about to be copied into a part should rather be merged with the layers above it. */
+function needsRewrite(table: Table, level: number, isGone: Destination["isGone"]): boolean {
+  if (table.isPart) return false;
+  // The refs of its deleted entries may have been freed.
+  if (table.layout.refs?.some(isGone)) return true;
+  // `with` finds positions faster if the bytes of the base are in order.
+  return level === 0 && table.layout.sorted !== true && table.isScattered();
 }
 
 function addStore(table: Table, store: string): void {
@@ -108,7 +116,9 @@ class MergedPart extends Part {
   }
 
   *build(): Generator<void, Layout> {
-    const merged = yield* merge(this.#stack, this.#start);
+    // Another occurrence of the collection, or an earlier put of the same snapshot, may have merged it.
+    const { stack } = this.#entries;
+    const merged = stack.tables.length === this.#start + 1 ? stack : yield* merge(this.#stack, this.#start);
     const table = merged.tables.at(-1)!;
     table.isPart = true;
     addStore(table, this.#store);

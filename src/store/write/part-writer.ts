@@ -6,7 +6,7 @@ import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { EncodedObject, EncodedValue } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import { addLocation, locationsOf, releaseParts, setPartValue } from "../../object/parts.ts";
+import { addLocation, locationsOf } from "../../object/parts.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
@@ -28,28 +28,29 @@ export class PartWriter {
     this.#refs = refs;
   }
 
-  /** Adds the refs to `encoded.parts`, for the caller to release. */
-  write(encoded: EncodedValue, put: (object: EncodedObject) => ObjectRef): void {
-    try {
-      for (const [i, part] of partsOf(encoded)) {
-        const value = runSteps(part.build());
-        adopt(encoded, i, value, this.#find(value) ?? located(value, put(this.#encode(value))));
-      }
-    } catch (error) {
-      releaseParts(encoded);
-      throw error;
+  /**
+   * Adds the refs to `object.parts`, which the caller must release even if this fails. Returns false if `put` returns
+   * undefined for a part. A later call continues with that part.
+   */
+  write(object: EncodedObject, put: (part: EncodedObject) => ObjectRef | undefined): boolean {
+    for (const [i, part] of partsOf(object)) {
+      const value = runSteps(part.build());
+      const ref = this.#find(value) ?? located(value, put(this.#encode(value)));
+      if (ref === undefined) return false;
+      adopt(object, i, ref);
     }
+    return true;
   }
 
-  /** Like `write`, but in time slices, which `check` may cancel. The caller releases the refs even if this fails. */
+  /** Like `write`, but in time slices, which `check` may cancel. */
   async writeAsync(
-    encoded: EncodedValue,
-    put: (object: EncodedObject) => Promise<ObjectRef>,
+    object: EncodedObject,
+    put: (part: EncodedObject) => Promise<ObjectRef>,
     check: () => void,
   ): Promise<void> {
-    for (const [i, part] of partsOf(encoded)) {
+    for (const [i, part] of partsOf(object)) {
       const value = await runStepsAsync(part.build(), check);
-      adopt(encoded, i, value, this.#find(value) ?? located(value, await put(this.#encode(value))));
+      adopt(object, i, this.#find(value) ?? located(value, await put(this.#encode(value))));
     }
   }
 
@@ -90,13 +91,13 @@ function partsOf({ references }: EncodedValue): Iterable<[number, Part]> {
     .filter((entry): entry is [number, Part] => entry[1] instanceof Part);
 }
 
-function located(value: object, ref: ObjectRef): ObjectRef {
-  addLocation(value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+function located<T extends ObjectRef | undefined>(value: object, ref: T): T {
+  if (ref !== undefined) addLocation(value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
   return ref;
 }
 
-function adopt(encoded: EncodedValue, index: number, value: object, ref: ObjectRef): void {
-  setPartValue(ref, value);
-  (encoded.references as ObjectRef[])[index] = ref;
-  encoded.parts!.push(ref);
+// The lists may be those of a snapshot, which can be put again.
+function adopt(object: EncodedObject, index: number, ref: ObjectRef): void {
+  object.references = object.references.with(index, ref);
+  object.parts = [...object.parts!, ref];
 }

@@ -6,7 +6,7 @@ import { withPath } from "../../codec/wire/errors.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
+import { type EncodedObject, type EncodedValue, Items, payloadBytes, refWords, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
@@ -69,7 +69,6 @@ export class Writer {
     this.#gc = collector;
     this.#lock = lock;
     this.#smallItem = new SmallItem(segment.exchangeAt);
-    codec.writeParts = encoded => this.#partWriter().write(encoded, part => this.#putObjects([part])[0]!);
   }
 
   // Loaded on first use, because few values have parts.
@@ -125,23 +124,33 @@ export class Writer {
    * @throws EncodeError, StoreFullError, and the errors of contained refs
    */
   fulfil(ref: ObjectRef, value: unknown): boolean {
-    const done = this.#beginFulfil(ref, value);
-    if (typeof done === "boolean") return done;
-    const { object, attempt } = done;
-    return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
+    const object = this.#beginFulfil(ref, value);
+    if (typeof object === "boolean") return object;
+    try {
+      this.#writeParts(object);
+      const items = itemsOf(ref, object);
+      const attempt = () => this.#core.plasmid_create(this.#at, items.words);
+      return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
+    } finally {
+      releaseParts(object);
+    }
   }
 
   /** Like `fulfil`, but waits asynchronously for space. */
   fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
-    const done = this.#beginFulfil(ref, value);
-    if (typeof done === "boolean") return done;
-    const { object, attempt } = done;
-    const code = attempt();
+    const object = this.#beginFulfil(ref, value);
+    if (typeof object === "boolean") return object;
+    return this.#afterParts(object, options, () => this.#fulfilWhenFits(ref, object, options));
+  }
+
+  #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: { timeoutMs: number }): boolean | Promise<boolean> {
+    let items = itemsOf(ref, object);
+    const code = this.#core.plasmid_create(this.#at, items.words);
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
     // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
     object.inband = object.inband.slice();
     object.buffers = object.buffers.map(privateCopy);
-    const items = itemsOf(ref, object);
+    items = itemsOf(ref, object);
     const again = (onDisk: boolean) => {
       items.setOnDisk(onDisk);
       return this.#core.plasmid_create(this.#at, items.words);
@@ -151,8 +160,8 @@ export class Writer {
       .then(draft => this.#sealPromised(ref, draft));
   }
 
-  // Stores a small value right away. For any other, returns the encoded object and a function that allocates it.
-  #beginFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
+  // Stores a small value right away. For any other, returns the encoded object.
+  #beginFulfil(ref: ObjectRef, value: unknown): boolean | EncodedObject {
     if (this.codec.busy) return this.codec.reentrant(() => this.#beginFulfil(ref, value));
     const encoded = this.codec.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
@@ -161,8 +170,7 @@ export class Writer {
     }
     const object = this.#objectOf(encoded, ItemFlag.REMOTE);
     this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
-    const items = itemsOf(ref, object);
-    return { object, attempt: () => this.#core.plasmid_create(this.#at, items.words) };
+    return object;
   }
 
   // Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer.
@@ -266,15 +274,41 @@ export class Writer {
     return this.#putByDeadline(object, options, deadline, keepsBuffers);
   }
 
-  #writePartsAsync(
+  #writeParts(object: EncodedObject, condition?: PutCondition): void {
+    if (object.parts === undefined) return;
+    using _ = this.#holdPrevious(condition);
+    this.#partWriter().write(object, part => this.#putObjects([part])[0]);
+  }
+
+  // An update must not evict the version that it is based on. The core sees to that only for the conditional put itself.
+  #holdPrevious(condition: PutCondition | undefined): ObjectRef | undefined {
+    return condition?.isUpdate && condition.owner ? this.#refs.tryHold(refWords([condition.owner])) : undefined;
+  }
+
+  // Stores the object's parts, and then calls `put`. Waits only if there is no space for them right now.
+  #afterParts<T>(object: EncodedObject, options: WaitOptions, put: () => T | Promise<T>): T | Promise<T> {
+    if (object.parts === undefined) return put();
+    let result: T | Promise<T> | undefined;
+    try {
+      result = this.#partWriter().write(object, part => this.#putIfFits(part))
+        ? put()
+        : this.#writePartsAsync(object, options, now() + timeoutOf(options), false).then(put);
+      return result instanceof Promise ? result.finally(() => releaseParts(object)) : result;
+    } finally {
+      if (!(result instanceof Promise)) releaseParts(object);
+    }
+  }
+
+  async #writePartsAsync(
     object: EncodedObject,
-    options: WaitOptions,
+    options: ConditionalPutOptions & WaitOptions,
     deadline: number,
     keepsBuffers: boolean,
   ): Promise<void> {
     if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
     const { signal } = options;
-    return this.#partWriter().writeAsync(
+    using _ = this.#holdPrevious(options[CONDITION]?.());
+    await this.#partWriter().writeAsync(
       object,
       part => this.#putAwaited(part, { signal }, deadline, true),
       () => checkSignal(options, this.segment.name),
@@ -301,7 +335,7 @@ export class Writer {
     if (this.codec.busy) return this.codec.reentrant(() => this.putOrSnapshot(value, isWanted));
     const object = this.#objectOf(this.codec.encodeSmall(value), 0);
     const bytes = payloadBytes(object);
-    if (!isWanted(bytes)) return new Snapshot(object);
+    if (object.parts !== undefined || !isWanted(bytes)) return new Snapshot(object);
     const items = new Items([object]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
     return code < 0 ? new Snapshot(object) : { ref: this.#adoptFirst(items, code), bytes };
@@ -310,11 +344,16 @@ export class Writer {
   /** Like `putWhenFits`, for a freshly encoded value. A numeric `encoded` is its length in the exchange buffer. */
   putEncoded(encoded: number | EncodedValue, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
     const object = this.#objectOf(encoded, 0);
+    const put = () =>
+      this.#putIfFits(object) ?? this.#putByDeadline(object, options, now() + timeoutOf(options), false);
+    return this.#afterParts(object, options, put);
+  }
+
+  #putIfFits(object: EncodedObject): ObjectRef | undefined {
     this.#reclaimer.reuse.collect(payloadBytes(object));
     const items = new Items([object]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
-    if (!SpaceReclaimer.isOutOfSpace(code)) return this.#adoptFirst(items, code);
-    return this.#putByDeadline(object, options, now() + timeoutOf(options), false);
+    return SpaceReclaimer.isOutOfSpace(code) ? undefined : this.#adoptFirst(items, code);
   }
 
   async #putByDeadline(
@@ -404,13 +443,16 @@ export class Writer {
 
   #createObjects(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
     this.#gc.serveRequest();
-    for (const object of objects) this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
-    const items = new Items(objects);
-    const attempt = () => {
-      setCondition(this.segment, condition);
-      return this.#core.plasmid_put_many(this.#at, items.words, objects.length);
-    };
     try {
+      for (const object of objects) {
+        this.#writeParts(object, condition);
+        this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
+      }
+      const items = new Items(objects);
+      const attempt = () => {
+        setCondition(this.segment, condition);
+        return this.#core.plasmid_put_many(this.#at, items.words, objects.length);
+      };
       const code = this.#reclaim(attempt(), attempt, objects);
       if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
       return items;
