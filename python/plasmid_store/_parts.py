@@ -8,26 +8,18 @@ from typing import Any
 from ._decoder import Decoder
 from ._envelope import Part, has_envelope, open_envelope
 from ._fault import DECODE_FAILURES, Fault, decode_error
-from ._read import Parts
+from ._read import Contents
 from ._ref import ObjectRef
 
 
-def assemble(
-    contents: Parts, read: Callable[[ObjectRef], Parts | None], default: Any = None
-) -> Any:
-    """Returns an object's value, or `default` if `read` finds that a part is on another node.
-
-    All parts are read first, so that the value never has to wait for one.
-    """
+def assemble(contents: Contents, read: Callable[[ObjectRef], Contents]) -> Any:
+    """Returns an object's value. Its parts are read first, so that it never has to wait for one."""
     data, buffers, refs = contents
     if not refs or not has_envelope(data):
         return Decoder(data, buffers, refs).decode()
     table: list[object] = [*refs]
     for index in _checked(_part_indexes, data, len(refs)):
-        part = read(refs[index])
-        if part is None:
-            return default
-        table[index] = _checked(Part, Decoder(*part).decode(), refs[index].words)
+        table[index] = _checked(Part, Decoder(*read(refs[index])).decode(), refs[index].words)
     return Decoder(data, buffers, table).decode()
 
 

@@ -1,4 +1,4 @@
-"""Copies or leases the parts of an object."""
+"""Copies or leases the contents of an object: its message, buffers and refs."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ._session import (
     Session,
 )
 
-Parts = tuple[bytes, list[np.ndarray], list[ObjectRef]]
+Contents = tuple[bytes, list[np.ndarray], list[ObjectRef]]
 
 _RESTORE_S = 60.0
 
@@ -44,7 +44,7 @@ class _Lease:
         }
 
 
-def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | None:
+def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Contents | None:
     """Returns a sealed object's message, buffers and refs, or None if it is not ready."""
     while True:
         if isinstance(target, str):
@@ -66,7 +66,7 @@ def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | 
             if code in (NO_VIEW, *OUT_OF_SPACE):  # no room to restore or map it: read a copy
                 code = session.acquire(leased.contexts, core.lease_private, *words)
         if code >= 0:
-            return leased.parts(session, store)
+            return leased.contents(session, store)
         # The name may have been rebound since the lookup; if so, retry.
         if not isinstance(target, str) or code not in (FREED, LOST, NOT_SEALED):
             raise session.failure(code, repr(target) if isinstance(target, str) else str(target))
@@ -86,7 +86,7 @@ class _Leased:
         contexts = [row[-1] for row in self._buffers + self._references if row[-1]]
         return [*contexts, *session.token(token)]
 
-    def parts(self, session: Session, store: RefOwner) -> Parts:
+    def contents(self, session: Session, store: RefOwner) -> Contents:
         """Returns the message, arrays and refs. Each array owns its lease, each ref its handle."""
         inband, inband_at = self._header[5], self._header[10]
         data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
@@ -124,8 +124,8 @@ def _restore(session: Session, words: tuple[int, ...], code: int) -> int:
     return code
 
 
-def _copied(session: Session, size: int) -> Parts:
-    """The parts of an object that plasmid_peek has copied."""
+def _copied(session: Session, size: int) -> Contents:
+    """The contents of an object that plasmid_peek has copied."""
     data = session.data(size)
     inband, buffers = session.header()[5:7]
     if not buffers:

@@ -25,7 +25,7 @@ from ._library import (
 )
 from ._parts import assemble
 from ._pool import Pool, in_persistent_thread
-from ._read import Parts, read
+from ._read import Contents, read
 from ._ref import ObjectRef, parse
 from ._session import (
     FREED,
@@ -205,7 +205,7 @@ class Store:
             _pin_flag(pin, self.name),
             self._full_timeout,
             self._encoder,
-            lambda parts: self._assemble(parts, _GET_TIMEOUT_S, time.monotonic()),
+            self._decode,
         )
         return update.run(change, default)
 
@@ -224,18 +224,24 @@ class Store:
         """
         target = self._resolve(target)
         begin = time.monotonic()
-        parts = self._read(target) or self._await(target, _deadline(timeout, begin))
-        return self._assemble(parts, timeout, begin)
+        contents = self._read(target) or self._await(target, _deadline(timeout, begin))
+        return self._assemble(contents, timeout, begin)
 
     def peek(self, target: Target, default: Any = None) -> Any:
-        """Returns the value if it is available now, otherwise `default`. Never waits for it."""
-        parts = self._read(self._resolve(target))
-        return default if parts is None else assemble(parts, self._read, default)
+        """Returns the value if it is available now, otherwise `default`. Never waits for it.
 
-    def _assemble(self, parts: Parts, timeout: float | None, begin: float) -> Any:
+        Like `get`, it restores or fetches the parts of a collection.
+        """
+        contents = self._read(self._resolve(target))
+        return default if contents is None else self._decode(contents)
+
+    def _decode(self, contents: Contents) -> Any:
+        return self._assemble(contents, _GET_TIMEOUT_S, time.monotonic())
+
+    def _assemble(self, contents: Contents, timeout: float | None, begin: float) -> Any:
         """Decodes an object, waiting for its parts on other nodes."""
         return assemble(
-            parts, lambda ref: self._read(ref) or self._await(ref, _deadline(timeout, begin))
+            contents, lambda ref: self._read(ref) or self._await(ref, _deadline(timeout, begin))
         )
 
     def _resolve(self, target: Target) -> Target:
@@ -245,13 +251,13 @@ class Store:
         _words(target)
         return target
 
-    def _await(self, target: Target, deadline: float) -> Parts:
+    def _await(self, target: Target, deadline: float) -> Contents:
         with Waiter(self._directory, self.name) as waiter:
             while True:
                 is_ready = waiter.watch(_watched(target))
-                parts = self._read(target)
-                if parts is not None:
-                    return parts
+                contents = self._read(target)
+                if contents is not None:
+                    return contents
                 if time.monotonic() >= deadline:
                     raise TimedOutError(
                         "the object did not arrive in time", self.name, _text(target)
@@ -259,7 +265,7 @@ class Store:
                 if not is_ready:
                     waiter.sleep(deadline)
 
-    def _read(self, target: Target) -> Parts | None:
+    def _read(self, target: Target) -> Contents | None:
         return self._pool.run(read, target, self)
 
     # ---- wait, names and pins -----------------------------------------------------------------

@@ -14,7 +14,7 @@ from ._arrow import Stream
 from ._encoder import Encoder
 from ._library import IF_BOUND, IF_UPDATE, ITEM_REPLACE, core
 from ._pool import Pool
-from ._read import Parts, read
+from ._read import Contents, read
 from ._ref import ObjectRef, RefOwner
 from ._session import Session
 from ._write import put
@@ -37,7 +37,7 @@ class Update:
     _pin_flag: int
     _full_timeout: float
     _new_encoder: Callable[[], Encoder]
-    _decode: Callable[[Parts], Any]
+    _decode: Callable[[Contents], Any]
     _ticket: int = 0
     _longest: float = 0.0
 
@@ -48,9 +48,9 @@ class Update:
             while wasted < _RETRY_S or lost_turns < _MAX_LOST_TURNS:
                 pool.run(self._wait, 0 if wasted >= _WASTED_S else _PATIENCE_S)
                 begin = time.monotonic()
-                parts, owner = pool.run(self._read)
-                value = _checked(change(default if parts is None else self._decode(parts)))
-                del parts  # its arrays would keep the old version from being spilled
+                contents, owner = pool.run(self._read)
+                value = _checked(change(default if contents is None else self._decode(contents)))
+                del contents  # its arrays would keep the old version from being spilled
                 encoder = self._new_encoder()
                 stored = pool.run(self._put, encoder, encoder.encode(value), owner)
                 if stored is not None:
@@ -88,9 +88,9 @@ class Update:
         size = session.write_name(self._name)
         return session.check(core.turn_wait(session.at, size, self._ticket, hold_ms, block_ms)) == 1
 
-    def _read(self, session: Session) -> tuple[Parts | None, tuple[int, ...]]:
-        parts = read(session, self._name, self._store)
-        return parts, _UNBOUND if parts is None else session.ref()
+    def _read(self, session: Session) -> tuple[Contents | None, tuple[int, ...]]:
+        contents = read(session, self._name, self._store)
+        return contents, _UNBOUND if contents is None else session.ref()
 
     def _put(
         self, session: Session, encoder: Encoder, message: bytes, owner: tuple[int, ...]
@@ -114,8 +114,8 @@ class Update:
     def _read_back(self, ref: ObjectRef, value: Any) -> Any:
         """Returns the stored value. The update has happened, so a failure must not be reported."""
         try:
-            parts = self._pool.run(read, ref, self._store)
-            return value if parts is None else self._decode(parts)
+            contents = self._pool.run(read, ref, self._store)
+            return value if contents is None else self._decode(contents)
         except PlasmidError:
             return value
 

@@ -140,12 +140,30 @@ with Store.open(arguments[0]) as other:
     other.put(pickle.loads(pickle.dumps(catalog)), name="pickled", pin="name")`;
   expect(await run(store, program, other.name)).toBe("True");
   const copies = [...store.peek<Catalog[]>("shared")!, other.peek<Catalog>("copied")!, other.peek<Catalog>("pickled")!];
-  for (const copy of copies) expect([tableCount(copy), ...copy]).toEqual([2, ...catalog]);
+  for (const copy of copies) expect([tableCount(copy), ...copy]).toEqual([tableCount(catalog), ...catalog]);
   expect(other.peek(other.put(copies[2]!.without(["sku-0"])))!.size).toBe(2998);
   // An earlier release must be able to tell from the envelope that it cannot read these.
   using messages = openMessages(store.name, { directory });
   const partsOf = (name: string) => envelopeOf(messages.peek<EncodedValue>(name)!.inband)?.parts;
-  expect([partsOf("shared"), partsOf("rows")]).toEqual([[0, 1, 2, 3], []]);
+  expect([partsOf("shared"), partsOf("rows")]).toEqual([range(2 * tableCount(catalog), i => i), []]);
+});
+
+pythonTest("update keeps sharing a collection that Bun goes on changing", async () => {
+  const store = freshStore();
+  type Shop = { catalog: Catalog; visits: number };
+  store.put({ catalog: newCatalog(), visits: 0 }, { name: "shop", pin: "name" });
+  const { used } = store.stats();
+  const program = `
+for _ in range(3):
+    shop = store.update("shop", lambda old: {**old, "visits": old["visits"] + 1})
+print(len(shop["catalog"]))`;
+  expect(await run(store, program)).toBe("2999");
+  const { catalog, visits } = store.update<Shop>("shop", old => ({
+    ...old!,
+    catalog: old!.catalog.without(["sku-0"]),
+  }));
+  expect([visits, catalog.size, catalog.get("sku-1")]).toEqual([3, 2998, product(-4)]);
+  expect(store.stats().used - used).toBeLessThan(5000);
 });
 
 pythonTest("get waits for a part that has not arrived, and damaged objects raise DecodeError", async () => {
@@ -155,7 +173,7 @@ pythonTest("get waits for a part that has not arrived, and damaged objects raise
   const message = inband.subarray(envelopeOf(inband)!.start);
   const [number, nested] = [messages.put({ inband: encode(7), buffers: [], references: [] }), store.put(newCatalog())];
   const objects: [Uint8Array, unknown, string][] = [
-    [inband, store.internals.refs.promise(), "absent TimedOutError"],
+    [inband, store.internals.refs.promise(), "TimedOutError"],
     [inband, number, "a part is not a plain object"],
     [inband, nested, "a part is missing"],
     [enclose(message, []), number, "a part is missing"],
@@ -170,7 +188,6 @@ pythonTest("get waits for a part that has not arrived, and damaged objects raise
   const program = `
 for i in range(${objects.length}):
     try:
-        print(store.peek(str(i), "absent"), end=" ")
         store.get(str(i), timeout=0.01)
     except (DecodeError, TimedOutError) as error:
         print(type(error).__name__, error)`;
