@@ -1,6 +1,7 @@
 import { Decoder, type DecoderOptions } from "../../codec/decoder.ts";
 import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
+import { latin1Slice } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
@@ -132,7 +133,6 @@ export class ValueReader extends Cursor implements Classes {
   startValue(): void {
     this.#bufferBytes = 0;
     this.#shared = null;
-    this.ascii.close();
   }
 
   /** Whether a step into an object depends on its class: it may name a getter, or the class may be left opaque. */
@@ -169,7 +169,10 @@ export class ValueReader extends Cursor implements Classes {
     if (tag === f.SHARED) return this.#readShared(depth);
     const start = this.pass(tag);
     if (tag < f.SHORT_ASCII) return tag;
-    if (tag < f.FREQUENT_STRING || tag === f.ASCII) return this.ascii.read(this.bytes, start, this.p);
+    if (tag < f.FREQUENT_STRING || tag === f.ASCII) {
+      // Only containers start a window.
+      return depth === 0 ? latin1Slice.call(this.bytes, start, this.p) : this.ascii.read(this.bytes, start, this.p);
+    }
     if (tag < f.NULL) return this.frequentString(((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!);
     if (tag === f.FLOAT64) return this.view.getFloat64(start, true);
     if (tag !== f.DATE && tag !== f.FROZEN_DATE) return this.scalar(tag, start);
