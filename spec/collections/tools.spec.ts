@@ -56,6 +56,16 @@ test("save keeps parts shared, and after a load they go with their last version"
   expect([...target.objects()].filter(({ state }) => state === "sealed")).toEqual([]);
 });
 
+test("a saved cache keeps its versions", () => {
+  const options = { capacity: "4MiB", lifetime: "last-close", directory } as const;
+  using cache = Cache.open<Catalog>("saved", options);
+  cache.set("en", newVersion());
+  const file = plasmid(["save", "cache/saved", "-"]);
+  plasmid(["load", "-", "cache/loaded"], file);
+  using loaded = Cache.open<Catalog>("loaded", { directory });
+  expectVersion(loaded.get("en"), 1);
+});
+
 test("cp gives another store plain collections, with the objects that their entries refer to", () => {
   const [store, target] = [freshStore(), freshStore()];
   const refs = SharedMap.from<string, unknown>([["old", store.put("old")], ...products(COUNT)]);
