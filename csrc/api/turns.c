@@ -12,6 +12,28 @@
 #define WAITER_MS 100u /* a waiter that has not polled for this long is skipped; its event loop may be blocked */
 #define MAX_HOLD_MS (1u << 30)
 #define NO_ROW PM_TURN_ROWS
+#define PM_TURN_ROWS 64u
+
+typedef struct pm_turn {
+	uint64_t word;  /* ticket << 32 | monotonic time in ms at which the row expires; 0: the row is free */
+	uint32_t hash;  /* of the name */
+	uint32_t owner; /* identifies (by lock word) the updater's client */
+	uint64_t thread;
+} pm_turn;
+
+typedef struct pm_turns {
+	uint64_t used;    /* one bit per row */
+	uint32_t tickets; /* the last ticket issued */
+	uint32_t ends;    /* futex: incremented when a turn ends */
+	pm_turn rows[PM_TURN_ROWS];
+} pm_turns;
+
+_Static_assert((sizeof(pm_superblock) - 1) % PM_PAGE + sizeof(pm_turns) < PM_PAGE, "turns");
+/* The table lies in what was padding when the layout was released, so the fingerprint cannot cover it. */
+_Static_assert(offsetof(pm_turn, hash) == 8 && offsetof(pm_turn, owner) == 12 && offsetof(pm_turn, thread) == 16 &&
+                   offsetof(pm_turns, tickets) == 8 && offsetof(pm_turns, ends) == 12 &&
+                   offsetof(pm_turns, rows) == 16 && sizeof(pm_turns) == 1552,
+               "the format of the table is frozen");
 
 static pm_turns *turns_of(const pm_client *client) {
 	return (pm_turns *)(client->super + 1);

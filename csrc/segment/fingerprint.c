@@ -110,7 +110,7 @@ static const fact of_entry[] = {
 	F(creator_epoch), F(name_order), F(stamp), F(pins), F(name_bytes), F(name_capacity), F(made_s), F(contained), F(node),
 	F(free_next), F(pin_records), F(name_next), F(list_prev), F(list_next), F(evictable), F(in_drop), F(latch), BIT(named), BIT(charged), BIT(marked), BIT(name_pins),
 	BIT(promised), BIT(expires), BIT(watched), BIT(transient),
-	F(inline_handle), F(name_hash), F(cold), F(expires_at)
+	F(inline_handle), F(name_hash), F(cold), F(expires_at), ADDED(version_pins)
 };
 #undef T
 

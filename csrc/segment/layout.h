@@ -1,7 +1,7 @@
 /* layout.h - all data of a segment except the payload.
  *
  *   0                superblock: identity of the file, the lock, shared words, the heads of all derived structures
- *                    pm_turns follows it, in the rest of its last page
+ *                    the queue of updaters (api/turns.c) follows it, in the rest of its last page
  *   clients_at       pm_client_record[max_clients]
  *   waits_at         one bit per client in each of PM_WAIT_ROWS buckets: by hash, for events, for requests
  *   lanes_at         pm_lane[min(max_clients, PM_LANES)]: state of writers without the lock; see segment/lane_lock.h
@@ -534,24 +534,6 @@ typedef struct pm_superblock {
 	uint64_t changed[PM_CHANGE_GROUPS / 64]; /* see object/lifecycle/changes.h */
 } pm_superblock;
 
-/* ---- the queue of updaters; see api/turns.c ------------------------------------------------------ */
-#define PM_TURN_ROWS 64u
-
-typedef struct pm_turn {
-	uint64_t word;  /* ticket << 32 | monotonic time in ms at which the row expires; 0: the row is free */
-	uint32_t hash;  /* of the name */
-	uint32_t owner; /* identifies (by lock word) the updater's client */
-	uint64_t thread;
-} pm_turn;
-
-typedef struct pm_turns {
-	uint64_t used;    /* one bit per row */
-	uint32_t tickets; /* the last ticket issued */
-	uint32_t ends;    /* futex: incremented when a turn ends */
-	pm_turn rows[PM_TURN_ROWS];
-} pm_turns;
-
-_Static_assert((sizeof(pm_superblock) - 1) % PM_PAGE + sizeof(pm_turns) < PM_PAGE, "turns");
 _Static_assert(sizeof(pm_plan) == 272, "plan");
 _Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");
