@@ -171,6 +171,14 @@ test.each(["update", "updateAsync"] as const)("%s doesn't evict the old version 
   expect(store.peek<Catalog>("catalog")!.size).toBeGreaterThanOrEqual(COUNT - 1);
 });
 
+test("versions of one base share it, also if its source repeated a key", () => {
+  const store = freshStore();
+  const base = SharedMap.from([...products(COUNT), ["sku-9", product(0)]]);
+  const versions = Array.from({ length: 5 }, () => store.put(change(base, 1)));
+  expect(storedBytes(store)).toBeLessThan(2.1 * base.byteLength);
+  for (const version of versions) expectChanges(store.peek(version), 1);
+});
+
 test("the ref of a deleted entry may be freed before the version is put", () => {
   const store = freshStore();
   const ref = store.put("gone");

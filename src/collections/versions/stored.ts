@@ -17,6 +17,8 @@ const MIN_SHARED_BYTES = 1 << 14;
 const flattened = new WeakMap<Stack, WeakRef<Layout>>();
 /** The encoder writes a part once if it is the same object. */
 const parts = new WeakMap<Table, Part>();
+/** The bases that a put has replaced with a merged one. */
+const replaced = new WeakSet<Table>();
 
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
@@ -78,8 +80,9 @@ function needsRewrite(table: Table, level: number, isGone: Destination["isGone"]
   if (table.isPart) return false;
   // The refs of its deleted entries may have been freed.
   if (table.layout.refs?.some(isGone)) return true;
-  // `with` finds positions faster if the bytes of the base are in order.
-  return level === 0 && table.layout.sorted !== true && table.isScattered();
+  // `with` finds positions faster if the bytes of the base are in order. Only one version pays for that, or the
+  // others that are derived from this base could not share it.
+  return level === 0 && !replaced.has(table) && table.layout.sorted !== true && table.isScattered();
 }
 
 function addStore(table: Table, store: string): void {
@@ -119,6 +122,7 @@ class MergedPart extends Part {
     // Another occurrence of the collection, or an earlier put of the same snapshot, may have merged it.
     const { stack } = this.#entries;
     const merged = stack.tables.length === this.#start + 1 ? stack : yield* merge(this.#stack, this.#start);
+    if (this.#start === 0) replaced.add(this.#stack.base);
     const table = merged.tables.at(-1)!;
     table.isPart = true;
     addStore(table, this.#store);
