@@ -50,7 +50,9 @@ export class Stack {
     const hash = hashOf(key, seed);
     for (let i = tables.length - 1; i >= 0; i--) {
       const table = tables[i]!;
-      this.#slot = table.find(key, table.seed === seed ? hash : hashOf(key, table.seed));
+      const own = table.seed === seed ? hash : hashOf(key, table.seed);
+      if (table.filter?.mayHave(own) === false) continue;
+      this.#slot = table.find(key, own);
       if (this.#slot >= 0) return table;
     }
     return null;

@@ -6,6 +6,7 @@ import type { Key } from "../keys.ts";
 import { failReleased, Items } from "./cursor.ts";
 import { byteLengthOf } from "./layout.ts";
 import { partitionPoint } from "./positions.ts";
+import { TagFilter } from "./tag-filter.ts";
 import { ValueReader } from "./value-reader.ts";
 
 const NO_INDEX = new Int32Array(2);
@@ -21,6 +22,8 @@ export class Table {
   /** See `Layout`. They are empty for a base. */
   readonly positions: Uint32Array;
   readonly removed: Uint32Array;
+  /** Null for a base. */
+  readonly filter: TagFilter | null;
   /** The stores that this table was read from or put into. */
   stores: readonly string[];
   /** Whether a store has kept this table as a part. */
@@ -41,6 +44,7 @@ export class Table {
     this.removed = layout.removed ?? NO_POSITIONS;
     this.stores = options?.store === undefined ? [] : [options.store];
     this.#index = layout.index ?? NO_INDEX;
+    this.filter = layout.positions === undefined ? null : new TagFilter(this.#index, this.items.count);
   }
 
   get byteLength(): number {
