@@ -105,7 +105,6 @@ export class Updater {
       if (current === undefined) continue;
       let value = change(current.value as never);
       if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
-      // The value is final here, so this is the place to prepare it for the put.
       if (!turn.mayPut(true)) continue;
       const ref = await this.#putAsync(value, old, { ...options, timeoutMs: timeLeft() });
       if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
