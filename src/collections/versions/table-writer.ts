@@ -12,7 +12,7 @@ export function newLayerBuilder(): Builder {
 /** Indexes a new base to replace `base`. The builder must have the entries in their final order. */
 export function* finishBase(base: Table, builder: Builder): Generator<void, Table> {
   const layout = yield* builder.finishInOrder(base.seed);
-  return tableOf(base, layout, base.layout.sorted === true ? { sorted: true } : {}, base.stores);
+  return newTable(base, layout, base.layout.sorted === true ? { sorted: true } : {}, base.stores);
 }
 
 /** Indexes a new layer above `base`. The builder must have the entries in their final order, and then the tombstones. */
@@ -24,10 +24,10 @@ export function* finishLayer(
 ): Generator<void, Table> {
   // With the base's seed, one hash serves all tables.
   const layout = yield* builder.finishInOrder(base.seed, LAYER_SLOTS_PER_ENTRY);
-  return tableOf(base, layout, { version: 2, positions, removed }, []);
+  return newTable(base, layout, { version: 2, positions, removed }, []);
 }
 
-function tableOf(base: Table, layout: Layout | null, more: Partial<Layout>, stores: readonly string[]): Table {
+function newTable(base: Table, layout: Layout | null, more: Partial<Layout>, stores: readonly string[]): Table {
   const table = new Table({ ...(layout ?? base.reader.fail("it has a key twice")), ...more }, base.options);
   table.stores = stores;
   return table;
