@@ -15,7 +15,7 @@ import { layoutOf, product, products } from "./support.ts";
 cleanUpAfterEach();
 removeFoldersAfterEach();
 
-test("a program reads a collection without importing the subpath, also from a bundle", async () => {
+test("a program reads and changes a collection without importing the subpath, also from a bundle", async () => {
   const store = freshStore();
   store.put(SharedMap.from(products(2000)), { name: "catalog", pin: "name" });
   using folder = temporaryFolder("bundle");
@@ -24,6 +24,7 @@ test("a program reads a collection without importing the subpath, also from a bu
     script,
     `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
     using store = Store.open(${JSON.stringify(store.name)}, { directory: ${JSON.stringify(directory)} });
+    store.update("catalog", catalog => catalog.without([catalog.keys().next().value]));
     console.log(store.peek("catalog").getIn("sku-8", "price", "net"));`,
   );
   const outdir = join(folder.path, "out");

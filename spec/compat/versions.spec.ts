@@ -92,6 +92,21 @@ for (const release of LATER_RELEASES) {
 
     if (!hasCollections) return;
 
+    test("its process reads a name that is being updated, and finds the store intact", async () => {
+      using app = createApp(installed.path, { "app.js": APP });
+      using stores = new TestFolder();
+      using store = Store.open("main", { directory: stores.path, capacity: "16MiB" });
+      const count = () => store.update<number>("count", (old = 0) => old + 1, { pin: "name" });
+      const child = new Child(app.command("app.js", stores.path), env);
+      count();
+      let isDone = false;
+      const readInOrder = `(seen => seen.every((n, i) => i === 0 || n >= seen[i - 1]))(Array.from({ length: 20000 }, (_, i) => (store.put(i, { name: "own", replace: true }), store.peek("count"))))`;
+      const reading = run(child, readInOrder).finally(() => (isDone = true));
+      for (; !isDone; await Bun.sleep(1)) for (let i = 0; i < 100; i++) count();
+      const last = count();
+      expect([await reading, await run(child, `(store.check(), store.peek("count"))`)]).toEqual([true, last]);
+    }, 60_000);
+
     test("its process refuses one in a shared store, and reads one that was written with format 2", async () => {
       using app = createApp(installed.path, { "app.js": APP });
       using stores = new TestFolder();
