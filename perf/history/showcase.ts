@@ -40,6 +40,13 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "YCSB A (50% updates), 4 processes", bench: "ycsb", what: "YCSB A, 4 clients", peer: "" },
     { label: "YCSB C (reads only), 4 processes", bench: "ycsb", what: "YCSB C, 4 clients", peer: "" },
     { label: "SharedMap: read one of 1,000,000 records", bench: "collections:products", what: "one record", peer: "" },
+    {
+      label: "Change 100 of 1,000,000 records",
+      bench: "collection-updates",
+      what: "change and publish",
+      peer: "lmdb",
+      isHeadline: true,
+    },
     { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
