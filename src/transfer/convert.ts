@@ -7,7 +7,7 @@ import { type EncodedValue, refWords } from "../object/item.ts";
 import { BUFFER_THRESHOLD } from "../object/object-codec.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
-import { type PartMessages, tableOf, withParts } from "./stored-parts.ts";
+import { type PartMessages, referenceTable, withParts } from "./stored-parts.ts";
 
 /** A converted message. It has no views of the store, so it can be cached, or passed to another thread. */
 export interface Converted {
@@ -57,7 +57,7 @@ function flatten(message: EncodedValue, parts: PartMessages, format: number): Co
     require("../collections/versions/flatten.ts") as typeof import("../collections/versions/flatten.ts");
   // A merge would retain real refs, until a garbage collection.
   const standIns = ({ references }: EncodedValue) => references.map(ref => ({ [REFERENCE_MARK]: true, ref }));
-  const table = tableOf(standIns(message), parts, part =>
+  const table = referenceTable(standIns(message), parts, part =>
     new InertDecoder().decode(part.inband, part.buffers, standIns(part)),
   );
   const decoder = new FlatteningDecoder(format < ENVELOPE_FORMAT);

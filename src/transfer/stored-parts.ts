@@ -41,7 +41,7 @@ export async function withParts<R>(
 }
 
 /** Returns the reference table for decoding a message: the value of each part takes the place of its ref. */
-export function tableOf(
+export function referenceTable(
   references: readonly unknown[],
   parts: PartMessages,
   decode: (part: EncodedValue) => unknown,

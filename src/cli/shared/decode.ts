@@ -1,7 +1,7 @@
 import { Decoder } from "../../codec/index.ts";
 import { loadArrow } from "../../forms/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import { type PartMessages, tableOf } from "../../transfer/stored-parts.ts";
+import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
 
 /** Whether a message names a module of this package, or merely contains that text. */
 export function mentionsModule(message: Uint8Array, module: "arrow" | "collections"): boolean {
@@ -19,6 +19,8 @@ export async function decodeObject(message: EncodedValue, parts: PartMessages = 
   if (mentionsModule(inband, "arrow") || mentionsModule(inband, "collections")) await loadArrow();
   const noLimit = Number.POSITIVE_INFINITY;
   const decoder = new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit });
-  const table = tableOf(message.references, parts, part => decoder.decode(part.inband, part.buffers, part.references));
+  const table = referenceTable(message.references, parts, part =>
+    decoder.decode(part.inband, part.buffers, part.references),
+  );
   return decoder.decode(inband, message.buffers, table);
 }

@@ -5,7 +5,7 @@ import { isTable } from "../../forms/arrow.ts";
 import { isNumeric } from "../../forms/forms.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { type PartMessages, tableOf } from "../../transfer/stored-parts.ts";
+import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
 import { previewArray } from "./array.ts";
 import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
@@ -21,7 +21,7 @@ export function previewOf({ inband, buffers, references }: EncodedValue, parts: 
   if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
   const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
   try {
-    const table = tableOf(references, parts, part =>
+    const table = referenceTable(references, parts, part =>
       decode(part.inband, { ...options, buffers: part.buffers, references: part.references }),
     );
     // Building the preview can fail too, because it decodes the first entries of collections.
