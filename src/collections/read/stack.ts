@@ -13,8 +13,6 @@ export class Stack {
   readonly count: number;
   /** Set by `locate`. */
   item = 0;
-  /** Set by `search`. */
-  #slot = 0;
   // The positions from `#runStart` to `#runEnd` are consecutive items of one table, so a scan rarely has to search.
   #runTable: Table;
   #runStart = 0;
@@ -38,7 +36,7 @@ export class Stack {
     // Callers usually create a key for each lookup.
     noteGarbage(KEY_BYTES);
     const { base } = this;
-    if (this.tables.length === 1) return base.find(key, hashOf(key, base.seed)) < 0 ? null : base.reader;
+    if (this.tables.length === 1) return base.find(key);
     const table = this.search(key);
     return table === null || table.isAtTombstone() ? null : table.reader;
   }
@@ -52,8 +50,7 @@ export class Stack {
       const table = tables[i]!;
       const own = table.seed === seed ? hash : hashOf(key, table.seed);
       if (table.filter?.mayHave(own) === false) continue;
-      this.#slot = table.find(key, own);
-      if (this.#slot >= 0) return table;
+      if (table.find(key, own) !== null) return table;
     }
     return null;
   }
@@ -64,7 +61,7 @@ export class Stack {
     if (table === null || table.isAtTombstone()) return -1;
     const { tables } = this;
     const level = tables.lastIndexOf(table);
-    const item = table.itemInSlot(this.#slot);
+    const item = table.foundItem();
     let position = level === 0 ? item : (tables[level]!.positions[item] ?? -1);
     for (let i = level + 1; i < tables.length && position >= 0; i++)
       position = translate(position, tables[i]!.removed, tables[i]!.positions);

@@ -1,7 +1,7 @@
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { DELETED, type Layout } from "../format.ts";
-import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
 import { failReleased, Items } from "./cursor.ts";
 import { byteLengthOf } from "./layout.ts";
@@ -29,6 +29,8 @@ export class Table {
   /** Whether a store has kept this table as a part. */
   isPart = false;
   readonly #index: Int32Array;
+  /** Where `find` last found a key. */
+  #slot = 0;
   #byteLength: number | undefined;
   /** The items in the order of their addresses, once a search has shown that to differ from their own order. */
   #byAddress: Uint32Array | undefined;
@@ -52,8 +54,11 @@ export class Table {
     return this.#byteLength;
   }
 
-  /** Returns the key's slot in the hash table, or -1. If it exists, the reader is left after the key. */
-  find(key: Key, hash: number): number {
+  /**
+   * Returns the reader, after the key, or null if the table lacks it. Pass `hash` only to share it among tables:
+   * JavaScriptCore compiles a lookup a third slower if the caller computes it.
+   */
+  find(key: Key, hash = hashOf(key, this.seed)): ValueReader | null {
     const index = this.#index;
     if (index.length === 0) failReleased();
     const tag = tagOf(hash);
@@ -63,12 +68,13 @@ export class Table {
       if (word === 0) break;
       if ((word & ~CHUNK_MASK) === tag) {
         this.reader.openAt(this.items, word & CHUNK_MASK, index[slot]! >>> 0);
-        if (this.reader.matchKey(key)) return slot;
+        this.#slot = slot;
+        if (this.reader.matchKey(key)) return this.reader;
         budget -= MISMATCH_COST;
       }
       slot = slot + 2 === index.length ? 0 : slot + 2;
     }
-    return -1;
+    return null;
   }
 
   /** Whether the entry whose key was just read is a tombstone. */
@@ -77,8 +83,9 @@ export class Table {
     return p < end && bytes[p] === DELETED;
   }
 
-  /** Returns the number of the item in a slot. The hash table has only its address. */
-  itemInSlot(slot: number): number {
+  /** Returns the number of the item that `find` has just found. The hash table has only its address. */
+  foundItem(): number {
+    const slot = this.#slot;
     const { count } = this.items;
     const address = (this.#index[slot + 1]! & CHUNK_MASK) * 2 ** 32 + (this.#index[slot]! >>> 0);
     const order = this.#byAddress;
@@ -89,7 +96,7 @@ export class Table {
     this.#byAddress = Uint32Array.from({ length: count }, (_, i) => i).sort(
       (a, b) => this.#addressOf(a) - this.#addressOf(b),
     );
-    return this.itemInSlot(slot);
+    return this.foundItem();
   }
 
   /** Whether the items' bytes are out of order, as they are if the source repeated a key. Scans all items. */
