@@ -65,7 +65,8 @@ export function order(i: number) {
 export class Order {
   declare readonly net: number;
   get total(): number {
-    return this.net * 2;
+    // A mutated row can have a value of any type here.
+    return typeof this.net === "number" ? this.net * 2 : Number.NaN;
   }
 }
 register("spec.collections.Order", Order);
