@@ -42,7 +42,7 @@ export function* products(count: number): Generator<[string, Product]> {
   for (let i = 0; i < count; i++) yield [`sku-${i}`, product(i)];
 }
 
-/** Reads `value` so often that records with its shapes get inlined code in this process, from their 50th read on. */
+/** Warms up the shapes of `value`. Later collections with those shapes use inlined code from their 50th read on. */
 export function inlineShapesOf(value: unknown): void {
   const list = SharedList.from([value, value]);
   for (let i = 0; i < USES_BEFORE_INLINING; i++) list.at(1);

@@ -17,7 +17,7 @@ import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
-/** Shapes that are adopted stay even if no entry uses them, so more than this many are counted anew. */
+/** Maximum number of shapes to adopt. Unused ones are adopted too, so a larger table is rebuilt to drop them. */
 const MAX_ADOPTED_SHAPES = 64;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */

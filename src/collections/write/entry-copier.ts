@@ -18,7 +18,7 @@ const MAX_FIXED_SIZE = 1 + f.TAG_PAYLOAD;
 
 /**
  * Copies encoded entries from one collection into another, without decoding them or needing their classes. Strings and
- * shapes are counted as if the values were written anew, so the result is as compact as a collection built from them.
+ * shapes are recounted and renumbered, so the result is as compact as a collection built from the same values.
  */
 export class EntryCopier {
   readonly #writer: ValueWriter;
