@@ -1,12 +1,14 @@
 /** Drains that are interrupted, or that run at the same time, lose nothing. */
 
 import { describe, expect, test } from "bun:test";
+import { isKeeper } from "../../src/cluster/objects/name-keepers.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import {
   BRIEF_EXPORT,
   evictUnreferenced,
   FAST_DEATH,
+  PATIENT,
   TestCluster,
   type TestNode,
   untilOnlyOthersPin,
@@ -17,8 +19,8 @@ const MIB = 2 ** 20;
 const COUNT = 12;
 
 /** Three nodes. The first has objects that only the last needs, and a published name. The second has the most room. */
-async function prepare(): Promise<{ cluster: TestCluster; check: () => Promise<void> }> {
-  const cluster = await TestCluster.start(1, ["--capacity", "32MiB"], { isProxied: true, timeouts: FAST_DEATH });
+async function prepare(timeouts = FAST_DEATH) {
+  const cluster = await TestCluster.start(1, ["--capacity", "32MiB"], { isProxied: true, timeouts });
   await Promise.all([cluster.add(["--capacity", "64MiB"]), cluster.add(["--capacity", "32MiB"])]);
   await cluster.untilComplete();
   const [a, , c] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -34,7 +36,7 @@ async function prepare(): Promise<{ cluster: TestCluster; check: () => Promise<v
     for (const [i, ref] of refs.entries()) expect((await c.store.get(ref)).at(-1)).toBe(i);
     expect(await c.connection.get("name", { anywhere: true, timeoutMs: 20_000 })).toHaveLength(2 * MIB);
   };
-  return { cluster, check };
+  return { cluster, refs, check };
 }
 
 /** Starts a slow drain, and returns when some objects have moved and others are on their way. */
@@ -43,6 +45,10 @@ async function drainHalfway(node: TestNode): Promise<void> {
   await drainRequest(node, "POST");
   await until(async () => (await drainRequest(node, "GET")).movedObjects > 0);
   expect((await drainRequest(node, "GET")).remainingObjects).toBeGreaterThan(0);
+}
+
+function keepsName({ store }: TestNode): boolean {
+  return store.objects().some(({ name }) => isKeeper(name));
 }
 
 const INTERRUPTIONS: Record<string, (draining: TestNode, adopting: TestNode) => Promise<unknown>> = {
@@ -67,6 +73,28 @@ describe.skipIf(withoutDirectory)("a drain loses nothing", () => {
     },
     120_000,
   );
+
+  test("if the adopting server is killed with a name, before the node that needs the objects has reached it", async () => {
+    const { cluster, refs, check } = await prepare(PATIENT);
+    await using _ = cluster;
+    const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
+    using original = a.store.find("name")!;
+    const named = c.store.parse(original.export(BRIEF_EXPORT));
+    a.proxy!.bytesPerSecond = MIB / 4;
+    await drainRequest(a, "POST");
+    await until(() => b.store.stats().used > MIB);
+    c.server.child.kill("SIGSTOP");
+    a.proxy!.bytesPerSecond = Number.POSITIVE_INFINITY;
+    await until(() => keepsName(b));
+    await b.kill();
+    c.server.child.kill("SIGCONT");
+    await until(() => [named, ...refs].every(ref => c.store.internals.originOf(ref)!.isHere));
+    named[Symbol.dispose]();
+    await b.start();
+    await retire(a);
+    expect(keepsName(c)).toBe(true);
+    await check();
+  }, 120_000);
 
   test("if it starts again while the only target, which has no room for them twice, is receiving its objects", async () => {
     const { cluster, check } = await prepare();

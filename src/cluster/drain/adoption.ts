@@ -92,7 +92,8 @@ export class Adoption {
   /** Follows moved objects. The new home gets this message last, and may then release them. */
   async moved(peer: string, body: unknown): Promise<void> {
     const moves = checkMoves(body);
-    await this.#parts.moved.follow(moves);
+    // The peer's next survey finds the refs that have stayed.
+    await this.#parts.moved.follow(moves, { canStay: true });
     const held = this.#holds.get(peer)?.refs;
     for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
       held?.get(refKey(moves, at))?.[Symbol.dispose]();

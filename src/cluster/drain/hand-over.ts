@@ -51,6 +51,8 @@ export class HandOver implements Disposable {
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
+  /** Objects to hand over again: their new home is gone, or has not confirmed their names. No inventory lists those. */
+  readonly #unsettled = new Map<string, Item>();
   /** The tokens that retain the originals. */
   readonly #tokens = new Map<string, number>();
   readonly #refusals = new Map<string, Map<string, string>>();
@@ -133,11 +135,14 @@ export class HandOver implements Disposable {
       this.#placed.delete(key);
       this.progress.movedObjects--;
       this.progress.movedBytes -= item.bytes;
-      const { names } = items.getOrInsert(key, item);
-      names.push(...item.names.filter(name => !names.includes(name)));
+      this.#unsettled.set(key, item);
+    }
+    for (const [key, item] of this.#unsettled) {
+      if (this.#parts.store.contains(item.ref)) items.getOrInsert(key, item);
+      else this.#unsettled.delete(key);
     }
     return [...items.values()].filter(
-      ({ key, isNeeded, names }) => isNeeded || names.length > 0 || !this.#placed.has(key),
+      ({ key, isNeeded, names }) => isNeeded || names.length > 0 || !this.#placed.has(key) || this.#unsettled.has(key),
     );
   }
 
@@ -205,21 +210,26 @@ export class HandOver implements Disposable {
   // Points names and refs at the objects that a node has adopted.
   async #commit(adopted: readonly { item: Item; slot: number }[], target: Target): Promise<void> {
     const { node } = target;
-    for (const { item } of adopted) {
-      this.#parts.moved.addGiven(wordsOfRef(item.ref), node);
-      if (!this.#placed.has(item.key)) this.#count(item);
-    }
-    const names = adopted.flatMap(({ item, slot }) =>
-      item.names.map(name => ({ name, text: `plasmid:${idText(item.ref)}@${slot}/${node}` })),
-    );
     // Record the placement first. If the node dies with a name that it has just taken, the name is published again.
-    for (const { item } of adopted) {
-      const earlier = this.#placed.get(item.key)?.item.names ?? [];
-      this.#placed.set(item.key, { item: { ...item, names: [...new Set([...earlier, ...item.names])] }, target });
-    }
+    const names = adopted.flatMap(({ item, slot }) =>
+      this.#place(item, target).map(name => ({ name, text: `plasmid:${idText(item.ref)}@${slot}/${node}` })),
+    );
     await this.#moveNames(names, [target]);
+    for (const { item } of adopted) this.#unsettled.delete(item.key);
     const moves = adopted.map(({ item, slot }) => remoteRef(wordsOfRef(item.ref), { node, slot }));
     await this.#announce(moves, node);
+  }
+
+  // Returns the object's names, including those that an earlier home has taken.
+  #place(given: Item, target: Target): string[] {
+    const { key, ref } = given;
+    const earlier = this.#placed.get(key)?.item ?? this.#unsettled.get(key);
+    const item = { ...given, names: [...new Set([...(earlier?.names ?? []), ...given.names])] };
+    this.#parts.moved.addGiven(wordsOfRef(ref), target.node);
+    if (!this.#placed.has(key)) this.#count(item);
+    this.#placed.set(key, { item, target });
+    this.#unsettled.set(key, item);
+    return item.names;
   }
 
   #count({ bytes }: Item): void {

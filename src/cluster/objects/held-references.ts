@@ -106,6 +106,11 @@ export class HeldReferences {
     }
   }
 
+  /** Whether an object's home has recorded that this node needs it. `remote` has seven words. */
+  isReported(remote: Uint32Array): boolean {
+    return this.#homes.get(this.#nodeAt(remote, 0))?.refs.get(refKey(remote))?.reported === "kept";
+  }
+
   /** Makes the next update to `node` list all references, because it may have lost its state or missed a request. */
   reset(node: string): void {
     this.#homeOf(node).needsFullList = true;

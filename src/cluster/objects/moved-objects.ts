@@ -75,8 +75,11 @@ export class MovedObjects {
     return this.#store.parse(`plasmid:${idText(this.#store.internals.node.refOf(remote))}@${slot}/${node}`);
   }
 
-  /** Points the local refs to these objects (seven words each) at their new homes, which first learn of the refs. */
-  async follow(moves: Uint32Array): Promise<void> {
+  /**
+   * Points the local refs to these objects (seven words each) at their new homes, which first learn of the refs. With
+   * `canStay`, a ref stays with its old home unless the new one has replied, which would otherwise evict the object.
+   */
+  async follow(moves: Uint32Array, { canStay = false } = {}): Promise<void> {
     const access = this.#store.internals.node;
     const changed: Uint32Array[] = [];
     for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
@@ -85,7 +88,8 @@ export class MovedObjects {
       if (!isHere && ![node, access.number].includes(homeOf(move).node)) changed.push(move);
     }
     await this.#held.during(joinWords(changed, REMOTE_WORDS), async () => {
-      for (const move of changed) access.rehome(withoutSlot(move), homeOf(move));
+      for (const move of changed)
+        if (!canStay || this.#held.isReported(move)) access.rehome(withoutSlot(move), homeOf(move));
     });
   }
 
