@@ -1453,6 +1453,14 @@ export interface StoreStats {
   spilledBytes: number;
   /** Bytes of all spill files. Restored objects keep their copies there. */
   diskBytes: number;
+  /** Full garbage collections that Plasmid has forced in this process since it opened the store. See the option `gc`. */
+  forcedCollections: number;
+  /** Their total duration, in milliseconds. */
+  forcedCollectionMs: number;
+  /** The same for collections of the young generation, which take about a millisecond each. */
+  forcedYoungCollections: number;
+  /** Their total duration, in milliseconds. */
+  forcedYoungCollectionMs: number;
   /** Number of entries in use in the object table, including freed objects that are still held. */
   objects: number;
   /** Number of evictable objects. `store.usage()` reports their size in the row of kind `cache`. */

@@ -79,6 +79,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 		return r;
 	pm_drain_released(client, PM_DRAIN_MANY);
 	const pm_superblock *super = client->super;
+	const pm_client_record *record = &client->records[client->slot];
 	uint32_t leases, handles;
 	pm_held_objects(client, &leases, &handles);
 	*stats = (plasmid_stats){
@@ -95,7 +96,11 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.reaped_total = super->reaped,
 			.quarantined_total = super->quarantined,
 			.quota = pm_to_bytes(client, client->quota),
-			.charged = pm_to_bytes(client, pm_charged(&client->records[client->slot])),
+			.charged = pm_to_bytes(client, pm_charged(record)),
+			.forced_collections = pm_load_relaxed(&record->gc_count[1]),
+			.forced_collection_ms = (pm_load_relaxed(&record->gc_us[1]) + 999) / 1000,
+			.forced_young_collections = pm_load_relaxed(&record->gc_count[0]),
+			.forced_young_collection_ms = (pm_load_relaxed(&record->gc_us[0]) + 999) / 1000,
 			.objects = super->objects - super->pin_records - pm_slots_preallocated(client),
 			.evictable = super->evictable,
 			.max_objects = pm_max_objects(client),

@@ -343,6 +343,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	store->exchange = exchange;
 	store->owner = pm_thread_self();
 	store->collected = pm_load(&client->super->collect);
+	store->collect_hints = pm_load(&client->super->collect_hints);
 	store->index = ++client->stores.last_index;
 	store->next = client->stores.first;
 	client->stores.first = store;

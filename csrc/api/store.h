@@ -21,6 +21,9 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 	return 0;
 }
 
+/* Returns how many stores other threads of this process have open on the same segment. */
+int32_t pm_other_threads(const plasmid_store *store);
+
 /* Takes the lock, then updates the LRU order for this store's earlier reads that found the lock busy. Returns 0,
  * LOCK_TIMEOUT, or an error from repairing the store. */
 #define pm_store_lock(store, briefly) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store, briefly))

@@ -371,6 +371,14 @@ PLASMID_API int32_t plasmid_request_collection(plasmid_store *store) {
 	return 0;
 }
 
+PLASMID_API int32_t plasmid_hint_collection(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	if (r != 0)
+		return r;
+	pm_add(&store->client->super->collect_hints, 1);
+	return plasmid_request_collection(store);
+}
+
 PLASMID_API int32_t plasmid_collection_due(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
@@ -405,6 +413,15 @@ PLASMID_API int32_t plasmid_tokens(plasmid_store *store) {
 	return tokens > preallocated ? (int32_t)(tokens - preallocated) : 0;
 }
 
+int32_t pm_other_threads(const plasmid_store *store) {
+	int32_t others = 0;
+	pm_mutex_lock(&pm_registry_mutex);
+	for (const plasmid_store *at = store->client->stores.first; at != NULL; at = at->next)
+		others += !pm_thread_equal(at->owner, store->owner);
+	pm_mutex_unlock(&pm_registry_mutex);
+	return others;
+}
+
 PLASMID_API int32_t plasmid_others(plasmid_store *store) {
 	pm_client *client = store->client;
 	int32_t r = pm_usable(store), others = 0;
@@ -413,19 +430,25 @@ PLASMID_API int32_t plasmid_others(plasmid_store *store) {
 	others += pm_io_thread_is_compacting(client);
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		others += i != client->slot && pm_load(&client->records[i].state) != PM_CLIENT_FREE;
-	pm_mutex_lock(&pm_registry_mutex);
-	for (const plasmid_store *at = client->stores.first; at != NULL; at = at->next)
-		others += !pm_thread_equal(at->owner, store->owner);
-	pm_mutex_unlock(&pm_registry_mutex);
-	return others;
+	return others + pm_other_threads(store);
 }
 
 PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0 || !collection_asked(store))
 		return r;
-	store->collected = pm_load(&store->client->super->collect);
+	/* A hint that is being made at this moment can be mistaken for a request, or hide one. Writers repeat theirs. */
+	const pm_superblock *super = store->client->super;
+	const uint32_t requests = pm_load(&super->collect), hints = pm_load(&super->collect_hints);
+	store->was_hinted = requests - store->collected == hints - store->collect_hints;
+	store->collected = requests;
+	store->collect_hints = hints;
 	return 1;
+}
+
+PLASMID_API int32_t plasmid_collection_hinted(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	return r != 0 ? r : store->was_hinted;
 }
 
 PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms) {

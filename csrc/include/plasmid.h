@@ -725,6 +725,9 @@ PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
 PLASMID_API int32_t plasmid_request_collection(plasmid_store *store);
 
+/* Like plasmid_request_collection, for a store that is filling up while no writer waits. */
+PLASMID_API int32_t plasmid_hint_collection(plasmid_store *store);
+
 /* Returns 1 if the caller should call plasmid_request_collection, or 0 if the last request is too recent. The
  * interval between requests is shared by all processes, and doubles from 20 ms up to 10 s while requests free
  * nothing. */
@@ -745,10 +748,31 @@ PLASMID_API int32_t plasmid_others(plasmid_store *store);
  * request, if this thread should collect garbage and then call plasmid_drain; else 0. Lock-free. */
 PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store);
 
-/* Returns the size in KiB of the collectable objects that this process holds or, if `own` is 0, that others hold.
+/* Returns 1 if plasmid_collection_asked last returned 1 only because of plasmid_hint_collection; else 0. */
+PLASMID_API int32_t plasmid_collection_hinted(plasmid_store *store);
+
+/* Adds a garbage collection that this process has forced to its statistics. Lock-free. */
+PLASMID_API int32_t plasmid_count_collection(plasmid_store *store, uint32_t is_full, uint32_t microseconds);
+
+typedef struct plasmid_gc_row {
+	uint64_t full_us, young_us; /* total duration of each kind of collection */
+	uint32_t full, young;
+	uint32_t pid, pid_namespace;
+} plasmid_gc_row;
+
+/* Writes a row with the forced garbage collections of each process that counts them. Returns the number of rows. */
+PLASMID_API int32_t plasmid_forced_collections(plasmid_store *store, plasmid_gc_row *rows, uint32_t limit);
+
+enum plasmid_held_by {
+	PLASMID_HELD_ELSEWHERE = 0, /* by other processes */
+	PLASMID_HELD_HERE = 1,      /* by this process */
+	PLASMID_HELD_RUNNING = 2    /* by other processes or threads, and not by a process that a signal has stopped */
+};
+
+/* Returns the size in KiB of the collectable objects that are held as `held_by`, an enum plasmid_held_by, says.
  * An object of at least 4 KiB is collectable if only leases and handles keep its bytes, and it is freed, replaced under
  * its name, or otherwise transient. Lock-free, but scans the object table. */
-PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t own);
+PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by);
 
 /* Returns a counter that changes whenever an object may have become collectable. Lock-free. */
 PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
@@ -848,7 +872,12 @@ typedef struct plasmid_stats {
 	uint64_t restored_total; /* objects read back from disk */
 	uint64_t spilled_bytes;  /* payload bytes of the objects that are only on disk */
 	uint64_t disk_bytes;     /* total size of the spill files */
-	uint32_t objects;        /* slots in use, including freed objects that are still retained */
+	/* The garbage collections that this process has forced since it opened the store. The first two are for full ones. */
+	uint64_t forced_collections;
+	uint64_t forced_collection_ms;
+	uint64_t forced_young_collections;
+	uint64_t forced_young_collection_ms;
+	uint32_t objects; /* slots in use, including freed objects that are still retained */
 	uint32_t evictable;
 	uint32_t max_objects;
 	uint32_t max_clients;

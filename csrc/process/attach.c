@@ -130,6 +130,11 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->mapped = pm_to_granules(client, client->size.heap_mapped);
 		pm_store_relaxed(&record->preallocated, 0);
 		pm_store_relaxed(&record->notifying, 0);
+		for (uint32_t is_full = 0; is_full < 2; is_full++) {
+			pm_store_relaxed(&record->gc_us[is_full], 0);
+			pm_store_relaxed(&record->gc_count[is_full], 0);
+		}
+		pm_store_relaxed(&record->gc_epoch, client->epoch);
 		pm_store(&record->awaited_groups, 0);
 		pm_store(&record->waiting, 0);
 		pm_store(&record->state, PM_CLIENT_ACTIVE);

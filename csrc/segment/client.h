@@ -391,6 +391,8 @@ struct plasmid_store {
 	uint32_t destroyed_reported; /* the event loop has been notified of the store's destruction */
 	uint32_t space_seen;         /* value of the client's `wake` counter before this store last tried to allocate */
 	uint32_t collected;          /* last garbage collection request (superblock.collect) that this thread handled */
+	uint32_t collect_hints;      /* superblock.collect_hints at that time */
+	bool was_hinted;             /* all the requests that it handled at that time were hints */
 	plasmid_exchange *exchange;
 	void *rows;
 	uint64_t rows_bytes;

@@ -119,7 +119,15 @@ typedef struct pm_client_record {
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
 	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the last plasmid_woken */
 	uint32_t mapped;         /* heap granules that the client has mapped; see segment/capacity.h */
-	uint8_t tail[40];        /* zeroed; reserved for future fields */
+	union {
+		uint8_t tail[40]; /* what the fields below leave of it is zeroed, and reserved for future fields */
+		/* Statistics of the garbage collections that the client has forced: young ones, then full ones. */
+		struct {
+			uint64_t gc_us[2];
+			uint32_t gc_count[2];
+			uint32_t gc_epoch; /* they count only if this equals `epoch`, because a client of 0.3 does not reset them */
+		};
+	};
 } pm_client_record;
 
 enum pm_serves {
@@ -480,6 +488,7 @@ typedef struct pm_superblock {
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last garbage collection request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* delay before the next garbage collection request */
+	uint32_t collect_hints;    /* how many of the requests were hints; see plasmid_hint_collection */
 
 	/* How much of the file is allocated. A rebuild trusts these values; they shrink only when the heap is trimmed. */
 	uint32_t entries_reserved __attribute__((aligned(64)));

@@ -68,7 +68,8 @@ class Stats(ctypes.Structure):
             for name in (
                 "capacity committed used largest metadata file sealed_total evicted_total "
                 "freed_total recovered_total reaped_total quarantined_total quota charged "
-                "spilled_total restored_total spilled_bytes disk_bytes"
+                "spilled_total restored_total spilled_bytes disk_bytes forced_collections "
+                "forced_collection_ms forced_young_collections forced_young_collection_ms"
             ).split()
         ),
         *(

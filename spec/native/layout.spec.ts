@@ -36,6 +36,7 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_process: layout.Process,
   plasmid_holder_row: layout.HolderRow,
   plasmid_wait_row: layout.WaitRow,
+  plasmid_gc_row: layout.GcRow,
   plasmid_hold_row: layout.HoldRow,
   plasmid_home: layout.Home,
   plasmid_structure: layout.Structure,

@@ -92,20 +92,24 @@ export const Stats = {
   restoredTotal: 120,
   spilledBytes: 128,
   diskBytes: 136,
-  objects: 144,
-  evictable: 148,
-  maxObjects: 152,
-  maxClients: 156,
-  clients: 160,
-  leases: 164,
-  handles: 168,
-  tokens: 172,
-  subscribers: 176,
-  spilled: 180,
-  spillFiles: 184,
-  spillFolders: 188,
-  checksums: 192,
-  size: 200,
+  forcedCollections: 144,
+  forcedCollectionMs: 152,
+  forcedYoungCollections: 160,
+  forcedYoungCollectionMs: 168,
+  objects: 176,
+  evictable: 180,
+  maxObjects: 184,
+  maxClients: 188,
+  clients: 192,
+  leases: 196,
+  handles: 200,
+  tokens: 204,
+  subscribers: 208,
+  spilled: 212,
+  spillFiles: 216,
+  spillFolders: 220,
+  checksums: 224,
+  size: 232,
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_disk_place`, and its total `size`. */
@@ -161,6 +165,9 @@ export const HolderRow = { pid: 0, leased: 8, handled: 24, draft: 40, pidNamespa
 
 /** Byte offsets of the fields of the C struct `plasmid_wait_row`, and its total `size`. */
 export const WaitRow = { pid: 0, waits: 4, pidNamespace: 8, size: 12 } as const;
+
+/** Byte offsets of the fields of the C struct `plasmid_gc_row`, and its total `size`. */
+export const GcRow = { fullUs: 0, youngUs: 8, full: 16, young: 20, pid: 24, pidNamespace: 28, size: 32 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_hold_row`, and its total `size`. */
 export const HoldRow = { pid: 0, kind: 4, count: 8, pidNamespace: 12, size: 16 } as const;

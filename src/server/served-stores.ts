@@ -58,11 +58,16 @@ export class ServedStores {
 
   /** Statistics of all stores, except destroyed ones. */
   stats(): Map<string, StoreStats> {
-    const all = new Map<string, StoreStats>();
+    return this.inspect(store => store.stats());
+  }
+
+  /** Calls `read` for all stores, except destroyed ones. */
+  inspect<T>(read: (store: Store) => T): Map<string, T> {
+    const all = new Map<string, T>();
     for (const [name, store] of this.#stores) {
       try {
         this.#locks.check(name);
-        all.set(name, store.stats());
+        all.set(name, read(store));
       } catch (error) {
         this.#locks.recordError(name, error);
         if (!(error instanceof StoreDestroyedError)) throw error;

@@ -18,8 +18,13 @@ static inline void pm_collectable_note(pm_client *client, const pm_entry *entry)
 		pm_store(changes, pm_load_relaxed(changes) + 1);
 }
 
-/* Returns the granules of the collectable objects that this process holds or, if `own` is false, that other
- * processes hold. It scans the table without the lock, so the result is an estimate. */
-uint64_t pm_collectable_granules(const pm_client *client, bool own);
+typedef struct pm_holder_filter {
+	bool own, others;   /* an object counts if this process holds it, or if another one does */
+	bool skips_stopped; /* unless a signal has stopped one of its holders */
+} pm_holder_filter;
+
+/* Returns the granules of the collectable objects that pass the filter. It scans the table without the lock, so the
+ * result is an estimate. */
+uint64_t pm_collectable_granules(const pm_client *client, pm_holder_filter filter);
 
 #endif

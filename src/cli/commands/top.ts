@@ -1,8 +1,9 @@
-import { pidLabel, processKey } from "../../base/process-id.ts";
+import { isThisProcess, pidLabel, processKey } from "../../base/process-id.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
+import { type ForcedCollections, forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import type { NodeInfo } from "../../store/cluster/local-server.ts";
 import { Store } from "../../store/store.ts";
@@ -38,7 +39,8 @@ export const top = command("top", {
     "Shows how much of each store is held, by process and by kind. Without NAME, shows all stores. A process " +
     "holds an object through a lease (views), a handle (refs) or a draft (an object being built). Pins, " +
     "containers and cache belong to no process (pid 0 in JSON, - otherwise); cache means objects that can be " +
-    "evicted. An object may be counted in several rows. OLDEST is the age of the oldest object in the row.",
+    "evicted. An object may be counted in several rows. OLDEST is the age of the oldest object in the row. " +
+    "A second table lists the processes in which Plasmid has forced garbage collections, and their total time.",
   examples: ["plasmid top", "plasmid top main --live --sort age", "plasmid top main --json"],
 })
   .argument("[name...]")
@@ -103,13 +105,28 @@ async function clusterText({ directory, json }: Options): Promise<string> {
 function linesOf(store: Store, { json, sort }: Options): string[] {
   const { used, capacity, objects, clients, diskBytes } = store.stats();
   const usage = store.usage().sort(ORDERS[sort]);
-  if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage })];
+  const gc = forcedCollectionsOf(store.internals.segment).filter(row => !isThisProcess(row));
+  if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage, gc })];
   const disk = diskBytes === 0 ? "" : `, ${formatBytes(diskBytes)} on disk`;
   // Exclude this process from the client count.
   const counts = `${counted(objects, "object")}, ${counted(clients - 1, "client")}`;
   const what = `${formatBytes(used)} of ${formatBytes(capacity)}, ${counts}${disk}`;
   const headings = usage.length === 0 ? [] : [heading(columns("PID", "KIND", "OBJECTS", "SIZE", "OLDEST"))];
-  return [`${printable(store.name)}: ${what}`, ...headings, ...usage.map(line)];
+  return [`${printable(store.name)}: ${what}`, ...headings, ...usage.map(line), ...gcLines(gc)];
+}
+
+function gcLines(processes: ForcedCollections[]): string[] {
+  const gcColumns = (pid: string, ...figures: string[]) =>
+    `  ${pid.padStart(8)}${figures.map(text => text.padStart(11)).join("")}`;
+  const lines = processes
+    .filter(row => row.forcedCollections + row.forcedYoungCollections > 0)
+    .sort((a, b) => b.forcedCollectionMs - a.forcedCollectionMs)
+    .map(row => {
+      const full = [String(row.forcedCollections), `${row.forcedCollectionMs} ms`];
+      const young = [String(row.forcedYoungCollections), `${row.forcedYoungCollectionMs} ms`];
+      return gcColumns(String(row.pid), ...full, ...young) + namespaceNote(row);
+    });
+  return lines.length === 0 ? [] : [heading(gcColumns("PID", "FULL GCS", "TIME", "YOUNG GCS", "TIME")), ...lines];
 }
 
 function line(usage: Usage): string {

@@ -1,6 +1,7 @@
 import type { Registry } from "prom-client";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
+import { type ForcedCollections, forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
@@ -51,6 +52,25 @@ function addBuildInfo(registry: Registry): void {
   new (promClient().Gauge)(options).set(labels, 1);
 }
 
+function addForcedCollections(registry: Registry, stores: ReadonlyMap<string, ForcedCollections[]>): void {
+  const labelNames = ["store", "pid", "pid_namespace", "generation"];
+  const counter = (name: string, help: string) =>
+    new (promClient().Counter)({ name: `plasmid_${name}`, help, labelNames, registers: [registry] });
+  const counts = counter("forced_collections_total", "Garbage collections that Plasmid forced in a process");
+  const times = counter("forced_collection_seconds_total", "Duration of those garbage collections");
+  for (const [store, processes] of stores) {
+    for (const row of processes) {
+      const add = (generation: string, count: number, ms: number) => {
+        const labels = { store, pid: row.pid, ...(row.elsewhere && { pid_namespace: row.pidNamespace }), generation };
+        counts.inc(labels, count);
+        times.inc(labels, ms / 1000);
+      };
+      add("full", row.forcedCollections, row.forcedCollectionMs);
+      add("young", row.forcedYoungCollections, row.forcedYoungCollectionMs);
+    }
+  }
+}
+
 function addCluster(registry: Registry, node: NodeService): void {
   const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
   const { waiting, running, fetched, failed } = node.fetches;
@@ -91,6 +111,10 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   const all = [...stores.stats()];
   for (const [stat, name, help] of STORE_METRICS)
     register(registry, `plasmid_${name}`, help, new Map(all.map(([store, stats]) => [store, stats[stat]])));
+  addForcedCollections(
+    registry,
+    stores.inspect(store => forcedCollectionsOf(store.internals.segment)),
+  );
   if (node !== undefined) addCluster(registry, node);
   if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);

@@ -1,5 +1,6 @@
 import { isThisProcess, processKey } from "../../base/process-id.ts";
 import { processCommand } from "../../base/procfs.ts";
+import { forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
 import { heapMapOf } from "../../store/admin/heap-map.ts";
 import { holderSteps, holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
@@ -104,18 +105,21 @@ async function historyOf({ context, path, query }: ServerCall): Promise<object> 
 const MAX_COMMAND_LENGTH = 1000;
 
 export const PROCESSES_ROUTE = reportRoute(
-  "Lists the processes that have the store open, with their command lines, holds and waits.",
+  "Lists the processes that have the store open, with their command lines, holds, waits and forced garbage collections.",
   "processes",
   processesOf,
 );
 
 async function processesOf(call: ServerCall): Promise<object> {
   const holders = holdersOf(await holderRowsOf(call));
-  const waits = storeOf(call).internals.server.waits();
+  const { server, segment } = storeOf(call).internals;
+  const waits = server.waits();
+  const collections = new Map(forcedCollectionsOf(segment).map(row => [processKey(row), row]));
   const processes = holders
     .filter(({ pid }) => pid !== 0)
     .map(holder => ({
       ...holder,
+      ...collections.get(processKey(holder)),
       waitsFor: waits.get(processKey(holder)) ?? [],
       command: processCommand(holder)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
       isServer: isThisProcess(holder),

@@ -160,8 +160,10 @@ export class GcTrigger {
 
   #collectBy(collect: () => void): number {
     const { core, at } = this.#segment;
+    const begin = now();
     collect();
     this.#at = now();
+    core.plasmid_count_collection(at, collect === edenGC ? 0 : 1, Math.ceil((this.#at - begin) * 1000));
     return core.plasmid_drain(at);
   }
 }

@@ -203,6 +203,11 @@ export interface Process extends ProcessId {
   handledBytes: number;
   draftCount: number;
   draftBytes: number;
+  /** Absent for a process of a release before 0.4. */
+  forcedCollections?: number;
+  forcedCollectionMs?: number;
+  forcedYoungCollections?: number;
+  forcedYoungCollectionMs?: number;
 }
 
 export interface StoreEvent {

@@ -1,13 +1,15 @@
 import { get, poll, storePath } from "./api.ts";
 import type { Process } from "./data.ts";
 import { el, table, tableRow } from "./elements.ts";
-import { bytesText, plural, processText } from "./units.ts";
+import { bytesText, countText, durationText, plural, processText } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 2000;
 
 const amount = (count: number, bytes: number) =>
   count === 0 ? "–" : `${bytesText(bytes)} in ${plural(count, "object")}`;
+
+const collections = (count = 0, ms = 0) => (count === 0 ? "–" : `${countText(count)} in ${durationText(ms)}`);
 
 const WAITS = { object: "an object", space: "space", event: "events" };
 
@@ -17,6 +19,8 @@ function rowOf({ command, isServer, waitsFor, ...held }: Process): string[] {
     amount(held.leasedCount, held.leasedBytes),
     amount(held.handledCount, held.handledBytes),
     amount(held.draftCount, held.draftBytes),
+    collections(held.forcedCollections, held.forcedCollectionMs),
+    collections(held.forcedYoungCollections, held.forcedYoungCollectionMs),
     waitsFor.length === 0 ? "–" : waitsFor.map(each => WAITS[each]).join(", "),
     isServer ? "this server" : (command ?? "unknown"),
   ];
@@ -26,7 +30,8 @@ export const processes: View = {
   id: "processes",
   title: "Processes",
   draw({ store, container, signal }) {
-    const list = table("Processes", ["Process", "Leases", "Refs", "Drafts", "Waiting for", "Command"], []);
+    const headings = ["Process", "Leases", "Refs", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
+    const list = table("Processes", headings, []);
     list.classList.add("processes");
     const body = list.querySelector("tbody")!;
     const status = el("div");
@@ -34,7 +39,7 @@ export const processes: View = {
       el(
         "p",
         { class: "caption" },
-        "Processes that have the store open, what they hold, and what they are waiting for.",
+        "Processes that have the store open, what they hold and wait for, and the garbage collections that Plasmid has forced in them.",
       ),
       status,
       list,
