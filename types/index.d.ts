@@ -100,8 +100,8 @@ export declare class CorruptError extends StoreError {
 
 /**
  * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
- * all readers, so don't modify it. Older versions are released once no views of them remain. It tracks the name until
- * it is collected or the store closes, and does not keep the process alive.
+ * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
+ * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *
  * @example
  * ```ts
@@ -135,6 +135,12 @@ export declare class Current<T = unknown> {
 export interface CurrentOptions {
   /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
   anywhere?: boolean;
+  /**
+   * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
+   * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
+   * by then. Default: a version lasts until it is garbage collected.
+   */
+  retireAfter?: Duration;
 }
 
 /** An object whose bytes changed in memory after it was sealed. */
@@ -899,6 +905,15 @@ export type ReadyCurrent<T = unknown> = Current<T> & {
   readonly ref: ObjectRef<T>;
 };
 
+/**
+ * A collection, Tensor or Arrow table was used after the option `retireAfter` had released its version. Read the latest
+ * version, or allow more time.
+ */
+export declare class RetiredError extends StoreError {
+  readonly code: "ERR_PLASMID_RETIRED";
+  constructor(what: string, context?: FailureContext);
+}
+
 /** A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`. */
 export type Size = number | string;
 
@@ -1151,9 +1166,9 @@ export declare class Store implements Disposable {
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
   /**
    * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
-   * and each version is decoded once. Calls with the same name return the same object until it is collected.
+   * and each version is decoded once. Calls with the same name and options return the same object until it is collected.
    *
-   * @throws BadNameError.
+   * @throws BadNameError, InvalidArgumentError.
    * @example
    * ```ts
    * const features = await store.current<{ rows: Float64Array }>("features").ready;

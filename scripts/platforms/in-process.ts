@@ -66,6 +66,10 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/store/follow.spec.ts": [
     [OTHERS, "only newer versions from another process", "a program that follows a name exits"],
   ],
+  "spec/store/retire.spec.ts": [
+    [OTHERS, "a process exits"],
+    [DISK, "a spilled version"],
+  ],
   "spec/store/full.spec.ts": [
     [OTHERS, "garbage of an idle process", "two synchronous loops", "never returns to its event loop", "each Worker"],
     [OTHERS, "notices dead processes", "the objects of a dead process", "space that another process frees"],

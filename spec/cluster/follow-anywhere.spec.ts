@@ -62,6 +62,18 @@ test("follow returns the latest version once, and skips those in between", async
   expect((await next).value).toBe("fourth");
 });
 
+test("current and follow retire the versions of a published name", async () => {
+  const options = { anywhere, retireAfter: 1 };
+  await publish(a, "retired", new Float64Array(5000).fill(1));
+  const current = await b.store.current<Float64Array>("retired", options).ready;
+  await using follower = b.store.follow<Float64Array>("retired", options);
+  const old = [current.value, (await follower.next()).value!];
+  expect(old.map(rows => rows[0])).toEqual([1, 1]);
+  await publish(a, "retired", new Float64Array(5000).fill(2));
+  await until(() => old.every(rows => rows.length === 0));
+  expect([current.value[0], (await follower.next()).value![0]]).toEqual([2, 2]);
+});
+
 test("follow ends with its signal, with its store, and on request with the name", async () => {
   const ref = await publish(a, "brief", 1);
   const brief = b.store.follow("brief", { anywhere, whenUnbound: "end" });

@@ -222,8 +222,8 @@ test("every exported error class has an error code", () => {
     value => typeof value === "function" && value.prototype instanceof plasmid.StoreError,
   );
   const made = new Set(Object.values(ERROR_CODES).map(code => failure(code).constructor));
-  // No call of the core returns this error.
-  made.add(plasmid.DeadlockError as never);
+  // No call of the core returns these errors.
+  made.add(plasmid.DeadlockError as never).add(plasmid.RetiredError as never);
   expect(classes.filter(one => !made.has(one as never))).toEqual([]);
 });
 

@@ -4,6 +4,7 @@ import { ADVICE } from "../base/advice.ts";
 import { checkOptions } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { VIEW_FIELDS } from "../codec/classes/serializers.ts";
 import { registerModule } from "../codec/index.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
@@ -12,6 +13,7 @@ import { IpcReader } from "./ipc/read.ts";
 import type { Library } from "./library.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
 import { trimBuffers } from "./trim-buffers.ts";
+import { viewFieldsOf } from "./view-fields.ts";
 
 export type { ApacheArrow } from "./apache.ts";
 export type { Flechette, FlechetteOptions } from "./flechette.ts";
@@ -53,6 +55,12 @@ export function useArrow(library: ApacheArrow | Flechette, options: FlechetteOpt
     },
     configurable: true,
     writable: true,
+  });
+  Object.defineProperty(used.prototype, VIEW_FIELDS, {
+    value(this: object) {
+      return viewFieldsOf(this);
+    },
+    configurable: true,
   });
 }
 

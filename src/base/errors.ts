@@ -382,6 +382,18 @@ export class LockTimeoutError extends StoreError {
   }
 }
 
+/**
+ * A collection, Tensor or Arrow table was used after the option `retireAfter` had released its version. Read the latest
+ * version, or allow more time.
+ */
+export class RetiredError extends StoreError {
+  declare readonly code: "ERR_PLASMID_RETIRED";
+
+  constructor(what: string, context?: FailureContext) {
+    super("ERR_PLASMID_RETIRED", what, context, "Read the latest version, or use a longer retireAfter.");
+  }
+}
+
 /** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
 export class DeadlockError extends StoreError {
   declare readonly code: "ERR_PLASMID_DEADLOCK";

@@ -1,6 +1,6 @@
 import type { InspectOptions } from "node:util";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
 import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
@@ -185,6 +185,11 @@ export class SharedList<T = unknown> implements Iterable<T> {
   /** @internal */
   get [ENTRIES](): Entries {
     return this.#entries;
+  }
+
+  /** @internal */
+  [VIEW_FIELDS](): ViewFields[] {
+    return [this.#entries.viewFields];
   }
 
   /** @internal */

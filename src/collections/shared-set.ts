@@ -1,5 +1,5 @@
 import type { InspectOptions } from "node:util";
-import { DECODES_LAZILY, REDUCE } from "../codec/classes/serializers.ts";
+import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
 import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
@@ -324,6 +324,11 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /** @internal */
   get [ENTRIES](): Entries {
     return this.#entries;
+  }
+
+  /** @internal */
+  [VIEW_FIELDS](): ViewFields[] {
+    return [this.#entries.viewFields];
   }
 
   /** @internal */

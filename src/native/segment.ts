@@ -86,6 +86,8 @@ export class Segment {
   isCopiedInUse = false;
   #nameData!: Uint8Array;
   readonly #contextBase: number;
+  /** The size of the replaced versions that `retireAfter` is going to release without a garbage collection. */
+  retiringBytes = 0;
 
   private constructor(directory: string, name: string, core: Symbols, at: Pointer) {
     this.directory = directory;

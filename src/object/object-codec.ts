@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import type { Blobs } from "../codec/blobs.ts";
 import { provideModule } from "../codec/classes/module-name.ts";
+import type { ViewFields } from "../codec/classes/serializers.ts";
 import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
 import { Decoder, type DecoderOptions, Encoder } from "../codec/index.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
@@ -184,6 +185,18 @@ export class ObjectCodec {
   /** Decodes a message that is not in the exchange area. */
   decode(inband: Uint8Array, buffers: readonly ArrayBuffer[], references: readonly unknown[]): unknown {
     return this.#decoder.decode(inband, buffers, references);
+  }
+
+  /** Runs `read`, and adds the `ViewFields` of what it decodes to `list`. Reads by deserializers are not included. */
+  listingViewFields<T>(list: ViewFields[], read: () => T): T {
+    const decoder = this.#decoder;
+    const outer = decoder.viewFields;
+    decoder.viewFields = list;
+    try {
+      return read();
+    } finally {
+      decoder.viewFields = outer;
+    }
   }
 
   /** Records a value's current state, so that later mutations don't affect a deferred put that includes the value. */

@@ -20,6 +20,7 @@ import type { NodeAccess } from "./node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
 import { ReadMode } from "./read/read-mode.ts";
 import { Resolver } from "./read/resolver.ts";
+import type { RetiringReader } from "./read/retiring-reader.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
 import { Refs } from "./refs.ts";
 import { Origins } from "./remote/origins.ts";
@@ -146,6 +147,22 @@ export class StoreInternals implements RefHome {
   /** Creates the accessor for a cache's evictable objects. */
   cachedObjects(): CachedObjects {
     return new CachedObjects(this.segment, this.refs, this.writer);
+  }
+
+  /** Creates the reader for one `current` or `follow` with the option `retireAfter`. */
+  retiringReader(name: string, retireAfterMs: number): RetiringReader {
+    const { RetiringReader } = require("./read/retiring-reader.ts") as typeof import("./read/retiring-reader.ts");
+    const resolver = new Resolver(
+      this.segment,
+      this.codec,
+      this.refs,
+      this.warnings,
+      this,
+      this.spilled,
+      this.gc,
+      true,
+    );
+    return new RetiringReader(this, resolver, name, retireAfterMs);
   }
 
   /** Like `Store.peek`, but copies large arrays. */

@@ -59,7 +59,7 @@ const PUT_OPTIONS = '{ name: "rows" }';
 const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
 const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeoutMs: 1, signal: 1, anywhere: 1 });
 const GET_SYNC_OPTION_NAMES = new OptionNames<{ timeoutMs?: Duration }>("getSync", { timeoutMs: 1 });
-const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", { anywhere: 1 });
+const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", { anywhere: 1, retireAfter: 1 });
 const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
   timeoutMs: 1,
   signal: 1,
@@ -467,9 +467,9 @@ export class Store implements Disposable {
 
   /**
    * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
-   * and each version is decoded once. Calls with the same name return the same object until it is collected.
+   * and each version is decoded once. Calls with the same name and options return the same object until it is collected.
    *
-   * @throws BadNameError.
+   * @throws BadNameError, InvalidArgumentError.
    * @example
    * ```ts
    * const features = await store.current<{ rows: Float64Array }>("features").ready;
@@ -478,14 +478,21 @@ export class Store implements Disposable {
    */
   current<T = unknown>(name: string, options?: CurrentOptions): Current<T> {
     if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES);
-    return this.#following.current(name, this.#internals.clusterNamesFor(options)) as Current<T>;
+    return this.#following.current(name, options, this.#internals.clusterNamesFor(options)) as Current<T>;
   }
 
   get #following(): Following {
     let following = followed.get(this);
     if (following === undefined) {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc.collectable, this);
+      following = new Following(
+        this.#segment,
+        this.#refs,
+        this.#internals.waits,
+        this.#internals.gc.collectable,
+        this,
+        (name, ms) => this.#internals.retiringReader(name, ms),
+      );
       followed.set(this, following);
     }
     return following;

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import { arrayOf, DTYPES, type DType } from "./dtype.ts";
 import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } from "./layout.ts";
-import { Tensor } from "./tensor.ts";
+import { dataOf, Tensor } from "./tensor.ts";
 
 const MAGIC = "\x93NUMPY";
 /** The header is padded to a multiple of this many bytes, so that the data is aligned for every typed array. */
@@ -66,7 +66,7 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
   const { shape, strides, dtype, size } = tensor;
   const isRowMajor = isLaidOut(shape, strides, rowMajor(shape));
   const isColumnMajor = !isRowMajor && isLaidOut(shape, strides, columnMajor(shape));
-  const data = isRowMajor || isColumnMajor ? tensor.data.subarray(0, size) : tensor.copy().data;
+  const data = isRowMajor || isColumnMajor ? dataOf(tensor).subarray(0, size) : tensor.copy().data;
   const descr = `${data.BYTES_PER_ELEMENT === 1 ? "|" : "<"}${codeOf(dtype)}`;
   const lengths = shape.length === 1 ? `${shape[0]},` : shape.join(", ");
   const text = `{'descr': '${descr}', 'fortran_order': ${isColumnMajor ? "True" : "False"}, 'shape': (${lengths}), }`;

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../base/errors.ts";
+import { checkNotRetired, isDetachedView } from "../base/retired.ts";
 import { arrayOf, type DType, dtypeOf, type ElementOf, type TensorData } from "./dtype.ts";
 import { checkShape, checkStrides, isLaidOut, reshaped, rowMajor, show, sizeOf, spanOf } from "./layout.ts";
 
@@ -76,7 +77,7 @@ export class Tensor<A extends TensorData = TensorData> {
    * @example `new Tensor(Int8Array.of(1, 2, 3, 4), [2, 2]).get(1, 0) // 3`
    */
   get(...index: number[]): ElementOf<A> {
-    return this.data[this.#offset(index)]!;
+    return this.data[this.#offset(index)] ?? failDetached(this.data);
   }
 
   /**
@@ -174,7 +175,8 @@ export class Tensor<A extends TensorData = TensorData> {
    * @example `const own = store.getSync(ref).copy(); own.data.fill(0);`
    */
   copy(): Tensor<A> {
-    const { shape, strides, data, dtype } = this;
+    const { shape, strides, dtype } = this;
+    const data = dataOf(this);
     if (isLaidOut(shape, strides, rowMajor(shape))) {
       return new Tensor(data.slice(0, this.size) as A, shape, undefined, dtype);
     }
@@ -189,15 +191,17 @@ export class Tensor<A extends TensorData = TensorData> {
    * @example `new Tensor(Int8Array.of(1, 2, 3, 4), [2, 2]).toArray() // [[1, 2], [3, 4]]`
    */
   toArray(): Nested<ElementOf<A>> {
+    const data = dataOf(this);
     const nest = (axis: number, at: number): Nested<ElementOf<A>> =>
       axis === this.shape.length
-        ? this.data[at]!
+        ? data[at]!
         : Array.from({ length: this.shape[axis]! }, (_, i) => nest(axis + 1, at + i * this.strides[axis]!));
     return nest(0, 0);
   }
 
   /** @internal Serializes the Tensor. A view that skips most of its data is copied first. */
   [Symbol.for("plasmid.reduce")](): unknown {
+    dataOf(this);
     const span = spanOf(this.shape, this.strides);
     const { data, shape, strides, dtype } = span > 2 * this.size ? this.copy() : this;
     const used = data.length === span || data.length === this.size ? data : data.subarray(0, span);
@@ -205,7 +209,7 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   #view(start: number, shape: readonly number[], strides: readonly number[]): Tensor<A> {
-    const data = this.data.subarray(start, start + spanOf(shape, strides)) as A;
+    const data = dataOf(this).subarray(start, start + spanOf(shape, strides)) as A;
     return new Tensor(data, shape, strides, this.dtype);
   }
 
@@ -230,6 +234,20 @@ export class Tensor<A extends TensorData = TensorData> {
   #wrongIndex(index: readonly unknown[]): InvalidArgumentError {
     return new InvalidArgumentError(`the index ${show(index)} is outside the shape ${show(this.shape)}`);
   }
+}
+
+/** @internal Returns a Tensor's elements. @throws if they are detached, and would read as undefined */
+export function dataOf<A extends TensorData>({ data }: Tensor<A>): A {
+  return isDetachedView(data) ? failDetached(data) : data;
+}
+
+function failDetached(data: TensorData): never {
+  checkNotRetired(data);
+  throw new InvalidArgumentError(
+    "the Tensor's data was released with its lease, transferred or shrunk",
+    {},
+    "Read it before that, or keep a copy().",
+  );
 }
 
 /** Resolves a negative or out-of-range index, as `Array.prototype.slice` does. */

@@ -44,6 +44,15 @@ export const RESTORE: unique symbol = Symbol.for("plasmid.restore");
 /** Marks a builder whose objects decode parts later. It receives the decoder's options as its second argument. */
 export const DECODES_LAZILY: unique symbol = Symbol.for("plasmid.decodesLazily");
 
+/** An object, and the names of its properties that lead to a message's buffers. */
+export type ViewFields = readonly [holder: object, names: readonly string[]];
+
+/**
+ * Key of a method of reduced values that returns their `ViewFields[]`. Before a store retires such a value, it makes
+ * those properties throw, because a detached typed array would silently read as empty.
+ */
+export const VIEW_FIELDS: unique symbol = Symbol.for("plasmid.viewFields");
+
 /**
  * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can
  * have its own serializer or reduce method.

@@ -3,7 +3,16 @@ import type { Callable } from "../classes/callable.ts";
 import { isSafeBuilder } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import { type Class, customOf, DECODES_LAZILY, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
+import {
+  type Class,
+  customOf,
+  DECODES_LAZILY,
+  REDUCE,
+  RESTORE,
+  serializerOf,
+  VIEW_FIELDS,
+  type ViewFields,
+} from "../classes/serializers.ts";
 import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { EncodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
@@ -59,7 +68,10 @@ export const reduced: Composite = {
     const object = isClass(build as Callable)
       ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options] : args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
-    return expectObject(object, build.name || "the build function");
+    const value: { [VIEW_FIELDS]?(): ViewFields[] } = expectObject(object, build.name || "the build function");
+    if (decoder.viewFields !== null && VIEW_FIELDS in value)
+      for (const fields of value[VIEW_FIELDS]!()) decoder.viewFields.push(fields);
+    return value;
   },
 
   fill(object, parts) {

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { checkNotRetired, isDetachedView } from "../../base/retired.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { latin1Slice, readText } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../engine/gc-pacing.ts";
@@ -41,7 +42,8 @@ export class Cursor {
   open(items: Items, i: number): void {
     const chunk = items.chunkNumbers[i];
     const offset = items.offsets[i];
-    if (chunk === undefined || offset === undefined) failReleased();
+    if (chunk === undefined || offset === undefined)
+      failReleased(offset === undefined ? items.offsets : items.chunkNumbers);
     this.openAt(items, chunk, offset);
   }
 
@@ -221,23 +223,24 @@ export class Cursor {
   }
 
   fail(what: string): never {
-    if (isReleased(this.bytes)) failReleased();
+    checkNotReleased(this.bytes);
     throw new DecodeError(`the collection is damaged: ${what}; build it again`, this.p, "$");
   }
 }
 
 function createView({ chunks, views }: Items, chunk: number): DataView {
   const bytes = chunks[chunk]!;
-  if (isReleased(bytes)) failReleased();
+  checkNotReleased(bytes);
   views[chunk] = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return views[chunk];
 }
 
-export function isReleased(view: ArrayBufferView): boolean {
-  return (view.buffer as ArrayBuffer).detached;
+export function checkNotReleased(view: Uint8Array | Uint32Array | Int32Array): void {
+  if (isDetachedView(view)) failReleased(view);
 }
 
-export function failReleased(): never {
+export function failReleased(view: ArrayBufferView): never {
+  checkNotRetired(view);
   throw new InvalidArgumentError(
     "the collection's memory was released with its lease",
     {},

@@ -1,4 +1,5 @@
 import { throwPrivateConstructor } from "../../base/arguments.ts";
+import type { ViewFields } from "../../codec/classes/serializers.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import type { Layered, Layout } from "../format.ts";
@@ -41,6 +42,11 @@ export class Entries {
 
   get sorted(): boolean {
     return this.stack.base.layout.sorted === true;
+  }
+
+  /** Every read starts at `stack`. */
+  get viewFields(): ViewFields {
+    return [this, ["stack"]];
   }
 
   has(key: unknown): boolean {

@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
 import * as f from "../format.ts";
+import { checkNotReleased } from "./cursor.ts";
 
 const DAMAGED = "it is damaged: its tables are missing or have the wrong type or size; build it again";
 
@@ -60,8 +61,13 @@ function isIndex(index: unknown): boolean {
   return types.isInt32Array(index) && index.length > 0 && index.length % 2 === 0;
 }
 
-/** The total size of a layout's buffers, in bytes. */
+/** The total size of a layout's buffers, in bytes. @throws if they have been released */
 export function byteLengthOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): number {
-  const views = [entries, index, strings, shapes, buffers, positions, removed].flat(2);
-  return views.reduce((sum, view) => sum + (view?.byteLength ?? 0), 0);
+  let bytes = 0;
+  for (const view of [entries, index, strings, shapes, buffers, positions, removed].flat(2)) {
+    if (view === undefined) continue;
+    checkNotReleased(view);
+    bytes += view.byteLength;
+  }
+  return bytes;
 }

@@ -1,7 +1,7 @@
 import { noteGarbage } from "../../engine/gc-pacing.ts";
 import { hashOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
-import { failReleased, isReleased, KEY_BYTES } from "./cursor.ts";
+import { KEY_BYTES } from "./cursor.ts";
 import { countBeforeRank, countBelow, translate } from "./positions.ts";
 import type { Table } from "./table.ts";
 import type { ValueReader } from "./value-reader.ts";
@@ -23,7 +23,11 @@ export class Stack {
     this.tables = tables;
     this.base = this.#runTable = tables[0]!;
     this.count = this.base.items.count;
-    for (let i = 1; i < tables.length; i++) this.count += tables[i]!.positions.length - tables[i]!.removed.length;
+    for (let i = 1; i < tables.length; i++) {
+      const layer = tables[i]!;
+      layer.checkLists();
+      this.count += layer.positions.length - layer.removed.length;
+    }
     if (tables.length === 1) this.#runEnd = this.count;
   }
 
@@ -90,6 +94,8 @@ export class Stack {
     let table = this.base;
     for (let i = this.tables.length - 1; i > 0; i--) {
       const { positions, removed } = this.tables[i]!;
+      // A layer can be released before the base, which later versions share.
+      this.tables[i]!.checkLists();
       const own = countBelow(positions, p);
       if (positions[own] === p) {
         [table, p, before, after] = [this.tables[i]!, own, 0, 0];
@@ -109,9 +115,14 @@ export class Stack {
     this.#runShift = p - position;
   }
 
-  /** @throws DecodeError, unless the reason is that a lease was released */
+  /** @throws if the lists of a table have been released */
+  checkLists(): void {
+    for (const table of this.tables) table.checkLists();
+  }
+
+  /** @throws DecodeError, unless the reason is that its memory was released */
   fail(): never {
-    if (this.tables.some(({ positions, removed }) => isReleased(positions) || isReleased(removed))) failReleased();
+    this.checkLists();
     return this.base.reader.fail("the positions in its layers don't match its entries");
   }
 }

@@ -3,7 +3,7 @@ import type { FromStore } from "../../codec/wire/parts.ts";
 import { DELETED, type Layout } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
-import { failReleased, Items } from "./cursor.ts";
+import { checkNotReleased, failReleased, Items } from "./cursor.ts";
 import { byteLengthOf } from "./layout.ts";
 import { partitionPoint } from "./positions.ts";
 import { TagFilter } from "./tag-filter.ts";
@@ -54,13 +54,19 @@ export class Table {
     return this.#byteLength;
   }
 
+  /** For code that uses the lists or their lengths, which would look empty. @throws if they have been released */
+  checkLists(): void {
+    // No list that can be released is larger than the index.
+    checkNotReleased(this.layout.index ?? this.items.offsets);
+  }
+
   /**
    * Returns the reader, after the key, or null if the table lacks it. Pass `hash` only to share it among tables:
    * JavaScriptCore compiles a lookup a third slower if the caller computes it.
    */
   find(key: Key, hash = hashOf(key, this.seed)): ValueReader | null {
     const index = this.#index;
-    if (index.length === 0) failReleased();
+    if (index.length === 0) failReleased(index);
     const tag = tagOf(hash);
     let slot = firstSlot(hash, index.length);
     for (let budget = PROBE_BUDGET; budget > 0; budget--) {

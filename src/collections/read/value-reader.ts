@@ -7,7 +7,7 @@ import * as f from "../format.ts";
 import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
 import { AsciiWindow } from "./ascii-window.ts";
-import { Cursor, failReleased, Items, isReleased } from "./cursor.ts";
+import { Cursor, checkNotReleased, Items } from "./cursor.ts";
 import { NestedCache } from "./nested-cache.ts";
 import { Shape } from "./shape.ts";
 import { type Classes, StoredKind } from "./stored-kind.ts";
@@ -337,7 +337,7 @@ export class ValueReader extends Cursor implements Classes {
     const chunk = number < count ? chunks[chunkNumbers[number]!] : undefined;
     const start = offsets[number]!;
     if (chunk === undefined || !(start + size <= chunk.length)) {
-      if (isReleased(chunk ?? chunkNumbers) || isReleased(offsets)) failReleased();
+      for (const view of [chunk ?? chunkNumbers, offsets]) checkNotReleased(view);
       this.fail(`it has no buffer ${number} of ${size} bytes`);
     }
     // Buffers may be copied, so a value that lists the same bytes many times could exhaust memory.

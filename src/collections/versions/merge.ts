@@ -31,6 +31,8 @@ export function mergeStart({ tables, base }: Stack, min = 0): number {
 /** Returns the same version with the tables from number `start` on merged into one. Yields between steps. */
 export function* merge(stack: Stack, start: number): Generator<void, Stack> {
   const table = start === 0 ? yield* mergeAll(stack) : yield* mergeLayers(stack, start);
+  // They may have been released between two steps.
+  stack.checkLists();
   const merged = new Stack([...stack.tables.slice(0, start), table]);
   return merged.count === stack.count ? merged : stack.fail();
 }

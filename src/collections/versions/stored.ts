@@ -22,6 +22,7 @@ const replaced = new WeakSet<Table>();
 
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
+  stack.checkLists();
   if (stack.tables.length === 1) return stack.base.layout;
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
   flattened.set(stack, new WeakRef(layout));

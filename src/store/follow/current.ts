@@ -1,10 +1,13 @@
+import type { Duration } from "../../base/duration.ts";
 import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
+import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
+import { listenWeakly } from "./listen.ts";
 import type { Versions } from "./name-versions.ts";
 
 const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
@@ -13,15 +16,28 @@ const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
 export interface CurrentOptions {
   /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
   anywhere?: boolean;
+  /**
+   * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
+   * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
+   * by then. Default: a version lasts until it is garbage collected.
+   */
+  retireAfter?: Duration;
 }
 
-/** Stops watching a name when its `Current` is collected. */
-const dropped = new FinalizationRegistry<() => void>(forget => forget());
+/** Reads the value of each version. */
+export interface VersionReader {
+  peek(ref: ObjectRef): unknown;
+  get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
+  /** With `retireAfter`: reports that the version which was read last has been replaced. Reading another implies it. */
+  onReplaced?(): void;
+  /** With `retireAfter`: names the object that notices replacements. It must live as long as the views. */
+  setWatcher?(watcher: object): void;
+}
 
 /**
  * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
- * all readers, so don't modify it. Older versions are released once no views of them remain. It tracks the name until
- * it is collected or the store closes, and does not keep the process alive.
+ * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
+ * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *
  * @example
  * ```ts
@@ -39,7 +55,7 @@ export class Current<T = unknown> implements Listener {
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
   readonly #versions: Versions;
-  readonly #reader: { peek(ref: ObjectRef): unknown };
+  readonly #reader: VersionReader;
   /** A ref that keeps the object of `#value` in the store; `NONE` if there is no value. */
   #kept: ObjectRef = NONE;
   #value: T | undefined;
@@ -55,7 +71,7 @@ export class Current<T = unknown> implements Listener {
     refs: Refs,
     waits: WaitQueue,
     versions: Versions,
-    reader: { peek(ref: ObjectRef): unknown },
+    reader: VersionReader,
     onDropped: () => void,
   ) {
     this.#core = segment.core;
@@ -64,12 +80,8 @@ export class Current<T = unknown> implements Listener {
     this.#waits = waits;
     this.#versions = versions;
     this.#reader = reader;
-    // The store must not keep this object alive.
-    const self = new WeakRef(this);
-    this.#forget = () => waits.unlisten(self);
-    waits.listen(self);
-    dropped.register(this, () => {
-      waits.unlisten(self);
+    reader.setWatcher?.(this);
+    this.#forget = listenWeakly(waits, this, () => {
       versions.stop?.();
       onDropped();
     });
@@ -144,8 +156,12 @@ export class Current<T = unknown> implements Listener {
         // The version was freed during the read.
         if (error instanceof FreedError || error instanceof ObjectLostError) continue;
         // Other errors may be transient, so retry this version on the next read.
-        if (!(error instanceof DecodeError)) this.#versions.repeat();
-        else this.#keep(NONE, undefined);
+        if (error instanceof DecodeError) {
+          this.#keep(NONE, undefined);
+          this.#reader.onReplaced?.();
+        } else {
+          this.#versions.repeat();
+        }
         this.#error = error;
         break;
       }

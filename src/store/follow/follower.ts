@@ -1,13 +1,21 @@
 import { checkChoice, checkOptionsStrict } from "../../base/arguments.ts";
-import { AbortedError, FreedError, ObjectLostError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
+import {
+  AbortedError,
+  FreedError,
+  LockTimeoutError,
+  ObjectLostError,
+  StoreClosedError,
+  StoreDestroyedError,
+} from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { countAsWait } from "../wait/thread-waits.ts";
 import { signalOf, type WaitOptions } from "../wait/wait-options.ts";
-import type { WaitQueue } from "../wait/wait-queue.ts";
-import type { CurrentOptions } from "./current.ts";
+import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
+import type { CurrentOptions, VersionReader } from "./current.ts";
+import { listenWeakly } from "./listen.ts";
 import type { Versions } from "./name-versions.ts";
 
 /** Options for `store.follow`. */
@@ -18,12 +26,17 @@ export interface FollowOptions extends CurrentOptions {
   whenUnbound?: "wait" | "end";
 }
 
-interface Reader {
-  get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
+interface FollowedStore {
+  readonly name: string;
   contains(ref: ObjectRef): boolean;
 }
 
-const OPTION_NAMES = new OptionNames<FollowOptions>("follow", { anywhere: 1, signal: 1, whenUnbound: 1 });
+const OPTION_NAMES = new OptionNames<FollowOptions>("follow", {
+  anywhere: 1,
+  retireAfter: 1,
+  signal: 1,
+  whenUnbound: 1,
+});
 
 const ENDS = [AbortedError, StoreClosedError, StoreDestroyedError];
 const GONE = [FreedError, ObjectLostError];
@@ -43,30 +56,44 @@ const nothing = () => undefined;
  * }
  * ```
  */
-export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDisposable {
+export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDisposable, Listener {
   /** @internal */
   readonly [IDENTITY] = newIdentity();
   readonly #versions: Versions;
   readonly #waits: WaitQueue;
-  readonly #reader: Reader;
+  readonly #store: FollowedStore;
+  readonly #reader: VersionReader;
   readonly #waiting: WaitOptions;
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
   #ended = false;
+  /** With `retireAfter`, the follower listens between the calls of `next`, or a slow loop would delay the retirement. */
+  readonly #unlisten: (() => void) | undefined;
+  /** Whether the listener has to find out when the version that `next` returned is replaced. */
+  #isWatching = false;
   /** Makes concurrent `next` calls run one at a time. Resolves to nothing, so that it retains no value. */
   #queue: Promise<void> = Promise.resolve();
 
   /** @internal */
-  constructor(store: string, versions: Versions, waits: WaitQueue, reader: Reader, options: FollowOptions | undefined) {
+  constructor(
+    store: FollowedStore,
+    versions: Versions,
+    waits: WaitQueue,
+    reader: VersionReader,
+    options: FollowOptions | undefined,
+  ) {
     checkOptionsStrict(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
-    checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store });
-    const signal = signalOf(options, store);
+    checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store: store.name });
+    const signal = signalOf(options, store.name);
     this.#waiting = signal === undefined ? {} : { signal };
     this.#endsUnbound = whenUnbound === "end";
     this.#versions = versions;
     this.#waits = waits;
+    this.#store = store;
     this.#reader = reader;
+    reader.setWatcher?.(this);
+    this.#unlisten = reader.onReplaced && listenWeakly(waits, this, () => versions.stop?.());
   }
 
   /**
@@ -95,7 +122,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
    * ```
    */
   async return(): Promise<IteratorResult<T, undefined>> {
-    this.#ended = true;
+    this.#end();
     this.#waits.poll();
     return { done: true, value: undefined };
   }
@@ -108,7 +135,42 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     return this;
   }
 
+  /** @internal */
+  onWake(): void {
+    if (!this.#isWatching) return;
+    try {
+      if (this.#waiting.signal?.aborted) this.#end();
+      else this.#noticeReplacement();
+    } catch (error) {
+      // The next call of `next` throws any other error.
+      if (error instanceof LockTimeoutError) throw error;
+    }
+  }
+
+  /** @internal */
+  onEnd(): void {
+    this.#unlisten!();
+  }
+
+  #noticeReplacement(): void {
+    using ref = this.#versions.next();
+    if (ref === undefined) return;
+    this.#isWatching = false;
+    this.#reader.onReplaced!();
+    // `next` will look up the latest version again, so that nothing is held for a slow loop.
+    this.#versions.repeat();
+  }
+
+  // The latest version is never retired after this, because nothing replaces it in the application.
+  #end(): void {
+    this.#ended = true;
+    this.#isWatching = false;
+    this.#versions.stop?.();
+    this.#unlisten?.();
+  }
+
   async #next(): Promise<IteratorResult<T, undefined>> {
+    this.#isWatching = false;
     while (!this.#ended) {
       try {
         await this.#waits.until(() => this.#poll(), this.#waiting);
@@ -119,13 +181,14 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
         else if (!GONE.some(type => error instanceof type)) throw error;
       }
     }
-    this.#versions.stop?.();
+    this.#end();
     return { done: true, value: undefined };
   }
 
   #poll(): boolean {
     if (this.#ended) return true;
     this.#found = this.#versions.next();
+    if (this.#found !== undefined) this.#reader.onReplaced?.();
     if (this.#endsUnbound && !this.#versions.isBound) this.#ended = true;
     return this.#ended || this.#found !== undefined;
   }
@@ -133,10 +196,14 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   async #take(ref: ObjectRef): Promise<unknown> {
     this.#found = undefined;
     try {
-      return await this.#reader.get(ref, this.#waiting);
+      const value = await this.#reader.get(ref, this.#waiting);
+      this.#isWatching = this.#unlisten !== undefined && !this.#ended;
+      // It may have been replaced during the read.
+      if (this.#isWatching) this.#waits.poll();
+      return value;
     } catch (error) {
       // The error may be transient, so retry this version on the next call. One that has lost a part stays bound.
-      const isDamaged = error instanceof ObjectLostError ? this.#reader.contains(ref) : error instanceof DecodeError;
+      const isDamaged = error instanceof ObjectLostError ? this.#store.contains(ref) : error instanceof DecodeError;
       if (!isDamaged) this.#versions.repeat();
       throw error;
     } finally {

@@ -1,56 +1,78 @@
+import { MAX_TIMER_MS } from "../../base/clock.ts";
+import { parseDuration } from "../../base/duration.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectRef } from "../../object/ref.ts";
 import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
 import type { CollectableObjects } from "../wait/collectable-objects.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
-import { Current } from "./current.ts";
+import { Current, type CurrentOptions, type VersionReader } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions, type Versions } from "./name-versions.ts";
 import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
 
-export interface VersionReader extends VersionFetcher {
-  peek(ref: ObjectRef): unknown;
-}
+type FollowedStore = VersionFetcher & VersionReader;
+type NewRetiringReader = (name: string, retireAfterMs: number) => VersionReader;
+/** By `retireAfter` in milliseconds, and then by name. */
+type Currents = Map<number, Map<string, WeakRef<Current>>>;
+
+const newMap = () => new Map<string, WeakRef<Current>>();
 
 /** Implements `Store.follow` and `Store.current`. */
 export class Following {
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
-  readonly #reader: VersionReader;
+  readonly #store: FollowedStore;
+  readonly #retiringReader: NewRetiringReader;
   readonly #collectable: CollectableObjects;
-  /** All readers of a name share one `Current`. */
-  readonly #currents = { local: new Map<string, WeakRef<Current>>(), published: new Map<string, WeakRef<Current>>() };
+  /** All readers of a name that have the same options share one `Current`. */
+  readonly #currents: Record<"local" | "published", Currents> = { local: new Map(), published: new Map() };
 
-  constructor(segment: Segment, refs: Refs, waits: WaitQueue, collectable: CollectableObjects, reader: VersionReader) {
+  constructor(
+    segment: Segment,
+    refs: Refs,
+    waits: WaitQueue,
+    collectable: CollectableObjects,
+    store: FollowedStore,
+    retiringReader: NewRetiringReader,
+  ) {
     this.#collectable = collectable;
     this.#segment = segment;
     this.#refs = refs;
     this.#waits = waits;
-    this.#reader = reader;
+    this.#store = store;
+    this.#retiringReader = retiringReader;
   }
 
   /** With `names`, follows the published name. */
   follow(name: string, options: FollowOptions | undefined, names: ClusterNames | undefined): Follower {
     this.#check();
     const versions = this.#versionsOf(name, names, false);
-    return new Follower(this.#segment.name, versions, this.#waits, this.#reader, options);
+    return new Follower(this.#store, versions, this.#waits, this.#readerOf(name, retireAfterOf(options)), options);
   }
 
   /** With `names`, tracks the published name. */
-  current(name: string, names: ClusterNames | undefined): Current {
+  current(name: string, options: CurrentOptions | undefined, names: ClusterNames | undefined): Current {
     this.#check();
-    const currents = this.#currents[names === undefined ? "local" : "published"];
+    const retireAfterMs = retireAfterOf(options);
+    const currents = this.#currents[names === undefined ? "local" : "published"].getOrInsertComputed(
+      retireAfterMs,
+      newMap,
+    );
     const known = currents.get(name)?.deref();
     if (known !== undefined) return known;
     const versions = this.#versionsOf(name, names, true);
-    const current = new Current(this.#segment, this.#refs, this.#waits, versions, this.#reader, () => {
+    const reader = this.#readerOf(name, retireAfterMs);
+    const current = new Current(this.#segment, this.#refs, this.#waits, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
     currents.set(name, new WeakRef(current));
     return current;
+  }
+
+  #readerOf(name: string, retireAfterMs: number): VersionReader {
+    return retireAfterMs === Infinity ? this.#store : this.#retiringReader(name, retireAfterMs);
   }
 
   /** @throws StoreClosedError, StoreDestroyedError. */
@@ -65,6 +87,12 @@ export class Following {
     if (names === undefined) return new NameVersions(this.#segment, this.#refs, this.#collectable, name);
     const check = () => this.#check();
     const wake = () => this.#waits.poll();
-    return new PublishedVersions(name, { names, store: this.#reader, check, wake, prefetches });
+    return new PublishedVersions(name, { names, store: this.#store, check, wake, prefetches });
   }
+}
+
+/** Returns Infinity if versions are never retired. @throws InvalidArgumentError */
+function retireAfterOf(options: CurrentOptions | undefined): number {
+  const ms = parseDuration(options?.retireAfter ?? Infinity, "retireAfter");
+  return ms > MAX_TIMER_MS ? Infinity : ms;
 }

@@ -1,12 +1,13 @@
 import { now } from "../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
+import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
-import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import { idText, isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
@@ -39,6 +40,8 @@ export interface Readers {
   readonly refs: Refs;
   readonly gc: GcTrigger;
   readonly spilled: SpilledObjects;
+  /** See `Resolver`. */
+  readonly isPrivate: boolean;
   resolve(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled;
 }
 
@@ -55,9 +58,12 @@ export class PartReader {
   readonly #resolve: Readers["resolve"];
   /** By object id, least recently used first. */
   readonly #cache = new Map<string, CachedPart>();
+  /** For a private reader, the views of each part that was leased. */
+  readonly #buffers: WeakMap<object, readonly ArrayBuffer[]> | undefined;
   #isReading = false;
 
-  constructor({ segment, codec, refs, gc, spilled, resolve }: Readers) {
+  constructor({ segment, codec, refs, gc, spilled, isPrivate, resolve }: Readers) {
+    this.#buffers = isPrivate ? new WeakMap() : undefined;
     this.#segment = segment;
     this.#codec = codec;
     this.#readiness = new Readiness(segment, refs);
@@ -95,11 +101,12 @@ export class PartReader {
     } finally {
       this.#isReading = false;
     }
+    if (this.#buffers !== undefined) separateRefs(table, refs);
     // Leases retain the large parts, and the small ones have been copied.
     for (const ref of refs) ref[Symbol.dispose]();
     return {
       value: this.#codec.decode(inband, leased.buffers, table),
-      buffers: leases.flatMap(({ buffers }) => buffers),
+      buffers: [...leases.flatMap(({ buffers }) => buffers), ...held.flatMap(part => this.#buffers?.get(part) ?? [])],
       contexts: leases.flatMap(({ contexts }) => contexts),
       references: leases.flatMap(({ references }) => references),
     };
@@ -134,7 +141,8 @@ export class PartReader {
     const id = idText(ref);
     const privatized = this.#segment.privatized[0]!;
     const cached = this.#cache.get(id);
-    const value = cached?.privatized === privatized ? cached.value.deref() : undefined;
+    let value = cached?.privatized === privatized ? cached.value.deref() : undefined;
+    if (value !== undefined && this.#buffers?.get(value)?.some(buffer => buffer.detached)) value = undefined;
     const found =
       value === undefined ? this.#load(ref, this.#isBelow(ref, copiedBelow) ? ReadMode.COPY : mode) : { value };
     this.#cache.delete(id);
@@ -159,6 +167,9 @@ export class PartReader {
   #located(found: Found, ref: ObjectRef): Found {
     if (typeof found.value !== "object" || found.value === null) failDamaged("a part is not an object");
     addLocation(found.value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+    const { buffers, contexts } = found as Partial<ValueWithBuffers>;
+    // Copies have no contexts.
+    if (contexts?.length) this.#buffers?.set(found.value, buffers!);
     return found;
   }
 
@@ -183,6 +194,16 @@ export class PartReader {
     const what = "a part that this version of a collection shares with others was freed or lost";
     const error = new ObjectLostError(what, { store: this.#segment.name }, "Build the collection and put it again.");
     return Object.assign(error, { cause });
+  }
+}
+
+/** Gives the refs in `table` that share a handle with a part their own, or they would hold it until they are collected. */
+function separateRefs(table: unknown[], parts: readonly ObjectRef[]): void {
+  const handles = new Set(parts.map(({ handle }) => handle));
+  for (const [i, ref] of table.entries()) {
+    if (!isRef(ref) || ref.handle === null || !handles.has(ref.handle)) continue;
+    table[i] = ref[RETAIN_REFERENCE]();
+    ref[Symbol.dispose]();
   }
 }
 

@@ -25,6 +25,10 @@ const MAX_WATCHED = 1024;
 
 const NO_CODES = new Int32Array();
 
+interface TargetResolver {
+  resolve(target: Target, mode: ReadMode): Found | Absent | Spilled;
+}
+
 /** One target that a get is waiting for. */
 interface PendingRead {
   /** One bit, hashed from the target's name or id, that filters out unrelated wake-ups; 0 until computed. */
@@ -32,6 +36,7 @@ interface PendingRead {
   readonly target: Target;
   /** Position in the result array. */
   readonly index: number;
+  readonly resolver: TargetResolver;
   readonly restore: Restore;
   /** The spilled object that `restore` is loading from disk. */
   spilled: ObjectRef | undefined;
@@ -66,10 +71,10 @@ export class PendingReads {
     this.#gc = gc;
   }
 
-  /** Waits for a target that the fast path did not find in memory. */
-  async get(target: Target, options: WaitOptions | undefined): Promise<unknown> {
+  /** Waits for a target that the fast path did not find in memory. `resolver` replaces that of the store. */
+  async get(target: Target, options: WaitOptions | undefined, resolver?: TargetResolver): Promise<unknown> {
     const values: unknown[] = [];
-    const read = this.#pendingRead(target, 0);
+    const read = this.#pendingRead(target, 0, resolver);
     const interest: Interest = { groups: ALL_GROUPS };
     const poll = () => {
       if (this.#attempt(read, values)) return true;
@@ -149,11 +154,12 @@ export class PendingReads {
     return splitAt(targets, watched, pending);
   }
 
-  #pendingRead(target: Target, index: number): PendingRead {
+  #pendingRead(target: Target, index: number, resolver: TargetResolver = this.#resolver): PendingRead {
     return {
       target: targetOf(target),
       index,
       group: 0,
+      resolver,
       restore: new Restore(this.#segment),
       spilled: undefined,
       restored: [],
@@ -235,7 +241,7 @@ export class PendingReads {
       if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
       let found: Found | Absent | Spilled;
       try {
-        found = this.#resolver.resolve(target, isFull ? ReadMode.LOCAL : ReadMode.NON_BLOCKING);
+        found = read.resolver.resolve(target, isFull ? ReadMode.LOCAL : ReadMode.NON_BLOCKING);
       } catch (error) {
         // The current stack may keep unused views from being garbage collected, so retry from a fresh stack.
         if (!isFull || !(error instanceof StoreFullError) || ++read.fullRetries === MAX_FULL_RETRIES) throw error;

@@ -46,8 +46,13 @@ export class Resolver {
   readonly #cache = new ViewCache();
   readonly #spilled: SpilledObjects;
   readonly #gc: GcTrigger;
+  readonly #isPrivate: boolean;
   #parts: PartReader | undefined;
 
+  /**
+   * A private resolver shares no views with others, so its user may detach them. Those of a value are the `buffers` of
+   * its result, and include the parts that it shares with earlier results.
+   */
   constructor(
     segment: Segment,
     codec: ObjectCodec,
@@ -56,7 +61,9 @@ export class Resolver {
     home: RefHome,
     spilled: SpilledObjects,
     gc: GcTrigger,
+    isPrivate = false,
   ) {
+    this.#isPrivate = isPrivate;
     this.#segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
@@ -215,8 +222,12 @@ export class Resolver {
       code = this.#lease(target, mode);
       this.#gc.collectable.afterRead();
       if (code >= 0 && mode === ReadMode.COPY) return this.#assemble(this.#codec.leasedCopy(), mode);
+      if (code >= 0 && (isLease || this.#isPrivate)) return this.#assemble(this.#codec.leased(), mode);
       if (code >= 0)
-        return this.#assemble(this.#codec.leased(isLease ? undefined : views => this.#remember(views, ref)), mode);
+        return this.#assemble(
+          this.#codec.leased(views => this.#remember(views, ref)),
+          mode,
+        );
       // Include the core's detail message, which may name the spill file.
       if (code === Code.LOST) throw targetFailure(this.#segment, code, target, true);
     }
@@ -234,7 +245,8 @@ export class Resolver {
 
   // Finishes a read for which the object has been leased.
   #assemble(leased: ValueWithBuffers, mode: ReadMode): Found | Absent | Spilled {
-    if (!(leased.value instanceof Unassembled)) return mode === ReadMode.LEASE ? leased : { value: leased.value };
+    if (!(leased.value instanceof Unassembled))
+      return mode === ReadMode.LEASE || this.#isPrivate ? leased : { value: leased.value };
     const { PartReader } = require("./part-reader.ts") as typeof import("./part-reader.ts");
     this.#parts ??= new PartReader({
       segment: this.#segment,
@@ -242,6 +254,7 @@ export class Resolver {
       refs: this.#refs,
       gc: this.#gc,
       spilled: this.#spilled,
+      isPrivate: this.#isPrivate,
       resolve: (ref, partMode) => this.resolve(ref, partMode),
     });
     return this.#parts.assemble(leased, mode);

@@ -1,0 +1,15 @@
+/** Throws the `RetiredError` of one name. */
+export type FailRetired = () => never;
+
+/** The buffers that `retireAfter` has detached. */
+export const retiredBuffers = new WeakMap<ArrayBufferLike, FailRetired>();
+
+/** Whether a view's buffer is detached. Such a view has length 0, and its elements read as undefined. */
+export function isDetachedView(view: ArrayBufferView & { readonly length: number }): boolean {
+  return view.length === 0 && (view.buffer as ArrayBuffer).detached;
+}
+
+/** @throws RetiredError if `retireAfter` has detached the view */
+export function checkNotRetired(view: ArrayBufferView): void {
+  retiredBuffers.get(view.buffer)?.();
+}

@@ -1,0 +1,18 @@
+import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
+
+const dropped = new FinalizationRegistry<() => void>(cleanUp => cleanUp());
+
+/**
+ * Notifies a listener of every wake-up without keeping it alive, and calls `onDropped` after it is collected. Returns a
+ * function that ends the notifications.
+ */
+export function listenWeakly(waits: WaitQueue, listener: Listener, onDropped: () => void): () => void {
+  const weak = new WeakRef(listener);
+  const unlisten = () => waits.unlisten(weak);
+  waits.listen(weak);
+  dropped.register(listener, () => {
+    unlisten();
+    onDropped();
+  });
+  return unlisten;
+}
