@@ -20,6 +20,7 @@
 #include "platform/socket.h"
 #include "object/space/space_queue.h"
 #include "recovery/reap.h"
+#include "recovery/scan.h"
 #include "segment/registry.h"
 #include "spill/io_thread.h"
 #include "api/promise.h"
@@ -158,7 +159,7 @@ static int32_t block_counted(plasmid_store *store, const target *what, uint32_t 
 		if (collection_asked(store))
 			return 1;
 		/* Clean up after dead processes first. That changes the futex word, so the sleep below then ends immediately. */
-		uint64_t left = deadline - now, due = pm_reap_when_due(client);
+		uint64_t left = deadline - now, due = pm_scan_when_due(client);
 		if (!spin(client, wake, seen, now, left))
 			pm_futex_wait(wake, seen, left < due ? left : due);
 		adapt_spin(client, pm_monotonic_ns() - now);

@@ -12,7 +12,7 @@
 #include "platform/page.h"
 #include "platform/signal.h"
 #include "platform/thread.h"
-#include "recovery/reap.h"
+#include "recovery/scan.h"
 #include "segment/release_queue.h"
 #include "segment/registry.h"
 #include "segment/restart.h"
@@ -207,8 +207,8 @@ void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes) {
  * `loop_waiting` is set, rather than testing `armed`, because a busy event loop could be between two waits at every
  * check. */
 static uint64_t check_other_clients(pm_client *client) {
-	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
-	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
+	uint64_t due = pm_scan_when_due(client);
+	if (pm_scan_found_wakeups(client))
 		notify_stores(client, true);
 	if (pm_restart_overdue(client) && pm_lock_within(client, LOCK_WAIT_NS) == 0) {
 		if (pm_restart_overdue(client))

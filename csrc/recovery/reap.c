@@ -1,7 +1,6 @@
 #include "recovery/reap.h"
 
 #include "base/failpoint.h"
-#include "object/structures/claims.h"
 #include "object/lifecycle/batch.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
@@ -13,17 +12,14 @@
 #include "object/table/spill_location.h"
 #include "object/space/space_queue.h"
 #include "platform/atomic.h"
-#include "platform/clock.h"
 #include "platform/prefetch.h"
 #include "object/table/object_table.h"
+#include "segment/fingerprint.h"
 #include "segment/postponed.h"
 #include "segment/waiters.h"
 
 #define SLOTS_PER_SECTION 2048u /* slots scanned before the lock is released and reacquired */
-#define INTERVAL_NS 100000000ull
-#define SERVER_INTERVAL_NS 50000000ull
-#define CLAIM_INTERVAL_NS 10000000ull /* check more often while waiting for another client's claim */
-#define PREFETCH_DISTANCE 32u         /* slots to prefetch ahead; the table is rarely in the CPU cache */
+#define PREFETCH_DISTANCE 32u   /* slots to prefetch ahead; the table is rarely in the CPU cache */
 
 /* Returns whether `slot` holds a pin. If the client with index `record` owns that pin, also releases it or turns it
  * into a weak pin. */
@@ -60,6 +56,43 @@ static void reap_slot(pm_client *client, uint32_t slot, uint32_t record) {
 		pm_update_retention(client, slot);
 }
 
+/* Returns the two bits of `held_sections` that stand for a slot's section. As in a Bloom filter, others share them. */
+static uint64_t section_bits(uint32_t slot) {
+	const uint32_t section = (slot - 1) / SLOTS_PER_SECTION;
+	return 1ull << section % 32 | 1ull << (32 + section / 32 % 32);
+}
+
+static uint64_t held_checksum(const pm_client_record *record, uint64_t sections) {
+	return pm_hash_add(pm_hash_add(1, pm_record_identity(record)), sections) | 1;
+}
+
+void pm_reap_prepare(pm_client *client) {
+	pm_client_record *record = &client->records[client->slot];
+	const pm_client_held *held = &client->held;
+	/* Neither pins nor a restore that the I/O thread has yet to finish appear in the counts. */
+	if (pm_load_relaxed(&client->owns_pins) || pm_load(&client->io_thread) != NULL || pm_reaped_alive(client))
+		return;
+	uint64_t sections = 0;
+	for (uint32_t slot = 1; slot <= client->plan.max_objects; slot++) {
+		if (pm_load_relaxed(&held->blocks[slot >> held->block_shift]) == 0)
+			slot |= (1u << held->block_shift) - 1;
+		else if (pm_load_relaxed(&held->leases[slot]) != 0 || pm_load_relaxed(&held->handles[slot]) != 0)
+			sections |= section_bits(slot);
+	}
+	pm_store(&record->held_sections, sections);
+	pm_store(&record->held_check, held_checksum(record, sections));
+}
+
+/* Returns the first slot of the next section in which a dead client may hold something, or a slot past `used`. */
+static uint32_t skip_sections(const pm_client_record *dead, uint32_t from, uint32_t used) {
+	const uint64_t sections = pm_load(&dead->held_sections);
+	if (pm_load(&dead->state) != PM_CLIENT_LINGERING || pm_load(&dead->held_check) != held_checksum(dead, sections))
+		return from;
+	while (from <= used && (sections & section_bits(from)) != section_bits(from))
+		from += SLOTS_PER_SECTION;
+	return from;
+}
+
 int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 	pm_superblock *super = client->super;
 	pm_client_record *dead = &client->records[record];
@@ -84,7 +117,9 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 		 * it over without waiting for the whole scan. */
 		if (from == 1)
 			pm_notify_all(client);
-		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
+		uint32_t used = pm_slots_used(client);
+		from = skip_sections(dead, from, used);
+		uint32_t to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
 		for (uint32_t slot = from; slot < to; slot++) {
 			pm_prefetch_read(&pm_entry_at(client, slot + PREFETCH_DISTANCE)->word);
 			reap_slot(client, slot, record);
@@ -123,7 +158,7 @@ static uint32_t end_own_pins_from(pm_client *client, uint32_t from) {
 }
 
 static int32_t end_remaining_pins(pm_client *client, const void *arguments) {
-	for (uint32_t from = *(const uint32_t *)arguments; from != 0;)
+	for (uint32_t from = *(const uint32_t *)arguments; from != 0; pm_add(&client->super->progress, 1))
 		from = end_own_pins_from(client, from);
 	return 0;
 }
@@ -189,22 +224,4 @@ int32_t pm_reap_dead(pm_client *client) {
 	if (r == 0)
 		r = release_peer_pins(client);
 	return r != 0 ? r : reaped;
-}
-
-uint64_t pm_reap_when_due(pm_client *client) {
-	uint64_t now = pm_monotonic_ns(), last = pm_load_relaxed(&client->reaped_ns);
-	uint64_t interval = pm_load_relaxed(&client->records[client->slot].serves) != 0 ? SERVER_INTERVAL_NS : INTERVAL_NS;
-	if (now - pm_load_relaxed(&client->claimed_ns) < PM_CLAIM_RECENT_NS)
-		interval = CLAIM_INTERVAL_NS;
-	if (now - last < interval)
-		return interval - (now - last);
-	/* The compare-and-swap lets only one thread of this process run the check. */
-	if (!pm_cas(&client->reaped_ns, &last, now))
-		return interval;
-	/* The caller is waiting for something else, and may have a shorter timeout. */
-	bool before = pm_waits_briefly;
-	pm_waits_briefly = true;
-	pm_reap_dead(client);
-	pm_waits_briefly = before;
-	return interval;
 }

@@ -13,13 +13,13 @@
  * LOCK_TIMEOUT. */
 int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch);
 
+/* Records which sections of the table this client still holds objects in, so that reaping it can skip the others. That
+ * is how a process ends that exits with views. Call without the lock, once all its stores are closed and nothing is
+ * postponed. Opening a store must reset `held_check`. */
+void pm_reap_prepare(pm_client *client);
+
 /* Cleans up after all dead clients. Call without the lock. Returns the number of dead clients, or LOCK_TIMEOUT. */
 int32_t pm_reap_dead(pm_client *client);
-
-/* Cleans up after dead clients, unless a thread of this process has checked for them recently (normally within 100 ms;
- * 50 ms in a server). Every blocking wait calls this before sleeping. Returns the nanoseconds until the next check is
- * due, which is the longest that the caller may sleep. */
-uint64_t pm_reap_when_due(pm_client *client);
 
 /* Releases this process's pins, and marks the objects that it had promised to create as lost. Called, without the lock,
  * when the process closes its last store. */

@@ -216,6 +216,7 @@ typedef struct pm_client_notifier {
 	uint32_t collectable_changes; /* the value of superblock.collectable_changes that the event loops were last told of */
 	uint64_t idle_check_ms;       /* monotonic time of the next check whether the lane is idle */
 	uint32_t lane_batches;        /* the value of tokens.lane_batches that the thread last saw */
+	uint64_t last_scan;           /* the last scan for dead clients that the thread has acted on */
 	uint64_t next_drain_ns;       /* monotonic time until which released tokens are left to the lane */
 	uint64_t first_sweep_ms;      /* monotonic time before which the thread does no housekeeping */
 	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
@@ -309,7 +310,8 @@ typedef struct pm_client {
 	uint32_t spin_ns;   /* how long a blocking thread spins before sleeping; see api/wait_calls.c */
 	uint32_t unchecked; /* debug builds: calls since the last check of all tables */
 
-	uint64_t reaped_ns; /* when a thread of this process last checked for dead clients; see pm_reap_when_due */
+	uint64_t polled_ns; /* when a waiting thread last asked whether a scan is due */
+	uint64_t own_scan;  /* this process's last scan for dead clients, complete or not; see recovery/scan.c */
 	struct {
 		uint64_t until_ns;
 		uint32_t servers;
@@ -453,6 +455,10 @@ static inline plasmid_process pm_process_of(const pm_client *client, const pm_cl
 		return (plasmid_process){0};
 	return (plasmid_process){pm_load_relaxed(&record->pid),
 	                         pm_reported_namespace(client, pm_load_relaxed(&record->pid_namespace))};
+}
+/* Returns a value that changes whenever a client registers in the record. The epoch changes earlier, without the lock. */
+static inline uint64_t pm_record_identity(const pm_client_record *record) {
+	return record->opened_ms << 22 ^ pm_load_relaxed(&record->pid);
 }
 /* Returns what follows the process's pid in a message. */
 static inline const char *pm_pid_suffix(plasmid_process process) {

@@ -26,7 +26,8 @@ static const fact of_plan[] = {
 
 #define T pm_superblock
 static const fact of_superblock[] = {
-	ALL, F(plan), F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches)
+	ALL, F(plan), F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches) ADDED(progress)
+	ADDED(checked_by) ADDED(clean_sum) ADDED(clean_ns)
 	F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(collect_hints)
@@ -34,7 +35,7 @@ static const fact of_superblock[] = {
 	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
-	F(promise_lists), F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), F(chunks), F(collectable_changes), F(peer_lease), F(changed)
+	F(promise_lists), F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), ADDED(last_scan) F(chunks), F(collectable_changes), F(peer_lease), F(changed)
 };
 #undef T
 
@@ -78,7 +79,8 @@ static const fact of_extent[] = {
 #define T pm_client_record
 static const fact of_client_record[] = {
 	ALL, F(epoch), F(state), F(pid), F(file), F(opened_ms), F(charge), F(quota), F(oldest), F(subscriptions),
-	F(waiting), F(pad), F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
+	F(waiting), F(pad), ADDED(held_sections) ADDED(held_check)
+	F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
 	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(gc_epoch)
 };

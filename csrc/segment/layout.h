@@ -100,7 +100,13 @@ typedef struct pm_client_record {
 	uint32_t oldest;        /* derived: slot at which to start searching for the client's oldest evictable object */
 	uint32_t subscriptions; /* number of the client's event subscriptions; superblock.subscribers sums all clients */
 	uint32_t waiting;       /* threads waiting for an object or a name, including those currently rechecking */
-	uint8_t pad[16];
+	union {
+		uint8_t pad[16];
+		struct {
+			uint64_t held_sections; /* where a lingering client may still hold objects; see pm_reap_prepare */
+			uint64_t held_check;    /* checksum of that and the client's identity */
+		};
+	};
 	uint32_t wake;         /* at byte 64: futex for blocked threads; incremented to make them recheck */
 	uint32_t blocked;      /* number of blocked threads; the futex wake is skipped if 0 */
 	uint32_t notifier_seq; /* futex for the notifier thread; incremented when an event loop should recheck */
@@ -469,6 +475,9 @@ typedef struct pm_superblock {
 		};
 		uint64_t batches;
 	};
+	uint32_t progress;            /* changes while the lock's owner works through a long repair; see base/progress.h */
+	uint32_t checked_by;          /* identifies (by lock word) the last first client, which found the tables sound */
+	uint64_t clean_sum, clean_ns; /* see process/clean_mark.h */
 
 	uint32_t destroyed __attribute__((aligned(64))); /* PM_DESTROYED, set once, before the file is unlinked */
 	/* total subscriptions of all clients; shares a cache line with `destroyed`, which every call reads */
@@ -537,6 +546,7 @@ typedef struct pm_superblock {
 	uint32_t tombstones[PM_TOMBSTONES][4];
 	pm_queue queue;
 	pm_lock_queue lock_queue __attribute__((aligned(64)));
+	uint64_t last_scan; /* hint: the last complete scan for dead clients; see recovery/scan.c */
 	pm_chunk_map chunks __attribute__((aligned(64)));
 	uint32_t collectable_changes; /* see object/holders/collectable.h */
 	uint64_t peer_lease;          /* duration in ms << 32 | monotonic time of renewal; see object/holders/peer_pins.h */

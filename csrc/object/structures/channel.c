@@ -83,7 +83,7 @@ static uint32_t find_space(const plasmid_store *store, pm_channel *channel, uint
 	if (header->used == channel->capacity) {
 		remove_all_taken(channel);
 		if (header->used == channel->capacity)
-			pm_channel_remove_exited(channel, false);
+			pm_channel_remove_exited(channel, sender != 0 ? PM_PROBE_NONE : PM_PROBE_HOLDERS);
 		if (header->used == channel->capacity && header->shared.overflow == PLASMID_CHANNEL_DROP && !drop_oldest(channel)) {
 			header->dropped++;
 			return PM_CHANNEL_DISCARDED;
@@ -252,11 +252,12 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 	limit = limit < PM_CHANNEL_BATCH ? limit : PM_CHANNEL_BATCH;
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	pm_channel_begin(channel);
+	const bool was_waiting = party->ticket != 0;
 	pm_channel_stop_waiting(channel, party);
 	/* Check periodically, so that a dead receiver's messages are redelivered even while there is a backlog. */
 	if (now_ms - channel->header->checked_ms >= CHECK_MS) {
 		channel->header->checked_ms = now_ms;
-		pm_channel_remove_exited(channel, false);
+		pm_channel_remove_exited(channel, PM_PROBE_HOLDERS);
 	}
 	pm_channel_run_timers(channel);
 	if (pm_isolates(channel, index))
@@ -267,7 +268,7 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 	uint32_t count = fetch(channel, index, limit, to);
 	if (count == 0 && channel->header->used != 0 && !channel->fans_out) {
 		remove_all_taken(channel);
-		pm_channel_remove_exited(channel, false);
+		pm_channel_remove_exited(channel, was_waiting && waits ? PM_PROBE_NONE : PM_PROBE_HOLDERS);
 		pm_channel_return_others(channel, index, STOPPED_MS);
 		channel->delivery->blocked &= ~pm_receiver_bit(index);
 		count = fetch(channel, index, limit, to);
@@ -385,7 +386,7 @@ int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint3
 void pm_channel_inspect(pm_channel *channel, plasmid_channel_state *state) {
 	pm_channel_begin(channel);
 	remove_all_taken(channel);
-	pm_channel_remove_exited(channel, true);
+	pm_channel_remove_exited(channel, PM_PROBE_ALL);
 	pm_channel_run_timers(channel);
 	pm_channel_wake_senders(channel);
 	*state = (plasmid_channel_state){.dropped = channel->header->dropped,

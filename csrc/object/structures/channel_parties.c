@@ -120,12 +120,12 @@ static void remove_receiver(pm_channel *channel, uint32_t index) {
 	pm_store(&receiver->party.session, 0);
 }
 
-void pm_channel_remove_exited(pm_channel *channel, bool all) {
+void pm_channel_remove_exited(pm_channel *channel, enum pm_channel_probe probe) {
 	const pm_client *client = channel->client;
 	for (uint32_t i = 1; i <= PLASMID_CHANNEL_PARTIES; i++) {
 		pm_channel_receiver *receiver = &channel->memory->receivers[i - 1];
 		const pm_channel_party *party = &receiver->party;
-		bool matters = all || receiver->held != 0 || receiver->next != 0;
+		bool matters = probe == PM_PROBE_ALL || (probe == PM_PROBE_HOLDERS && (receiver->held != 0 || receiver->next != 0));
 		if (party->session != 0 &&
 		    (!pm_party_exists(client, party) || (matters && pm_session_dead(client, party->slot, party->session))))
 			remove_receiver(channel, i);

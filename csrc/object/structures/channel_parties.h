@@ -31,9 +31,15 @@ void pm_channel_wake_after_return(pm_channel *channel);
 
 void pm_channel_wake_senders(pm_channel *channel);
 
-/* Removes the senders and receivers whose threads have exited. Detecting a dead process that is not reaped yet costs a
- * system call. So unless `all` is set, that check is made only for receivers that hold messages. */
-void pm_channel_remove_exited(pm_channel *channel, bool all);
+/* Which receivers to check for a dead process that is not reaped yet, at one system call each. */
+enum pm_channel_probe {
+	PM_PROBE_NONE, /* for the polls of a waiting party, which can rely on the shared scan (recovery/scan.h) */
+	PM_PROBE_HOLDERS,
+	PM_PROBE_ALL
+};
+
+/* Removes the senders and receivers whose threads have exited. */
+void pm_channel_remove_exited(pm_channel *channel, enum pm_channel_probe probe);
 
 /* Requeues the messages that a receiver has fetched but not yet handed to the application. */
 void pm_channel_return_batch(pm_channel *channel, uint32_t receiver);

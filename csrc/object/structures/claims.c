@@ -140,9 +140,10 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	if (own != NULL)
 		own->woken_ms = 0;
 	others found = find_others(store, table, request->key, own, now_ms, false);
-	if (!fits(&found, request))
-		found = find_others(store, table, request->key, own, now_ms, true);
 	bool is_next = found.first == NULL || (own != NULL && own->ticket < found.first->ticket);
+	/* If all waiters probed all owners on every poll, the cost would be quadratic. */
+	if (!fits(&found, request) && (own == NULL || is_next))
+		found = find_others(store, table, request->key, own, now_ms, true);
 	bool owns = fits(&found, request) && (is_next || is_in_turn(store, table, request->key, now_ns));
 	bool joins = owns && request->joins && found.mine != NULL;
 	const plasmid_process ahead = process_of(client, found.owner != NULL ? found.owner : found.first);
