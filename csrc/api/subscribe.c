@@ -37,7 +37,7 @@ static bool revoke(pm_client *client, uint32_t slot) {
 /* Revokes the table entries that clients have preallocated for lock-free puts, because those puts log no event. If a
  * put is already using an entry, waits until it has sealed it. Returns 0 with the lock held, or LOCK_TIMEOUT. */
 static int32_t end_preallocations(pm_client *client) {
-	uint64_t deadline = pm_monotonic_ns() + client->lock_timeout_ns;
+	uint64_t deadline = 0;
 	uint32_t unused = 0;
 	bool claimed = false;
 	for (uint32_t from = 1;;) {
@@ -57,6 +57,7 @@ static int32_t end_preallocations(pm_client *client) {
 		r = pm_reap_dead(client); /* a dead client never seals the entry that it has claimed */
 		if (r < 0)
 			return r;
+		deadline = deadline != 0 ? deadline : pm_monotonic_ns() + client->lock_timeout_ns;
 		if (pm_monotonic_ns() > deadline)
 			return pm_fail(PLASMID_E_LOCK_TIMEOUT,
 			               "a process has been in the middle of a put for more than %llu ms, and may be stopped",

@@ -107,7 +107,7 @@ PLASMID_API int32_t plasmid_unwatch(plasmid_store *store) {
 static int32_t watch(plasmid_store *store, const target *what) {
 	pm_awaited_wait_begin(store);
 	pm_notify_arm(store);
-	return check_target(store->client, what, store->client->lock_timeout_ns);
+	return check_target(store->client, what, PM_NO_TIME_LIMIT);
 }
 
 /* Spins until *wake differs from `seen`, and returns true if it did. This avoids a sleep, from which waking takes 20 to
@@ -150,7 +150,7 @@ static int32_t block_counted(plasmid_store *store, const target *what, uint32_t 
 		if (r != 0)
 			return r;
 		uint64_t now = pm_monotonic_ns(), bound = deadline > now ? deadline - now : 0;
-		r = check_target(client, what, bound < client->lock_timeout_ns ? bound : client->lock_timeout_ns);
+		r = check_target(client, what, bound);
 		now = pm_monotonic_ns();
 		if (r == 0 || (r != 1 && now < deadline))
 			return r;
@@ -206,7 +206,7 @@ PLASMID_API int32_t plasmid_watch_many(plasmid_store *store, const plasmid_ref *
 	for (uint32_t i = 0; i < count; i++) {
 		const uint32_t *id = refs[i].id;
 		target what = by_ref(refs[i].slot, id[0], id[1], id[2], id[3]);
-		codes[i] = check_target(store->client, &what, store->client->lock_timeout_ns);
+		codes[i] = check_target(store->client, &what, PM_NO_TIME_LIMIT);
 		ready += codes[i] != 1;
 	}
 	return ready;
@@ -293,6 +293,10 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 PLASMID_API int32_t plasmid_lock_timeout(plasmid_store *store) {
 	uint64_t ms = store->client->lock_timeout_ns / 1000000u;
 	return ms < INT32_MAX ? (int32_t)ms : INT32_MAX;
+}
+
+PLASMID_API int32_t plasmid_lock_progress(plasmid_store *store) {
+	return is_open(store) ? (int32_t)(pm_load_relaxed(&store->client->super->progress) & INT32_MAX) : 0;
 }
 
 PLASMID_API int32_t plasmid_wait_briefly(uint32_t briefly) {

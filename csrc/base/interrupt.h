@@ -5,12 +5,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/progress.h"
 #include "platform/atomic.h"
 
 #define PM_INTERRUPT_BIT 0x80000000u
 
-/* `interrupt` is NULL for a scan that runs to its end. */
+/* Call once per step of the scan, which also counts as progress. `interrupt` is NULL for a scan that runs to its end. */
 static inline bool pm_interrupted(const uint32_t *interrupt) {
+	pm_progress_step();
 	return interrupt != NULL && (pm_load_relaxed(interrupt) & PM_INTERRUPT_BIT) != 0;
 }
 

@@ -1,6 +1,7 @@
 /* rebuild.c - initializes an empty heap, or rebuilds one from a list of used extents. */
 #include <string.h>
 
+#include "base/progress.h"
 #include "heap/bins.h"
 
 void pm_heap_init(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved, uint32_t limit, uint32_t maximum) {
@@ -22,6 +23,7 @@ static uint32_t find_invalid(const pm_used *used, uint32_t count, uint32_t limit
 	uint64_t end = 0;
 	*gaps = 0;
 	for (uint32_t i = 0; i < count; i++) {
+		pm_progress_step();
 		if (!used[i].size || used[i].start < end)
 			return i;
 		if (used[i].start > end)
@@ -42,6 +44,7 @@ uint32_t pm_heap_rebuild(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved
 		return PM_HEAP_NEEDS_NODES;
 	pm_heap_init(heap, nodes, node_reserved, limit, maximum);
 	for (uint32_t i = 0; i < count; i++) {
+		pm_progress_step();
 		/* The top is the free space after the extents built so far. Split off the gap before this extent, then the extent
 		 * itself. */
 		uint32_t gap = used[i].start - nodes[TOP].start;

@@ -6,7 +6,8 @@
  *   - On success a call returns 0, or the count, token or length given in its comment.
  *   - On failure it returns a negative code from PLASMID_ERRORS. Comments list these codes without their prefix.
  *   - plasmid_detail() describes the calling thread's most recent failure.
- *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms` or does disk I/O.
+ *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms`, does disk I/O, or waits for a recovery
+ *     that makes progress.
  *   - After a LOCK_TIMEOUT, the thread's next calls fail at once while the same owner keeps the lock, until it calls
  *     plasmid_detail or pauses for 300 ms. So a binding's function waits for one timeout, however many calls it makes.
  *   - A call marked as a *release* never fails with LOCK_TIMEOUT. If the lock is stuck, it returns PLASMID_POSTPONED
@@ -155,6 +156,10 @@ PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
 
 /* Returns the `lock_timeout_ms` that is in effect, which is that of the process's first open of the segment. */
 PLASMID_API int32_t plasmid_lock_timeout(plasmid_store *store);
+
+/* Returns a number that changes while the lock's owner works through a recovery or a check. `lock_timeout_ms` counts
+ * from its last change. */
+PLASMID_API int32_t plasmid_lock_progress(plasmid_store *store);
 
 /* While `briefly` is not 0, all of this thread's calls are brief. That lets an event loop wait for a stuck lock without
  * blocking. Returns the previous setting. */

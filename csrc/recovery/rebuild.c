@@ -7,6 +7,7 @@
 #include "segment/entry.h"
 #include "base/failpoint.h"
 #include "base/error.h"
+#include "base/progress.h"
 #include "object/lanes/recycle.h"
 #include "object/lifecycle/batch.h"
 #include "object/lifecycle/changes.h"
@@ -130,9 +131,11 @@ static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t
 
 /* Links each pin into its object's list of pins again, or removes the pin if the object no longer exists. */
 static void link_pins(pm_client *client) {
-	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++)
+	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++) {
+		pm_progress_step();
 		if (pm_state_of(pm_entry_at(client, slot)) == PM_PIN && !pm_pin_relink(client, slot))
 			set_state(client, pm_entry_at(client, slot), PLASMID_ABSENT);
+	}
 }
 
 /* Resets the object to PROMISED (announced but not yet written). Returns true if it keeps its heap extent, because a
@@ -218,8 +221,15 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	return false;
 }
 
+/* Counts a sample of a sort's comparisons as progress, because each is much cheaper than other steps. */
+static void note_comparison(uint32_t slot, uint32_t other) {
+	if ((slot + other) % 31 == 0)
+		pm_progress_step();
+}
+
 static int by_start(const void *a, const void *b) {
 	const pm_used *x = a, *y = b;
+	note_comparison(x->owner, y->owner);
 	return x->start < y->start ? -1 : x->start > y->start;
 }
 
@@ -281,6 +291,7 @@ static int32_t rebuild_heap(pm_client *client, list *extents) {
 		extents->count--;
 	}
 	for (uint32_t i = 0; i < extents->count; i++) {
+		pm_progress_step();
 		uint32_t slot = extents->used[i].owner & ~RESTORE_TARGET, node = extents->used[i].node;
 		if (slot != extents->used[i].owner)
 			client->locations[slot].target_node = node;
@@ -299,6 +310,7 @@ static void count_references(pm_client *client, uint32_t slot) {
 		return;
 	const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
 	for (uint32_t i = 0; i < entry->linked; i++) {
+		pm_progress_step();
 		uint32_t target = pm_reference_slot(client, &references[i]);
 		/* An absent target counts too, because it may be promised again in the same slot. */
 		if (target != 0)
@@ -334,6 +346,7 @@ typedef struct stamped_slot {
 
 static int newest_first(const void *a, const void *b) {
 	const stamped_slot *x = a, *y = b;
+	note_comparison(x->slot, y->slot);
 	return x->stamp != y->stamp ? (x->stamp > y->stamp ? -1 : 1) : x->slot < y->slot ? -1 : x->slot > y->slot;
 }
 
@@ -341,14 +354,17 @@ static void rebuild_evictable(pm_client *client, stamped_slot *order) {
 	pm_superblock *super = client->super;
 	uint32_t count = 0;
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
+		pm_progress_step();
 		pm_entry *entry = pm_entry_at(client, slot);
 		if (pm_state_of(entry) == PLASMID_SEALED && !pm_entry_pinned(entry) && entry->contained == 0 &&
 		    !pm_leased(client, slot) && !pm_handled(client, slot))
 			order[count++] = (stamped_slot){.stamp = entry->stamp, .slot = slot};
 	}
 	qsort(order, count, sizeof *order, newest_first);
-	for (uint32_t i = 0; i < count; i++)
+	for (uint32_t i = 0; i < count; i++) {
+		pm_progress_step();
 		pm_eviction_append(client, order[i].slot);
+	}
 }
 
 /* Resets the superblock's counters and list heads, which the rebuild then recomputes from the slots. */
@@ -406,6 +422,7 @@ static void repair_files(pm_client *client) {
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		repair_file(&client->spill_files[i]);
 	for (uint32_t slot = 1; slot <= client->super->entries_reserved; slot++) {
+		pm_progress_step();
 		const pm_disk_location *location = &client->locations[slot];
 		uint32_t file = pm_file_offset_file(location->file_offset);
 		if (pm_state_of(pm_entry_at(client, slot)) == PLASMID_SPILLED && file != 0 && file < PM_SPILL_FILES &&
@@ -444,6 +461,7 @@ static void rebuild_promise(pm_client *client, uint32_t slot) {
 static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64_t *mask, list *extents) {
 	pm_superblock *super = client->super;
 	for (uint32_t slot = 1; slot <= super->entries_reserved; slot++) {
+		pm_progress_step();
 		pm_entry *entry = pm_entry_at(client, slot);
 		pm_holders_restrict(client, slot, mask);
 		bool extent = rebuild_slot(client, slot, living);
@@ -473,6 +491,7 @@ static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64
 static void list_free_slots(pm_client *client) {
 	pm_superblock *super = client->super;
 	for (uint32_t slot = super->entries_used; slot > 0; slot--) {
+		pm_progress_step();
 		if (pm_state_of(pm_entry_at(client, slot)) == PLASMID_ABSENT) {
 			pm_store_relaxed(&pm_entry_at(client, slot)->free_next, super->free_slot);
 			super->free_slot = slot;
@@ -512,6 +531,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	list_free_slots(client);
 	PM_FAILPOINT("rebuild:indexed");
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
+		pm_progress_step();
 		pm_channel_finish_move(client, slot);
 		count_references(client, slot);
 		bind_name(client, slot);
@@ -522,6 +542,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, s
 	/* Remove the spilled, promised and transient objects that are no longer referenced, because a dead client held their
 	 * last handle or had just taken their name. */
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
+		pm_progress_step();
 		const pm_entry *entry = pm_entry_at(client, slot);
 		uint32_t state = pm_state_of(entry);
 		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED || (state == PLASMID_SEALED && pm_entry_transient(entry)))
@@ -561,6 +582,7 @@ void pm_clamp_counts(pm_client *client) {
 }
 
 int32_t pm_rebuild(pm_client *client) {
+	pm_progress_begin(&client->super->progress);
 	pm_clamp_counts(client);
 	uint64_t slots = (uint64_t)client->super->entries_reserved + 1;
 	uint8_t *living = calloc(client->plan.max_clients, 1);

@@ -3,6 +3,7 @@
 #include "recovery/verify.h"
 #include "segment/entry.h"
 #include "base/error.h"
+#include "base/progress.h"
 #include "platform/atomic.h"
 #include "recovery/rebuild.h"
 #include "object/space/space.h"
@@ -30,6 +31,7 @@ static uint32_t end_of_objects(const pm_client *client) {
 	const pm_superblock *super = client->super;
 	uint64_t end = 0;
 	for (uint32_t slot = 1; slot <= super->entries_reserved; slot++) {
+		pm_progress_step();
 		const pm_entry *entry = pm_entry_at(client, slot);
 		uint64_t to = (uint64_t)entry->start + entry->granules;
 		uint32_t state = pm_state_of(entry); /* read once: its creator may seal the entry without the lock */
@@ -56,6 +58,7 @@ static int32_t raise_heap(pm_client *client) {
 }
 
 int32_t pm_repair(pm_client *client) {
+	pm_progress_begin(&client->super->progress);
 	pm_clamp_counts(client);
 	int32_t r = raise_tables(client);
 	if (r == 0)

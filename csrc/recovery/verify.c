@@ -198,6 +198,7 @@ static int32_t check_pin_records(const pm_client *client, uint32_t slot, totals 
 	uint32_t last = 0;
 	for (uint32_t at = pm_entry_at(client, slot)->pin_records; at != 0;
 	     last = at, at = pm_entry_at(client, at)->name_next) {
+		pm_progress_step();
 		if (at > client->super->entries_used || ++sums->linked_pins > client->super->pin_records)
 			FAULT("slot %u: its list of pins is broken", slot);
 		const pm_entry *record = pm_entry_at(client, at);
@@ -266,9 +267,11 @@ static int32_t count_contained(const pm_client *client, totals *sums) {
 		if (entry->linked == 0 || pm_state_of(entry) == PLASMID_ABSENT)
 			continue;
 		const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
-		for (uint32_t i = 0; i < entry->linked; i++)
+		for (uint32_t i = 0; i < entry->linked; i++) {
+			pm_progress_step();
 			/* Index 0 collects references to objects that no longer exist. */
 			sums->contained[pm_reference_slot(client, &references[i])]++;
+		}
 	}
 	return 0;
 }
@@ -341,9 +344,11 @@ static int32_t check_oldest(const pm_client *client, totals *sums) {
 static int32_t check_pins(const pm_client *client, const totals *sums) {
 	const pm_superblock *super = client->super;
 	uint32_t timed = 0;
-	for (uint32_t slot = super->timed_pins; slot != 0; slot = pm_entry_at(client, slot)->list_next)
+	for (uint32_t slot = super->timed_pins; slot != 0; slot = pm_entry_at(client, slot)->list_next) {
+		pm_progress_step();
 		if (slot > super->entries_used || pm_state_of(pm_entry_at(client, slot)) != PM_PIN || ++timed > sums->timed_pins)
 			FAULT("the list of timed pins is broken at slot %u", slot);
+	}
 	if (sums->pins != super->pin_records || sums->linked_pins != sums->pins || timed != sums->timed_pins)
 		FAULT("%u pins, %u of them linked and %u of %u timed, counted %u", sums->pins, sums->linked_pins, timed,
 		      sums->timed_pins, super->pin_records);
@@ -459,6 +464,7 @@ static int32_t check_range(const pm_client *client, uint32_t from, uint32_t to, 
 static int32_t verify(const pm_client *client, uint32_t from, uint32_t to, const uint32_t *interrupt) {
 	if (client->super->entries_used > client->plan.max_objects)
 		FAULT("%u entries used, of %u", client->super->entries_used, client->plan.max_objects);
+	pm_progress_begin(&client->super->progress);
 	totals sums = {.contained = to == 0 ? calloc((uint64_t)client->super->entries_used + 1, sizeof(uint32_t)) : NULL,
 	               .charged = calloc(client->plan.max_clients, sizeof(uint32_t)),
 	               .live = calloc(PM_SPILL_FILES, sizeof(uint32_t)),

@@ -350,19 +350,33 @@ static uint64_t time_left(uint64_t timeout_ns, uint64_t waited_ns) {
 	return waited_ns < timeout_ns ? timeout_ns - waited_ns : 1;
 }
 
-static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
+/* Returns whether an owner has reported progress since *seen was read, and updates it. */
+static bool has_progressed(const pm_client *client, uint32_t *seen) {
+	const uint32_t before = *seen;
+	*seen = pm_load_relaxed(&client->super->progress);
+	return *seen != before;
+}
+
+/* Returns the length that a wait may reach if there is no progress after its first `waited_ns`. */
+static uint64_t timeout_after(const pm_client *client, uint64_t waited_ns, uint64_t limit_ns) {
+	return waited_ns + client->lock_timeout_ns < limit_ns ? waited_ns + client->lock_timeout_ns : limit_ns;
+}
+
+static int32_t lock_contended(pm_client *client, uint64_t limit_ns) {
 	pm_superblock *super = client->super;
+	uint64_t timeout_ns = timeout_after(client, 0, limit_ns);
 	uint32_t owner = pm_load_relaxed(&super->lock) & ~PM_LOCK_WAITERS;
 	if (owner != 0 && owner != client->lock_word)
 		pm_note_contention(client);
 	if (spin(client, 0))
 		return finish_acquire(client, timeout_ns);
 	pm_lock_ticket ticket = pm_lock_queue_ticket(&super->lock_queue);
+	uint32_t progress = pm_load_relaxed(&super->progress);
 	for (uint64_t from = pm_monotonic_ns(), waited = 0;;) {
 		/* Also before giving up, so that a wake-up that this thread has used is passed on. */
 		uint32_t seen = prepare_sleep(super, &ticket, waited);
 		if (waited > timeout_ns && (seen & ~PM_LOCK_WAITERS) != 0)
-			return timeout_error(client, current_owner(client), timeout_ns);
+			return timeout_error(client, current_owner(client), timeout_after(client, 0, limit_ns));
 		bool timed_out = seen != 0 && waited <= timeout_ns &&
 		                 !pm_lock_queue_sleep(&super->lock_queue, &ticket, sleep_ns(&ticket, timeout_ns - waited));
 		/* If the file was truncated while another thread held the lock, that thread never releases it. */
@@ -375,6 +389,8 @@ static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 		/* Read the clock before the last attempt, because the lock may have been released while this thread was
 		 * descheduled. */
 		waited = pm_monotonic_ns() - from;
+		if (has_progressed(client, &progress))
+			timeout_ns = timeout_after(client, waited, limit_ns);
 		/* Other threads may still be asleep, so take the lock with the waiters bit set. Releasing it then wakes one. */
 		if (spin(client, PM_LOCK_WAITERS)) {
 			pm_store(&super->waking, 0);
@@ -421,7 +437,7 @@ static int32_t report_stuck(pm_client *client, pm_stuck_lock *stuck) {
 }
 
 /* Like lock_contended, but gives up on a stuck owner. */
-static __attribute__((noinline)) int32_t lock_unless_stuck(pm_client *client, uint64_t timeout_ns) {
+static __attribute__((noinline)) int32_t lock_unless_stuck(pm_client *client, uint64_t limit_ns) {
 	pm_stuck_lock *stuck = finding_of(client);
 	uint64_t from = pm_monotonic_ns();
 	if (is_still_stuck(client, stuck, from)) {
@@ -434,31 +450,37 @@ static __attribute__((noinline)) int32_t lock_unless_stuck(pm_client *client, ui
 	*stuck = (pm_stuck_lock){.owner = current_owner(client), .since_ns = from};
 	pm_timeout_unread = false; /* it was about the previous finding */
 	const uint64_t check_ns = stuck_after_ns(client) < CHECK_STOPPED_NS ? stuck_after_ns(client) : CHECK_STOPPED_NS;
-	for (;;) {
-		int32_t r = lock_contended(client, timeout_ns < check_ns ? timeout_ns : check_ns);
+	uint64_t timeout_ns = timeout_after(client, 0, limit_ns);
+	for (uint32_t progress = pm_load_relaxed(&client->super->progress);;) {
+		int32_t r = lock_contended(client, limit_ns < check_ns ? limit_ns : check_ns);
 		if (r != PLASMID_E_LOCK_TIMEOUT)
 			return r;
 		uint64_t now = pm_monotonic_ns();
 		uint32_t owner = current_owner(client);
-		if (owner != stuck->owner) {
+		/* A server would have to fail its requests. Other brief waiters come back later. */
+		bool awaits_repair = pm_is_server_loop(client) && has_progressed(client, &progress);
+		if (awaits_repair)
+			timeout_ns = timeout_after(client, now - from, limit_ns);
+		if (awaits_repair || owner != stuck->owner) {
 			stuck->owner = owner;
 			stuck->since_ns = now;
 		} else if (is_stuck(client, owner, now - stuck->since_ns)) {
 			return report_stuck(client, stuck);
 		}
 		if (now - from >= timeout_ns)
-			return timeout_error(client, owner, timeout_ns);
+			return timeout_error(client, owner, timeout_after(client, 0, limit_ns));
 	}
 }
 
 /* Like lock_contended, but fails at once if the current call has already waited a whole timeout for the same owner. */
-static __attribute__((noinline)) int32_t lock_patiently(pm_client *client, uint64_t timeout_ns) {
-	if (timeout_ns < client->lock_timeout_ns)
-		return lock_contended(client, timeout_ns);
+static __attribute__((noinline)) int32_t lock_patiently(pm_client *client, uint64_t limit_ns) {
+	const uint64_t timeout_ns = client->lock_timeout_ns;
+	if (limit_ns < timeout_ns)
+		return lock_contended(client, limit_ns);
 	pm_stuck_lock *stuck = finding_of(client);
 	if (pm_timeout_unread && is_still_stuck(client, stuck, pm_monotonic_ns()))
 		return timeout_error(client, stuck->owner, timeout_ns);
-	int32_t r = lock_contended(client, timeout_ns);
+	int32_t r = lock_contended(client, limit_ns);
 	pm_timeout_unread = r == PLASMID_E_LOCK_TIMEOUT;
 	if (pm_timeout_unread) {
 		uint64_t now = pm_monotonic_ns();
@@ -486,7 +508,7 @@ int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns) {
 }
 
 int32_t pm_relock_briefly(pm_client *client) {
-	return relock(client, client->lock_timeout_ns, true);
+	return relock(client, PM_NO_TIME_LIMIT, true);
 }
 
 void pm_lock_await_handoff(pm_client *client) {
@@ -503,7 +525,7 @@ void pm_lock_await_handoff(pm_client *client) {
 }
 
 int32_t pm_relock(pm_client *client) {
-	return pm_relock_within(client, client->lock_timeout_ns);
+	return pm_relock_within(client, PM_NO_TIME_LIMIT);
 }
 
 bool pm_lock_held_here(const pm_client *client) {

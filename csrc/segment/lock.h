@@ -17,8 +17,11 @@
  * application may take the lock many times, but must wait for one timeout in all. So after a timeout, a thread does not
  * wait for that owner again until its binding has read the error.
  *
+ * A rebuild or a check holds the lock for a time that grows with the store. The timeout therefore starts again whenever
+ * superblock.progress changes (base/progress.h).
+ *
  * A thread may also wait *briefly*: it fails as soon as it finds the lock stuck, and from then on without waiting at all.
- * A server's event loop always does. Other threads do for releases (segment/postponed.h) and for work that can be
+ * A server's event loop always does, but waits for a repair. Other threads do for releases (segment/postponed.h) and for work that can be
  * skipped. */
 #ifndef PM_SEGMENT_LOCK_H
 #define PM_SEGMENT_LOCK_H
@@ -62,7 +65,8 @@ int32_t pm_unwound(pm_client *client);
 /* Takes the lock. Returns 0, LOCK_TIMEOUT, a recovery error, or the error from pm_refusal. */
 #define pm_lock(client) PM_UNWIND_POINT(client, pm_relock(client))
 
-/* Like pm_lock, with an explicit timeout. */
+/* Like pm_lock, but also gives up after `timeout_ns` in all, whatever progress the owner makes. */
+#define PM_NO_TIME_LIMIT (UINT64_MAX / 2)
 #define pm_lock_within(client, timeout_ns) PM_UNWIND_POINT(client, pm_relock_within(client, timeout_ns))
 
 /* Like pm_lock, but keeps the caller's PM_UNWIND_POINT. Use it to retake the lock after releasing it temporarily. */

@@ -9,12 +9,14 @@ export const lockTimeoutMs = 20;
 
 /** The offset of `lock` in the superblock of layout 7. */
 const LOCK_AT = 320;
+/** The index of `progress` among the words from there on. */
+const PROGRESS = 6;
 /** A pause ends after this long at the latest, because pending waits outlast it. */
 const PAUSE_MS = 3 * lockTimeoutMs;
 
 /** A pause before one of these is the same as a pause before the next call. */
 const LOCK_FREE =
-  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_timeout|is_bound|(turn_|collect|wake_|write_)\w*|unwatch|events|woken|lookup_done|group_of|tokens|share)$/;
+  /^plasmid_(clock_ms|detail|error_\w+|wait_briefly|lock_(timeout|progress)|is_bound|(turn_|collect|wake_|write_)\w*|unwatch|events|woken|lookup_done|group_of|tokens|share)$/;
 /** These give up long before the timeout. */
 const BRIEF = /^plasmid_(claim_holds|claim_awaited|await_resident)$/;
 
@@ -26,7 +28,7 @@ export class StuckLock {
 
   constructor(store: Store) {
     const file = readdirSync(directory).find(name => decodeURIComponent(name).startsWith(store.name))!;
-    this.#word = new Int32Array(Bun.mmap(join(directory, file), { size: 4096 }).buffer, LOCK_AT, 1);
+    this.#word = new Int32Array(Bun.mmap(join(directory, file), { size: 4096 }).buffer, LOCK_AT, PROGRESS + 1);
     this.#owner = store.internals.structures.clientId();
   }
 
@@ -42,6 +44,11 @@ export class StuckLock {
   pause(): void {
     while (Atomics.compareExchange(this.#word, 0, 0, this.#owner) !== 0);
     this.#isStuck = true;
+  }
+
+  /** Does what an owner does as it works through a recovery. */
+  reportProgress(): void {
+    Atomics.add(this.#word, PROGRESS, 1);
   }
 
   resume(): void {

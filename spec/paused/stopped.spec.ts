@@ -1,5 +1,5 @@
 /** A neighbour is stopped with SIGSTOP while it holds the store's lock, and resumed later. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { Channel } from "../../src/channel/index.ts";
 import { AbortedError, LockTimeoutError, type Store } from "../../src/index.ts";
@@ -95,6 +95,38 @@ test("putAsync waits no longer than lockTimeoutMs", async () => {
   const resume = await stopNeighbour(store);
   await expect(store.putAsync("x", { name: "n", timeoutMs: "1h" })).rejects.toThrow(LockTimeoutError);
   resume();
+});
+
+test("putAsync outlasts a recovery that makes progress, up to its own timeout", async () => {
+  const store = freshStore({ lockTimeoutMs: 50 });
+  const lock = new StuckLock(store);
+  const { core, at } = store.internals.segment;
+  const original = core.plasmid_lock_progress;
+  let polls = 0;
+  let isStalled = false;
+  const progress = spyOn(core, "plasmid_lock_progress").mockImplementation(() => {
+    polls++;
+    if (!isStalled) lock.reportProgress();
+    return original(at);
+  });
+  const put = (value: string, timeoutMs = 3_600_000) => store.putAsync(value, { name: "n", replace: true, timeoutMs });
+  try {
+    lock.pause();
+    const puts = [put("first"), put("second")];
+    await expect(put("late", 120)).rejects.toThrow(LockTimeoutError);
+    await until(() => polls > 20);
+    lock.resume();
+    await Promise.all(puts);
+    expect(await patiently(() => store.peek("n"))).toBe("second");
+
+    lock.pause();
+    const stalled = put("third");
+    isStalled = true;
+    await expect(stalled).rejects.toThrow(LockTimeoutError);
+  } finally {
+    progress.mockRestore();
+    lock.resume();
+  }
 });
 
 test("pending waits neither block nor fail, and can be aborted", async () => {

@@ -15,6 +15,7 @@ export const SIGNATURES = {
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
   plasmid_resize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_lock_timeout: { args: ["ptr"], returns: "i32" },
+  plasmid_lock_progress: { args: ["ptr"], returns: "i32" },
   plasmid_wait_briefly: { args: ["i32"], returns: "i32" },
   plasmid_close: { args: ["ptr"], returns: "i32" },
   plasmid_drop: { args: ["ptr", "ptr"], returns: "void" },

@@ -67,7 +67,7 @@ export interface OpenOptions {
   /**
    * How long a call waits in all for the store's lock while a stopped process holds it, in milliseconds or as a string
    * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store. Releases don't wait that long:
-   * they take effect when the lock is free.
+   * they take effect when the lock is free. The time does not run while a recovery makes progress.
    */
   lockTimeoutMs?: Duration;
   /**

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/progress.h"
 #include "segment/entry.h"
 #include "platform/clock.h"
 #include "base/mix.h"
@@ -259,6 +260,7 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 		const pm_entry *record = pm_entry_linked(client, slot);
 		uint64_t end = pm_pin_is_weak(record) ? UINT64_MAX : end_of(record, walk->now_ms);
 		PM_VERIFY(walk->count++ <= client->plan.max_objects);
+		pm_progress_step();
 		walk->next = record->list_next;
 		if (end <= walk->now_ms)
 			return pm_pin_end(client, slot);

@@ -1,5 +1,6 @@
 #include "object/lifecycle/batch.h"
 
+#include "base/progress.h"
 #include "object/holders/token.h"
 #include "object/table/name_index.h"
 #include "object/table/spill_location.h"
@@ -111,6 +112,7 @@ static void complete(pm_client *client, uint32_t *position) {
 		slot = NEXT(pm_entry_at(client, slot));
 	while (slot != 0 && slot <= slots && pm_word_batched(pm_load(&pm_entry_at(client, slot)->word)) &&
 	       is_intact(client, slot)) {
+		pm_progress_step();
 		pm_store(position, slot);
 		pm_create_publish(client, slot);
 		slot = NEXT(pm_entry_at(client, slot));

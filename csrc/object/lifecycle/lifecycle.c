@@ -3,6 +3,7 @@
 
 #include "segment/awaited_names.h"
 #include "base/failpoint.h"
+#include "base/progress.h"
 #include "segment/entry.h"
 #include "object/lifecycle/changes.h"
 #include "object/lifecycle/event_log.h"
@@ -323,6 +324,7 @@ bool pm_end_due_pins(pm_client *client) {
 		return false;
 	pm_pin_walk walk = {.next = client->super->timed_pins, .now_ms = pm_monotonic_ms(), .soonest_ms = UINT64_MAX};
 	bool some = false;
+	pm_progress_begin(&client->super->progress);
 	for (uint32_t slot; (slot = pm_pin_end_due(client, &walk)) != 0; some = true)
 		pm_update_retention(client, slot);
 	return some;

@@ -101,7 +101,7 @@ int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_sna
 }
 
 int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_snapshot *snapshot) {
-	return pm_lookup_name_within(client, name, bytes, client->lock_timeout_ns, snapshot);
+	return pm_lookup_name_within(client, name, bytes, PM_NO_TIME_LIMIT, snapshot);
 }
 
 /* Looks a name up under the lock, after an inconclusive lock-free search. Not inlined, so that a lock-free hit does not

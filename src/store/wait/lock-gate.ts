@@ -12,6 +12,13 @@ export interface LockListener {
   failed(error: unknown): void;
 }
 
+interface RetryLimit {
+  timeoutMs?: number;
+  /** Like `timeoutMs`, but starts again whenever the lock's holder makes progress with a recovery. */
+  stalledMs?: number;
+  signal?: AbortSignal;
+}
+
 const WARNS: LockListener = {
   failed(error) {
     if (!(error instanceof StoreClosedError || error instanceof StoreDestroyedError))
@@ -30,6 +37,9 @@ export class LockGate {
   #listener = WARNS;
   #error: LockTimeoutError | undefined;
   #since = 0;
+  /** The holder's progress counter, and when it was seen to change. */
+  #progress = 0;
+  #progressedAt = 0;
 
   constructor(segment: Segment) {
     this.#segment = segment;
@@ -91,6 +101,7 @@ export class LockGate {
     if (this.#error !== undefined) return true;
     this.#error = error;
     this.#since = now();
+    this.#noteProgress();
     this.#listener.stuck?.(error);
     this.#pollLater();
     return true;
@@ -104,9 +115,11 @@ export class LockGate {
     if (this.#error !== undefined || !this.#attempt(work)) this.#postponed.add(work);
   }
 
-  /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError after `timeoutMs` or an abort */
-  async retry<T>(work: () => T | Promise<T>, limit: { timeoutMs?: number; signal?: AbortSignal } = {}): Promise<T> {
-    const end = now() + (limit.timeoutMs ?? Infinity);
+  /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError at the limit */
+  async retry<T>(work: () => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
+    const { timeoutMs = Infinity, stalledMs = Infinity, signal } = limit;
+    const begin = now();
+    const end = () => Math.min(begin + timeoutMs, Math.max(begin, this.#progressedAt) + stalledMs);
     for (;;) {
       try {
         return await work();
@@ -117,15 +130,28 @@ export class LockGate {
           this.#postponed.delete(resolve);
           throw error;
         };
+        const wait = (): Promise<void> =>
+          race(promise, { timeoutMs: end() - now(), signal, onTimeout, onAbort: giveUp });
+        const onTimeout = () => {
+          const time = now();
+          this.#noteProgress();
+          return time < end() ? wait() : giveUp();
+        };
         this.#postponed.add(resolve);
         const keepAlive = startInterval(() => undefined, MAX_TIMER_MS);
         try {
-          await race(promise, { timeoutMs: end - now(), signal: limit.signal, onTimeout: giveUp, onAbort: giveUp });
+          await wait();
         } finally {
           keepAlive.cancel();
         }
       }
     }
+  }
+
+  #noteProgress(): void {
+    const progress = this.#segment.core.plasmid_lock_progress(this.#segment.at);
+    if (progress !== this.#progress) this.#progressedAt = now();
+    this.#progress = progress;
   }
 
   #attempt(work: () => void): boolean {
@@ -152,6 +178,7 @@ export class LockGate {
   readonly #poll = (): void => {
     const { stuckMs } = this;
     this.#error = this.#tryLock();
+    this.#noteProgress();
     if (this.#error !== undefined) return void this.#pollLater();
     this.#listener.resumed?.(stuckMs);
     for (const work of this.#postponed) {

@@ -391,7 +391,7 @@ export class Writer {
   // Repeats `attempt` once the stuck lock is free, without blocking the event loop. Returns its code.
   async #awaitLock(attempt: () => number, options: WaitOptions, deadline: number): Promise<number> {
     const lock = this.#lock;
-    const limit = { ...options, timeoutMs: Math.min(deadline - now(), lock.timeoutMs) };
+    const limit = { ...options, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
     const attemptInTurn = () => {
       if (lock.error !== undefined) throw lock.error;
       return this.segment.checkLock(lock.briefly(attempt));
