@@ -350,6 +350,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	pm_notify_sockets_changed(client);
 	pm_store_relaxed(&client->stores.count, client->stores.count + 1); /* atomic: event loops read it without the mutex */
 	pm_store(&client->closing, 0);
+	pm_store(&client->records[client->slot].held_check, 0);
 	pm_store(&client->records[client->slot].state, PM_CLIENT_ACTIVE);
 	pm_thread_set(thread_key, store);
 	*out = store;
@@ -455,7 +456,9 @@ static void remove_store(plasmid_store *store) {
 static bool close_last(pm_client *client, bool by_notifier) {
 	if (!by_notifier && holds_nothing(client))
 		return true;
-	pm_linger(client, client->lock_timeout_ns);
+	if (!pm_has_postponed(client) && late_store(client) == NULL)
+		pm_reap_prepare(client);
+	pm_linger(client, PM_NO_TIME_LIMIT);
 	pm_store(&client->closing, 1);
 	pm_notifier_wake(client);
 	return false;

@@ -34,9 +34,10 @@ typedef struct pm_file_id {
 typedef struct pm_file_info {
 	pm_file_id id;
 	uint64_t bytes;
-	uint32_t links; /* number of hard links */
-	uint32_t user;  /* the owner's user ID */
-	uint32_t mode;  /* permissions: 9 bits, as in chmod */
+	uint64_t changed_ns; /* Unix time of the last change (ctime); writes through a mapping do not always count */
+	uint32_t links;      /* number of hard links */
+	uint32_t user;       /* the owner's user ID */
+	uint32_t mode;       /* permissions: 9 bits, as in chmod */
 	enum pm_file_type type;
 } pm_file_info;
 

@@ -139,6 +139,12 @@ void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = started(0), .pid = (uint32_t)getpid(), .space = pid_namespace()};
 }
 
+uint64_t pm_boot_id(void) {
+	char text[64];
+	const char *last = strrchr(pm_file_read_text("/proc/sys/kernel/random/boot_id", text, sizeof text), '-');
+	return last == NULL ? 0 : strtoull(last + 1, NULL, 16);
+}
+
 /* Returns whether /proc/PID/maps lists the file. It does not once the process has exited or called exec. */
 static bool maps_file(uint32_t pid, pm_file_id file) {
 	char path[32], wanted[64], text[CHUNK];

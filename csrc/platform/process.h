@@ -35,6 +35,9 @@ void pm_process_at_exit(void (*callback)(void));
 /* Describes this process. A field that the system does not report is 0. */
 void pm_process_self(pm_process *process);
 
+/* Returns a random number that the machine draws when it boots, or 0 if the system does not report it. */
+uint64_t pm_boot_id(void);
+
 /* Returns whether a signal has stopped the process. Returns false if that cannot be determined. */
 bool pm_process_is_stopped(const pm_process *process);
 

@@ -15,10 +15,12 @@
 #include "platform/random.h"
 #include "object/holders/token.h"
 #include "recovery/reap.h"
+#include "process/clean_mark.h"
 #include "process/segment.h"
 
 #define REMOVAL_ATTEMPTS 20u
 #define REMOVAL_PAUSE_NS 1000000u
+#define MARK_WAIT_NS 50000000u /* without the mark, the next open only takes longer */
 
 static int32_t allocate_counts(pm_client *client) {
 	uint64_t bytes = ((uint64_t)client->plan.max_objects + 1) * sizeof(uint32_t);
@@ -144,16 +146,25 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 	return r;
 }
 
+/* Returns whether the tables need no check, although no client is active. Of several processes that start together, only
+ * the first finds the clean mark or checks the tables. The others rely on it, even if it has not registered yet. */
+static bool is_trusted(const pm_client *client, bool is_mark_current) {
+	return pm_clean_mark_applies(client) &&
+	       ((is_mark_current && pm_clean_mark_matches(client)) || pm_word_alive(client, client->super->checked_by));
+}
+
 /* If no other client is active, verifies the store's tables and repairs any damage. This must run before any other use
  * of the tables, since a damaged index could point anywhere. */
-static int32_t repair(pm_client *client) {
+static int32_t repair(pm_client *client, bool is_mark_current) {
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_CORRUPT)
 		r = pm_lock(client); /* the first call detected corruption; the second one repairs it */
 	if (r != 0)
 		return r;
-	if (!others_active(client))
-		r = pm_repair_file(client);
+	if (!others_active(client)) {
+		r = is_trusted(client, is_mark_current) ? 0 : pm_repair_file(client);
+		client->super->checked_by = r == 0 ? client->lock_word : 0;
+	}
 	pm_unlock(client);
 	return r;
 }
@@ -171,6 +182,7 @@ static bool was_copied_in_use(const pm_client *client) {
 
 int32_t pm_attach(pm_client *client) {
 	uint64_t key = 0;
+	const bool is_mark_current = pm_clean_mark_applies(client) && pm_clean_mark_is_current(client);
 	int32_t r = allocate_counts(client);
 	if (r == 0 && (pm_random(client->random, sizeof client->random) != 0 || pm_random(&key, sizeof key) != 0))
 		r = pm_fail_errno("reading random bytes");
@@ -187,7 +199,7 @@ int32_t pm_attach(pm_client *client) {
 	pm_store(&record->epoch, client->epoch);
 	client->lock_word = pm_lock_word(client->slot, client->epoch);
 	client->copied_in_use = was_copied_in_use(client);
-	r = repair(client);
+	r = repair(client, is_mark_current);
 	if (r == 0 && pm_load(&record->state) != PM_CLIENT_FREE)
 		r = pm_reap(client, client->slot, client->epoch);
 	if (r == 0)
@@ -201,8 +213,21 @@ int32_t pm_attach(pm_client *client) {
 	return r;
 }
 
+void pm_deactivate(pm_client *client) {
+	if (!client->enlisted || pm_reaped_alive(client))
+		return;
+	pm_store(&client->records[client->slot].state, PM_CLIENT_LINGERING);
+	pm_fence(); /* of two clients that leave together, at least one sees that the other is not active */
+	if (!pm_clean_mark_applies(client) || others_active(client) || pm_lock_within(client, MARK_WAIT_NS) != 0)
+		return;
+	if (!others_active(client))
+		pm_clean_mark_write(client);
+	pm_unlock(client);
+}
+
 void pm_detach(pm_client *client) {
 	uint64_t bytes = client->held.array_bytes;
+	pm_deactivate(client);
 	bool reaped = pm_reaped_alive(client);
 	client->enlisted = false;
 	pm_release_queue_discard(client);
@@ -230,11 +255,10 @@ static void destroy_if_last(pm_client *client, uint64_t timeout_ns) {
 }
 
 void pm_last_close_end(pm_client *client) {
-	destroy_if_last(client, client->lock_timeout_ns);
+	destroy_if_last(client, PM_NO_TIME_LIMIT);
 }
 
 void pm_linger(pm_client *client, uint64_t timeout_ns) {
-	if (!pm_reaped_alive(client))
-		pm_store(&client->records[client->slot].state, PM_CLIENT_LINGERING);
+	pm_deactivate(client);
 	destroy_if_last(client, timeout_ns);
 }

@@ -22,6 +22,8 @@ static void close_client(pm_client *client) {
 		pm_unlock(client);
 	if (pm_load(&client->stores.count) != 0)
 		pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
+	else
+		pm_deactivate(client); /* again, because releasing views since the close has outdated the clean mark */
 }
 
 /* Marks all of this process's clients as closed. Gives up if the registry mutex stays locked, which happens if a signal

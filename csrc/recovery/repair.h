@@ -2,7 +2,8 @@
  *
  * While no process has a store open, faulty memory or a stray write to the file may flip a bit, which the core would
  * notice only after following a bad link. So the first client verifies the derived tables and rebuilds them from the
- * primary data if they are wrong. Checksums determine which objects are valid. */
+ * primary data if they are wrong. Checksums determine which objects are valid. A large store that was left cleanly is
+ * exempt; see process/clean_mark.h. */
 #ifndef PM_RECOVERY_REPAIR_H
 #define PM_RECOVERY_REPAIR_H
 

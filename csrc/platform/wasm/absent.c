@@ -89,6 +89,11 @@ void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = 1, .pid = host_pid()};
 }
 
+/* No store outlives this process. */
+uint64_t pm_boot_id(void) {
+	return 1;
+}
+
 bool pm_process_is_stopped(const pm_process *process) {
 	(void)process;
 	return false;
