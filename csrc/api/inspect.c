@@ -1,4 +1,4 @@
-/* inspect.c - statistics, object listing, consistency checks, trimming, and test hooks. */
+/* inspect.c - statistics, descriptions of objects, consistency checks, trimming, and test hooks. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +28,6 @@
 #include "api/store.h"
 #include "segment/write_fault.h"
 
-#define LIST_STEP 512u         /* table slots scanned each time the lock is taken */
 #define CHECKED_AT_ONCE 16384u /* a check of this many slots takes a few milliseconds */
 #define CHECK_ATTEMPTS 4u
 #define CHECK_STEP 2048u /* slots checked per critical section */
@@ -147,24 +146,6 @@ void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row
 		row->name_bytes = entry->name_bytes;
 		memcpy(row->name, pm_name_of(client, entry), entry->name_bytes);
 	}
-}
-
-PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_object_row *rows, uint32_t limit,
-                                 uint32_t *next) {
-	pm_client *client = store->client;
-	uint32_t count = 0, slot = cursor == 0 ? 1 : cursor, used;
-	do {
-		int32_t r = pm_enter_call(store);
-		if (r != 0)
-			return r;
-		used = pm_slots_used(client);
-		for (uint32_t steps = 0; slot <= used && count < limit && steps < LIST_STEP; slot++, steps++)
-			if (pm_slot_is_object(pm_load(&pm_entry_at(client, slot)->word)))
-				pm_describe(client, slot, &rows[count++]);
-		pm_exit_call(store);
-	} while (slot <= used && count < limit);
-	*next = slot <= used ? slot : 0;
-	return (int32_t)count;
 }
 
 /* Checks the store without keeping others from the lock for long. Sets *locked to false if it cannot be taken again. */

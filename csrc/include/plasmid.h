@@ -942,6 +942,25 @@ enum plasmid_mine {
 PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_object_row *rows, uint32_t limit,
                                  uint32_t *next);
 
+enum plasmid_scan_flag {
+	/* Visit only named objects, in the order of their names' hashes instead of by slot. A name that stays bound is then
+	 * reported exactly once, even if its object is replaced. Needs a `limit` of at least PLASMID_SCAN_ROWS. */
+	PLASMID_SCAN_BY_NAME = 1,
+	PLASMID_SCAN_ANYWHERE = 2 /* a pattern may match anywhere in a name, not only at its start */
+};
+
+#define PLASMID_SCAN_ROWS 32
+
+/* Takes the lock once, visits a few hundred objects, and writes rows for up to `limit` of them. Returns the row count,
+ * which may be 0 before the end. *cursor is 0 for the first call, and is set to 0 at the end. `patterns` is a sequence
+ * of a length byte and that many bytes. Unless it is empty, only objects whose names match one of them are reported. */
+PLASMID_API int32_t plasmid_scan(plasmid_store *store, uint32_t flags, const uint8_t *patterns, uint32_t pattern_bytes,
+                                 uint32_t *cursor, plasmid_object_row *rows, uint32_t limit);
+
+/* Returns a number that changes whenever an object is sealed or the store is recovered. If it is the same before and
+ * after a scan by slot, no name has moved to another slot meanwhile. */
+PLASMID_API int32_t plasmid_scan_stamp(plasmid_store *store);
+
 /* One of several equal-sized parts of the heap, in address order. */
 typedef struct plasmid_heap_part {
 	uint64_t kept;  /* bytes of retained objects */

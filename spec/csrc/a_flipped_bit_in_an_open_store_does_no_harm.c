@@ -198,6 +198,8 @@ static void use(uint64_t *random) {
 		ALLOW(i % 2 == 0 ? plasmid_unpin(store, REF(refs[i])) : plasmid_free(store, REF(refs[i])));
 	}
 	ALLOW(plasmid_list(store, 1, rows, 8, &next));
+	plasmid_object_row named[PLASMID_SCAN_ROWS];
+	ALLOW(plasmid_scan(store, PLASMID_SCAN_BY_NAME, NULL, 0, &(uint32_t){0}, named, PLASMID_SCAN_ROWS));
 	ALLOW(plasmid_holders(store, holders, 8));
 	ALLOW(plasmid_heap_map(store, 1, parts, 8, &next));
 	uint32_t cursor[2] = {0, 0};

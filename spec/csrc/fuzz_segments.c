@@ -794,6 +794,8 @@ static void use_all(void) {
 	for (int turn = 0; turn < 40 && next != 0; turn++)
 		if (plasmid_list(store, next, rows, 8, &next) <= 0)
 			break;
+	plasmid_object_row named[PLASMID_SCAN_ROWS];
+	plasmid_scan(store, PLASMID_SCAN_BY_NAME, (const uint8_t *)"\1n", 2, &(uint32_t){0}, named, PLASMID_SCAN_ROWS);
 	plasmid_holders(store, holders, 8);
 	plasmid_heap_map(store, 1, parts, 8, &next);
 	plasmid_stats_of(store, &stats);

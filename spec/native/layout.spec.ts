@@ -12,6 +12,7 @@ import {
   OpenFlag,
   PeerPin,
   ReceiveFlag,
+  ScanFlag,
   ServerChange,
   Shortage,
   Waits,
@@ -79,6 +80,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
   for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
   for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
+  for (const [name, bit] of Object.entries(ScanFlag)) ours[`PLASMID_SCAN_${name}`] = bit;
   for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;
   for (const [name, change] of Object.entries(ServerChange)) ours[`PLASMID_SERVER_${name}`] = change;
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;

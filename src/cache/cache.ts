@@ -298,7 +298,8 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Iterates over the keys that start with `prefix` and have a fresh value. Reads every matching value.
+   * Iterates over the keys that start with `prefix` and have a fresh value. Reads every matching value. A key that
+   * exists throughout is reported exactly once, even if it is set again. A key added meanwhile may be reported too.
    *
    * @example `for (const key of cache.keys("/")) console.log(key);`
    */
@@ -310,8 +311,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   *#keys(prefix: string): Generator<string, void> {
-    // Collect the names first: setting a key moves it later in the table, so a loop that sets each key would never end.
-    for (const name of new Set(this.#entries.objects.names())) {
+    for (const name of this.#entries.objects.names(this.#names.startsOf(prefix))) {
       const key = this.#names.keyIn(name) ?? this.#entries.hashedKey(name, this.#names);
       if (key?.startsWith(prefix) && this.has(key)) yield key;
     }

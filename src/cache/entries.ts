@@ -366,12 +366,12 @@ export class Entries {
 
   /** Incrementally frees the entries of a cleared namespace, whose names start with `prefix`. */
   sweep(prefix: string, level: number): void {
-    const names = this.objects.names();
+    const names = this.objects.nameSteps(prefix);
     const step = () => {
       for (const end = now() + SWEEP_SLICE_MS; now() < end; ) {
         const { done, value } = names.next();
         if (done) return;
-        if (value.startsWith(prefix)) this.#freeIfDead(value, level);
+        if (value?.startsWith(prefix)) this.#freeIfDead(value, level);
       }
       startTimeout(attempt, SWEEP_SLICE_MS).unref();
     };

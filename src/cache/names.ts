@@ -38,6 +38,11 @@ export class EntryNames {
     return isShort && key.isWellFormed() ? name : hashed(name);
   }
 
+  /** Returns what the names of the keys with this prefix may start with. A hashed name can belong to any key. */
+  startsOf(keyPrefix: string): string[] {
+    return [this.#begin + keyPrefix, HASHED];
+  }
+
   /** Extracts the key from a name. Returns undefined if the name is hashed or belongs to another namespace. */
   keyIn(name: string): string | undefined {
     return name.startsWith(this.#begin) ? name.slice(this.#begin.length) : undefined;

@@ -69,6 +69,9 @@ export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8, COLLECTABLE:
 /** The values of the C enum `plasmid_mine` in plasmid.h. */
 export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME: 16 } as const;
 
+/** The values of the C enum `plasmid_scan_flag`. */
+export const ScanFlag = { BY_NAME: 1, ANYWHERE: 2 } as const;
+
 /** The values of the C enum `plasmid_peer_pin`. */
 export const PeerPin = { UNCHANGED: 0, SET: 1, CLEAR: 2 } as const;
 

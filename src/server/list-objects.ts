@@ -1,7 +1,8 @@
 import { parseEntryName } from "../cache/names.ts";
+import { ScanFlag } from "../native/code.ts";
 import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
-import { type ObjectInfo, type ObjectRows, pagesOf } from "../store/admin/object-info.ts";
+import { type ObjectInfo, type ObjectRows, pagesOf, patternsOf, type Scan } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
@@ -22,6 +23,8 @@ type Position = [key: string | number, slot: number];
 
 /** Which objects to list, and how to describe each. */
 interface Selection {
+  /** Lets the core skip most objects that `matches` would reject. */
+  readonly scan: Scan;
   matches(rows: ObjectRows, row: number): boolean;
   describe(info: ObjectInfo): object;
 }
@@ -45,6 +48,7 @@ interface Entry {
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const prefix = query.get("prefix") ?? "";
   const selection: Selection = {
+    scan: { patterns: patternsOf(prefix) },
     matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
     describe(info) {
       // Finding the parts counts as a use, which must not decide what is evicted.
@@ -59,6 +63,7 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
 export async function listEntries(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const search = query.get("search") ?? "";
   const selection: Selection = {
+    scan: { patterns: [search], flags: ScanFlag.ANYWHERE },
     matches(rows, row) {
       const entry = parseEntryName(rows.names(row).name ?? "");
       return entry !== undefined && [entry.key ?? "", ...entry.namespaces].some(text => text.includes(search));
@@ -85,14 +90,14 @@ function pageSteps(store: Store, query: URLSearchParams, selection: Selection): 
 
 function* listUnsorted(
   store: Store,
-  { matches, describe }: Selection,
+  { scan, matches, describe }: Selection,
   limit: number,
   after: string | null,
 ): Generator<void, Page> {
   if (after !== null && !isRefText(after)) throw invalidCursor();
   const objects: string[] = [];
   let last = after;
-  for (const rows of pagesOf(store.internals.segment, after ?? undefined)) {
+  for (const rows of pagesOf(store.internals.segment, { ...scan, after: after ?? undefined })) {
     for (let row = 0; row < rows.count; row++) {
       if (!matches(rows, row)) continue;
       if (objects.length === limit) return { objects, cursor: last };
@@ -108,14 +113,14 @@ function* listUnsorted(
 /** Scans all objects, but serializes only those that may end up on the page. */
 function* listSorted(
   store: Store,
-  { matches, describe }: Selection,
+  { scan, matches, describe }: Selection,
   limit: number,
   sort: SortKey,
   after: Position | undefined,
 ): Generator<void, Page> {
   const entries: Entry[] = [];
   let more = false;
-  for (const rows of pagesOf(store.internals.segment)) {
+  for (const rows of pagesOf(store.internals.segment, scan)) {
     for (let row = 0; row < rows.count; row++) {
       const key = KEYS[sort](rows, row);
       const slot = rows.word(row, ObjectRow.ref);

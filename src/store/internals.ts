@@ -12,6 +12,7 @@ import {
   type RefHome,
 } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
+import { type ObjectInfo, objectsOf, type Scan } from "./admin/object-info.ts";
 import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
 import type { ServerAccess } from "./admin/server-access.ts";
 import { WriteWarnings } from "./admin/write-warnings.ts";
@@ -163,6 +164,12 @@ export class StoreInternals implements RefHome {
       true,
     );
     return new RetiringReader(this, resolver, name, retireAfterMs);
+  }
+
+  /** Like `Store.objects`, for the objects of a scan. */
+  objects(scan: Scan): Generator<ObjectInfo, void> {
+    this.segment.core.plasmid_reap(this.segment.at);
+    return objectsOf(this.segment, undefined, scan);
   }
 
   /** Like `Store.peek`, but copies large arrays. */

@@ -615,7 +615,7 @@ export class Store implements Disposable {
    */
   objects(options?: { after?: string }): Generator<ObjectInfo, void> {
     checkOptions(options, "{ after: text }", OBJECTS_OPTION_NAMES);
-    return printableObjectsOf(this.#inspected, this.#callSites, options?.after);
+    return printableObjectsOf(this.#inspected, this.#callSites, { after: options?.after });
   }
 
   /**

@@ -36,6 +36,11 @@ export function kindName(kind: StructureKind): StructureName["kind"] {
 
 const encoder = new TextEncoder();
 
+/** Returns the bytes that start the names of all structures of a kind. */
+export function prefixOfKind(kind: StructureKind): Uint8Array {
+  return Uint8Array.of(MARK, kind.charCodeAt(0));
+}
+
 /** Encodes the name under which a structure is stored. @throws BadNameError */
 export function bytesOfStructure(kind: StructureKind, name: string, settings?: string): Uint8Array {
   const text = typeof name === "string" && name.isWellFormed() ? encoder.encode(name) : new Uint8Array();

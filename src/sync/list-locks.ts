@@ -3,6 +3,7 @@ import { checkStore } from "../store/check-store.ts";
 import { type ClaimInfo, Claims } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
+import { prefixOfKind } from "../store/structure-name.ts";
 
 /** A process that holds or is waiting for permits of a lock or semaphore. */
 export interface LockUser extends ProcessId {
@@ -32,7 +33,8 @@ export interface LockInfo {
 export function listLocks(store: Store): LockInfo[] {
   const { structures } = checkStore(store).internals;
   const locks: LockInfo[] = [];
-  for (const { structure: found } of store.objects()) {
+  const patterns = [StructureKind.lock, StructureKind.semaphore].map(prefixOfKind);
+  for (const { structure: found } of store.internals.objects({ patterns })) {
     if (found?.kind !== "lock" && found?.kind !== "semaphore") continue;
     const { kind, name } = found;
     const structure = structures.open(StructureKind[kind], name, { bytes: 0, isPersistent: false });

@@ -72,7 +72,7 @@ export function plasmidDriver(options: PlasmidDriverOptions) {
     getKeys: (base = ""): string[] => [...cache().keys(base)],
     clear(base = ""): void {
       if (base === "") cache().clear();
-      else for (const key of [...cache().keys(base)]) cache().delete(key);
+      else for (const key of cache().keys(base)) cache().delete(key);
     },
     dispose(): void {
       opened?.close();

@@ -5,6 +5,7 @@
 #include "base/interrupt.h"
 #include "base/failpoint.h"
 #include "platform/atomic.h"
+#include "platform/prefetch.h"
 #include "base/mix.h"
 #include "base/racy.h"
 
@@ -12,9 +13,14 @@
 #define CHAIN_CHECKS 64
 #define FIRST_BUCKETS 64u
 #define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
+#define SCAN_CHAINS 16u /* chains whose cache misses a scan overlaps */
+
+static uint32_t mask_of(uint32_t buckets) {
+	return buckets <= 1 ? 0 : 0xffffffffu >> __builtin_clz(buckets - 1);
+}
 
 static uint32_t bucket_of(uint32_t hash, uint32_t buckets) {
-	uint32_t mask = buckets <= 1 ? 0 : 0xffffffffu >> __builtin_clz(buckets - 1);
+	uint32_t mask = mask_of(buckets);
 	uint32_t bucket = hash & mask;
 	return bucket < buckets ? bucket : bucket & (mask >> 1);
 }
@@ -214,6 +220,45 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash) {
 	return find_name(client, NULL, NULL, bytes, hash, MAX_STEPS);
+}
+
+static uint32_t reversed(uint32_t bits) {
+	bits = (bits & 0x55555555u) << 1 | (bits >> 1 & 0x55555555u);
+	bits = (bits & 0x33333333u) << 2 | (bits >> 2 & 0x33333333u);
+	return __builtin_bswap32((bits & 0x0f0f0f0fu) << 4 | (bits >> 4 & 0x0f0f0f0fu));
+}
+
+/* Returns the first cursor beyond the bucket of this one, or 0 after the last bucket. */
+static uint32_t next_cursor(uint32_t cursor, uint32_t buckets) {
+	uint32_t mask = mask_of(buckets), highest = (mask >> 1) + 1;
+	bool is_split = ((reversed(cursor) & mask) | highest) < buckets;
+	return (cursor | ~reversed(is_split ? mask : mask >> 1)) + 1;
+}
+
+uint32_t pm_index_scan(const pm_client *client, uint32_t *cursor, uint32_t slots[PLASMID_SCAN_ROWS]) {
+	uint32_t heads[SCAN_CHAINS], ends[SCAN_CHAINS], chains = 0, at = *cursor, count = 0;
+	do {
+		heads[chains] = *head_of(client, reversed(at));
+		ends[chains++] = at = next_cursor(at, buckets(client));
+	} while (at != 0 && chains < SCAN_CHAINS);
+	for (uint32_t i = 0; i < chains; i++)
+		if (heads[i] != 0)
+			pm_prefetch_read(&pm_entry_linked(client, heads[i])->name_next);
+	for (uint32_t i = 0; i < chains; *cursor = ends[i++]) {
+		const uint32_t before = count;
+		for (uint32_t slot = heads[i], steps = 0; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
+			/* There is about one name per bucket and the hash is keyed, so only corruption makes a chain this long. */
+			PM_VERIFY(steps++ < PLASMID_SCAN_ROWS);
+			if (count == PLASMID_SCAN_ROWS && i > 0)
+				return before;
+			const pm_entry *entry = pm_entry_linked(client, slot);
+			pm_prefetch_read(entry);
+			/* A rebuild may have shrunk the index, so that the cursor is in the middle of a bucket. */
+			if (reversed(entry->name_hash) >= *cursor)
+				slots[count++] = slot;
+		}
+	}
+	return count;
 }
 
 bool pm_index_consistent(const pm_client *client, const uint32_t *interrupt) {

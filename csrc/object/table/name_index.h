@@ -50,6 +50,13 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 /* Like pm_index_find_name_optimistic, but compares only the hash and length, so it may find a different name. */
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
 
+/* Writes the slots of the next few whole chains, and returns their number. Requires the lock. *cursor starts at 0, and
+ * is 0 again at the end.
+ *
+ * The cursor is a hash with its bits reversed. In that order, each bucket covers one range of hashes, whatever the size
+ * of the index. So no name is missed or repeated if the index grows or is rebuilt between calls. */
+uint32_t pm_index_scan(const pm_client *client, uint32_t *cursor, uint32_t slots[PLASMID_SCAN_ROWS]);
+
 /* Checks that each bound name is in the right chain exactly once, and that the chains hold nothing else. Requires
  * the lock. Safe on corrupt tables. Returns false if it is interrupted (base/interrupt.h). */
 bool pm_index_consistent(const pm_client *client, const uint32_t *interrupt);

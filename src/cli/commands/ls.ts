@@ -1,8 +1,9 @@
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
+import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import { type ObjectInfo, pagesOf } from "../../store/admin/object-info.ts";
+import { type ObjectInfo, pagesOf, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { UsageError } from "../shared/command.ts";
 import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
@@ -89,11 +90,11 @@ function listObjects(options: Options): void {
   printLines(lines);
 }
 
-/** Yields the objects, and relates the named ones to their parts. */
-function* listed(store: Store): Generator<Listed> {
+/** Yields the objects of a scan, and relates the named ones to their parts. */
+function* listed(store: Store, scan: Scan): Generator<Listed> {
   const { segment, server } = store.internals;
   const additions = new Map<string, Pick<Listed, "partBytes" | "partOf">>();
-  for (const rows of pagesOf(segment)) {
+  for (const rows of pagesOf(segment, scan)) {
     for (let row = 0; row < rows.count; row++) {
       if (rows.word(row, ObjectRow.references) === 0) continue;
       const info = rows.info(row);
@@ -102,12 +103,12 @@ function* listed(store: Store): Generator<Listed> {
       if (parts.length > 0) additions.set(info.ref, { partBytes: parts.reduce((sum, { bytes }) => sum + bytes, 0) });
     }
   }
-  for (const info of store.objects()) yield Object.assign(info, additions.get(info.ref));
+  for (const info of store.internals.objects(scan)) yield Object.assign(info, additions.get(info.ref));
 }
 
 function* objectLines(store: Store, { prefix = "", sort, json }: Options): Generator<string> {
   const matches = ({ name = "" }: ObjectInfo) => name.startsWith(prefix);
-  const found = listed(store).filter(matches);
+  const found = listed(store, { patterns: patternsOf(prefix) }).filter(matches);
   const objects = sort === undefined ? found : [...found].sort(ORDERS[sort]);
   let isFirst = true;
   for (const info of objects) {
@@ -128,7 +129,8 @@ function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Gene
   const named: { info: ObjectInfo; label: string }[] = [];
   const unnamed: ObjectInfo[] = [];
   const rest = { count: 0, bytes: 0 };
-  for (const info of listed(store)) {
+  // In an entry's name, the key follows its namespaces.
+  for (const info of listed(store, { patterns: patternsOf(prefix), flags: isCache ? ScanFlag.ANYWHERE : 0 })) {
     const { name = "", structure, bytes } = info;
     const key = isCache ? keyLabel(name) : undefined;
     if (!name.startsWith(prefix) && !key?.startsWith(prefix)) continue;

@@ -3,7 +3,7 @@ import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
 import { DROPPED_STORE_POLL_MS } from "../timeouts.ts";
 import { holderRows } from "./holders.ts";
-import { objectNamesOf } from "./object-info.ts";
+import { namePagesOf } from "./object-names.ts";
 import { statsOf } from "./stats.ts";
 
 /** Maximum number of stores kept open after their Store was garbage collected, so that leaks can't exhaust memory. */
@@ -45,7 +45,7 @@ function isNeeded(segment: Segment): boolean {
 /** Whether the store has named or pinned objects, which another process could look up. */
 function hasContent(segment: Segment): boolean {
   try {
-    return !objectNamesOf(segment).next().done || holderRows(segment)[0]!.leased.count > 0;
+    return namePagesOf(segment).some(page => page.length > 0) || holderRows(segment)[0]!.leased.count > 0;
   } catch {
     // The store was destroyed.
     return false;

@@ -8,6 +8,7 @@ import type { CallSites } from "./call-sites.ts";
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 const ROWS = 64;
 const SHOWN_OBJECTS = 100;
+const MAX_PATTERN_BYTES = 255;
 
 /** Describes one object in a store. */
 export interface ObjectInfo {
@@ -110,19 +111,49 @@ export class ObjectRows {
   }
 }
 
-/** Yields pages of object rows, starting after the ref string `after`. Each page overwrites the previous one. */
-export function* pagesOf(segment: Segment, after?: string): Generator<ObjectRows, void> {
-  const rows = new ObjectRows(ROWS);
-  const next = Uint32Array.of(after === undefined ? 1 : ObjectRef.parse(after).slot + 1);
-  do {
-    rows.count = segment.check(segment.core.plasmid_list(segment.at, next[0]!, rows.words, ROWS, next));
-    yield rows;
-  } while (next[0] !== 0);
+/** Which objects to visit. */
+export interface Scan {
+  /**
+   * The core skips the objects whose names start with none of these. It may compare only the first part of a pattern,
+   * so check the names again.
+   */
+  patterns?: readonly (string | Uint8Array)[];
+  /** Bits of `ScanFlag`. */
+  flags?: number;
+  /** The ref string after which to resume a scan by slot. */
+  after?: string;
 }
 
-/** Yields every object, starting after the ref string `after`. */
-export function* objectsOf(segment: Segment, sites?: CallSites, after?: string): Generator<ObjectInfo, void> {
-  for (const rows of pagesOf(segment, after)) for (let row = 0; row < rows.count; row++) yield rows.info(row, sites);
+/** Returns the patterns for a user's filter. An empty one selects all objects, including those without a name. */
+export function patternsOf(text: string): string[] {
+  return text === "" ? [] : [text];
+}
+
+function encodePattern(pattern: string | Uint8Array): number[] {
+  // Stop at a lone surrogate: it has no UTF-8, but can match half of a pair.
+  const bytes = typeof pattern === "string" ? Buffer.from(pattern.toWellFormed().split("\ufffd", 1)[0]!) : pattern;
+  const compared = bytes.subarray(0, MAX_PATTERN_BYTES);
+  return [compared.length, ...compared];
+}
+
+/** Yields a page of object rows for each short step of a scan. A page may be empty, and overwrites the previous one. */
+export function* pagesOf(
+  segment: Segment,
+  { patterns = [], flags = 0, after }: Scan = {},
+): Generator<ObjectRows, void> {
+  const rows = new ObjectRows(ROWS);
+  const filter = patterns.length === 0 ? null : Uint8Array.from(patterns.flatMap(encodePattern));
+  const cursor = Uint32Array.of(after === undefined ? 0 : ObjectRef.parse(after).slot + 1);
+  do {
+    const count = segment.core.plasmid_scan(segment.at, flags, filter, filter?.length ?? 0, cursor, rows.words, ROWS);
+    rows.count = segment.check(count);
+    yield rows;
+  } while (cursor[0] !== 0);
+}
+
+/** Yields the objects of a scan. */
+export function* objectsOf(segment: Segment, sites?: CallSites, scan?: Scan): Generator<ObjectInfo, void> {
+  for (const rows of pagesOf(segment, scan)) for (let row = 0; row < rows.count; row++) yield rows.info(row, sites);
 }
 
 /** Like `objectsOf`, but printing the generator shows the first objects without advancing it. */
@@ -135,17 +166,9 @@ export function printableObjectsOf(...given: Parameters<typeof objectsOf>): Gene
 export function objectInfoOf(segment: Segment, ref: ObjectRef): ObjectInfo | undefined {
   if (ref.slot === 0) return undefined;
   const rows = new ObjectRows(1);
-  const count = segment.check(segment.core.plasmid_list(segment.at, ref.slot, rows.words, 1, new Uint32Array(1)));
+  const count = segment.check(
+    segment.core.plasmid_scan(segment.at, 0, null, 0, Uint32Array.of(ref.slot), rows.words, 1),
+  );
   const info = count === 0 ? undefined : rows.info(0);
   return info?.ref === localText(ref) ? info : undefined;
-}
-
-/** Yields the names of all named objects, excluding structures. Much faster than `objectsOf`. */
-export function* objectNamesOf(segment: Segment): Generator<string, void> {
-  for (const rows of pagesOf(segment)) {
-    for (let row = 0; row < rows.count; row++) {
-      const { name } = rows.names(row);
-      if (name !== undefined) yield name;
-    }
-  }
 }
