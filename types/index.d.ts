@@ -756,10 +756,16 @@ export interface OpenOptions {
    */
   lockTimeoutMs?: Duration;
   /**
-   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100. With 0, a
-   * put also never waits for other processes to release old versions.
+   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
+   * 3,000 while other processes collect old versions. With 0, a put never waits for them, even to reuse their pages.
    */
   fullTimeoutMs?: Duration;
+  /**
+   * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
+   * old versions take a lot of memory. `"on-pressure"`: only when a writer waits. `"never"`: a put may fail although
+   * only garbage is in its way. Default: `PLASMID_GC`, or `"auto"`.
+   */
+  gc?: "auto" | "on-pressure" | "never";
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that

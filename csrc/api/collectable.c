@@ -23,6 +23,11 @@ PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by) 
 	return kib < INT32_MAX ? (int32_t)kib : INT32_MAX;
 }
 
+PLASMID_API int32_t plasmid_capacity_mib(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	return r != 0 ? r : (int32_t)(pm_capacity(store->client) >> 20);
+}
+
 PLASMID_API int32_t plasmid_count_collection(plasmid_store *store, uint32_t is_full, uint32_t microseconds) {
 	int32_t r = pm_usable(store);
 	if (r != 0)

@@ -779,6 +779,9 @@ enum plasmid_held_by {
  * its name, or otherwise transient. Lock-free, but scans the object table. */
 PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by);
 
+/* Returns the capacity in whole MiB, as this process last saw it. Lock-free. */
+PLASMID_API int32_t plasmid_capacity_mib(plasmid_store *store);
+
 /* Returns a counter that changes whenever an object may have become collectable. Lock-free. */
 PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
 

@@ -147,6 +147,8 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "request_collection": (c_int32, [c_void_p]),
     "collection_due": (c_int32, [c_void_p]),
     "collection_asked": (c_int32, [c_void_p]),
+    "collection_hinted": (c_int32, [c_void_p]),
+    "count_collection": (c_int32, [c_void_p, c_uint32, c_uint32]),
     "others": (c_int32, [c_void_p]),
     "wait_space": (c_int32, [c_void_p, c_uint32]),
     "stats_of": (c_int32, [c_void_p, POINTER(Stats)]),

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ctypes
 import functools
+import gc
 import os
 import re
 import struct
+import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 from itertools import repeat, starmap
@@ -211,6 +213,19 @@ class Session:
         stats = Stats()
         self.check(core.stats_of(self.at, stats))
         return stats
+
+    def collect_garbage(self) -> None:
+        """Releases what only reference cycles hold, for a writer that waits for space."""
+        if os.environ.get("PLASMID_GC") != "never":
+            start = time.monotonic()
+            gc.collect()
+            core.count_collection(self.at, 1, int((time.monotonic() - start) * 1e6))
+        core.drain(self.at)
+
+    def serve_request(self) -> None:
+        """Collects garbage if a writer in another process has asked for that."""
+        if core.collection_asked(self.at) == 1 and core.collection_hinted(self.at) == 0:
+            self.collect_garbage()
 
     def write_name(self, name: str) -> int:
         """Writes an object name to the exchange buffer, and returns its length in bytes."""

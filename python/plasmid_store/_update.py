@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import inspect
 import math
 import time
@@ -79,9 +78,7 @@ class Update:
                 self._ticket = session.check(core.turn_ticket(session.at))
             if self._is_next(session, _POLL_MS):
                 return
-            if core.collection_asked(session.at) == 1:
-                gc.collect()  # the update whose turn it is may be waiting for space
-                core.drain(session.at)
+            session.serve_request()  # the update whose turn it is may be waiting for space
 
     def _is_next(self, session: Session, block_ms: int) -> bool:
         hold_ms = math.ceil(1000 * (2 * self._longest + _SLACK_S))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import select
 import threading
@@ -85,5 +84,4 @@ class Waiter:
         for socket, _ in self._poll.poll(max(0, seconds * 1000)):
             os.read(socket, 64)
         if core.events(self._session.at) & EVENT_COLLECT:
-            gc.collect()  # another process needs space that garbage here may be holding
-            core.drain(self._session.at)
+            self._session.serve_request()

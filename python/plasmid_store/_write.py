@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ctypes
-import gc
 import math
 import struct
 import threading
@@ -163,8 +162,7 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
     It collects garbage, spills, moves views to private memory, and finally asks other processes.
     """
     at = session.at
-    gc.collect()
-    core.drain(at)
+    session.collect_garbage()
     had_other_writers = _has_other_writers(session)
     code = _spill(session, attempt, attempt(), size)
     start = time.monotonic()

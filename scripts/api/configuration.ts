@@ -13,6 +13,7 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_CONFIG: "The server's [configuration file](#configuration-file), like `--config`.",
   PLASMID_BACKEND: "`memory` keeps stores inside one process, as on macOS and Windows. Useful for unit tests.",
   PLASMID_MESSAGE_FORMAT: "The default of the store option `format`.",
+  PLASMID_GC: "The default of the option `gc` of stores and caches, also in task workers and in the server.",
   PLASMID_COPY_THREADS: "The default of the store option `copyThreads`.",
   PLASMID_LIBRARY: "The path of the native library, `libplasmid.so`. Default: the package's own.",
   PLASMID_CODE_CACHE:

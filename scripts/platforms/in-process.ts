@@ -19,6 +19,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/store/death.spec.ts": OTHERS,
   "spec/store/descriptors.spec.ts": "an in-process store has no file descriptors",
   "spec/store/folders.spec.ts": FILE,
+  "spec/store/gc-readers.spec.ts": OTHERS,
   "spec/store/guard.spec.ts": FAULTS,
   "spec/store/hand-over.spec.ts": OTHERS,
   "spec/store/in-process.spec.ts": "it chooses the kind of store itself",

@@ -1,4 +1,4 @@
-// Canary: if the first test fails, this Bun no longer counts large buffers as heap. Review src/engine/gc-pacing.ts.
+// Canary: if the first test fails, this Bun no longer counts large buffers as heap. Review noteGarbage in src/gc.
 
 import { expect, test } from "bun:test";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { runText } from "../support/program.ts";
 /** Returns the growth in MiB of a process that holds a large buffer and creates about 100 MiB of garbage. */
 async function growth(isPaced: boolean): Promise<number> {
   const { stdout } = await runText(`
-    import { noteGarbage } from ${JSON.stringify(join(import.meta.dir, "../../src/engine/gc-pacing.ts"))};
+    import { noteGarbage } from ${JSON.stringify(join(import.meta.dir, "../../src/gc/thread.ts"))};
     globalThis.untouched = new Uint8Array(2 ** 28);
     Bun.gc(true);
     const before = process.memoryUsage.rss();

@@ -1,5 +1,5 @@
 // Canaries: if one fails, this Bun retains garbage differently. Review src/engine/jit-roots.ts and
-// src/store/wait/gc-trigger.ts.
+// src/gc/thread.ts.
 
 import { edenGC, numberOfDFGCompiles } from "bun:jsc";
 import { expect, test } from "bun:test";

@@ -4,6 +4,7 @@ import {
   Event,
   EventKind,
   ExportFlag,
+  HeldBy,
   HoldKind,
   ItemFlag,
   Kept,
@@ -82,6 +83,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
   for (const [name, bit] of Object.entries(ScanFlag)) ours[`PLASMID_SCAN_${name}`] = bit;
   for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;
+  for (const [name, value] of Object.entries(HeldBy)) ours[`PLASMID_HELD_${name}`] = value;
   for (const [name, change] of Object.entries(ServerChange)) ours[`PLASMID_SERVER_${name}`] = change;
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;
   for (const [name, bit] of Object.entries(Event)) ours[`PLASMID_EVENT_${name}`] = bit;

@@ -187,6 +187,7 @@ const keepGarbage: Body<[string, string, string]> = async ({ plasmid, say }, nam
   const loops: Record<string, () => void> = {
     blocks: () => say(store.getSync("end", { timeoutMs: 20_000 })),
     peeks: () => store.lease("large").release(),
+    rereads: () => void store.peek("large"),
     puts: () => store.free(store.put(new Uint8Array(40_000))),
     builds: () => store.allocate(Uint8Array, 100).abort(),
   };
@@ -194,7 +195,7 @@ const keepGarbage: Body<[string, string, string]> = async ({ plasmid, say }, nam
   while (how !== "blocks" && store.peek("end") === undefined);
 };
 
-for (const how of ["blocks", "peeks", "puts", "builds"]) {
+for (const how of ["blocks", "peeks", "rereads", "puts", "builds"]) {
   test(`if a thread only ${how} and never returns to its event loop, its garbage is still collected`, async () => {
     const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 10_000 });
     const child = startProcess(keepGarbage, store.name, directory, how);

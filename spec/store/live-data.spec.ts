@@ -95,13 +95,14 @@ test("a version that other nodes know by name stays until its replacement is pub
 test("an idle thread releases a version that it has read, and one that it drops later", async () => {
   const store = freshStore();
   const views: unknown[] = [];
-  drop(store.put(new Uint8Array(MIB), VERSION));
+  // Large enough to be worth a full collection, which it needs once it has survived a young one.
+  drop(store.put(new Uint8Array(9 * MIB), VERSION));
   views.push(await store.get("model"));
   drop(store.put(new Uint8Array(2 * MIB), VERSION));
   await store.get("model");
   drop(store.put(0, VERSION));
-  await until(() => store.stats().used < 2 * MIB);
-  expect(store.stats().used).toBeGreaterThan(MIB);
+  await until(() => store.stats().used < 10 * MIB);
+  expect(store.stats().used).toBeGreaterThan(9 * MIB);
   views.length = 0;
   await until(() => store.stats().used < MIB);
 }, 30_000);

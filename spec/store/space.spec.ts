@@ -1,6 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
-import { GcTrigger } from "../../src/store/wait/gc-trigger.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
@@ -124,15 +123,14 @@ const churn: Body<[string, string, number]> = async ({ plasmid, say }, name, dir
 test("puts that time out together share their collections and lookups", async () => {
   const store = freshStore({ capacity: "4MiB" });
   const kept = fill(store, 100_000);
-  const collections = spyOn(GcTrigger.prototype, "retryYoung");
+  const before = store.stats().forcedYoungCollections;
   const looks = spyOn(WaitQueue.prototype, "poll");
   const puts = Array.from({ length: 400 }, () => store.putAsync(new Uint8Array(100_000), { timeoutMs: 30 }));
   const ends = await Promise.allSettled(puts);
   await Bun.sleep(0);
   expect(ends.every(({ status }) => status === "rejected")).toBe(true);
-  expect(collections.mock.calls.length).toBeLessThan(200);
+  expect(store.stats().forcedYoungCollections - before).toBeWithin(1, 200);
   expect(looks.mock.calls.length).toBeLessThan(200);
-  collections.mockRestore();
   looks.mockRestore();
   expect(kept.length).toBeGreaterThan(30);
 });

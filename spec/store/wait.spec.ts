@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
+import type { Governor } from "../../src/gc/governor.ts";
 import {
   AbortedError,
   BadNameError,
@@ -15,7 +16,6 @@ import {
 } from "../../src/index.ts";
 import type { Segment } from "../../src/native/segment.ts";
 import { WriteWarnings } from "../../src/store/admin/write-warnings.ts";
-import { GcTrigger } from "../../src/store/wait/gc-trigger.ts";
 import { threadWaits } from "../../src/store/wait/thread-waits.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
@@ -99,7 +99,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
   };
   const wakeful = { pauseMs: 0, poll() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
   const fake = segment as unknown as Segment;
-  const loop = new WakeLoop(fake, wakeful, new WriteWarnings(fake), new GcTrigger(fake));
+  const loop = new WakeLoop(fake, wakeful, new WriteWarnings(fake), {} as Governor);
   for (let i = 0; i < 100 && failed === undefined; i++) await Bun.sleep(1);
   expect(failed).toBeInstanceOf(SystemError);
   expect(() => loop.hold()).toThrow(SystemError);

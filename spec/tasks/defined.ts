@@ -427,3 +427,7 @@ export const meet = task(import.meta, "meet", async ({ file, count }: { file: st
   while (met() < count) await Bun.sleep(5);
   return process.pid;
 });
+export const gcModes = task(import.meta, "gcModes", () => [
+  Pool.current.store.internals.gc.mode,
+  process.env.PLASMID_GC,
+]);

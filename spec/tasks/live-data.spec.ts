@@ -3,7 +3,7 @@ import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
-import { add, next, nextTwo } from "./defined.ts";
+import { add, gcModes, next, nextTwo } from "./defined.ts";
 
 cleanUpAfterEach();
 
@@ -41,3 +41,8 @@ test("a result outlives its ref while a task needs it or it is exported", async 
     return !pool.store.objects().some(({ ref }) => ref === String(first));
   });
 }, 60_000);
+
+test("a pool's option gc applies to its workers, and to the stores that their tasks open", async () => {
+  await using pool = await Pool.open("modes", { workers: 1, gc: "on-pressure", lifetime: "last-close", directory });
+  expect(await pool.run(gcModes)).toEqual(["on-pressure", "on-pressure"]);
+});

@@ -65,10 +65,10 @@ export class Entries {
   #expirations: Expirations | undefined;
 
   constructor(name: string, options: CacheOptions<never>) {
-    const { capacity, directory, lifetime } = options;
+    const { capacity, directory, lifetime, gc } = options;
     this.failures = new Failures(name);
     // Never wait for space: a value that doesn't fit is still returned to the caller.
-    this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, fullTimeoutMs: 0 });
+    this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, gc, fullTimeoutMs: 0 });
     try {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));

@@ -59,6 +59,8 @@ export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "sig
    * when the cache is created.
    */
   lifetime?: "explicit" | "last-close";
+  /** When the cache may force a garbage collection, as for `Store.open`. Default: `PLASMID_GC`, or `"auto"`. */
+  gc?: "auto" | "on-pressure" | "never";
   /**
    * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
    * deeply frozen value until it changes, which avoids decoding.
@@ -97,6 +99,7 @@ export const OPEN_OPTION_NAMES = GET_OR_SET_OPTION_NAMES.extend<CacheOptions & G
   capacity: 1,
   directory: 1,
   lifetime: 1,
+  gc: 1,
   decoded: 1,
   decodedBytes: 1,
 });

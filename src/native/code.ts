@@ -54,6 +54,9 @@ export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
 /** The values of the C enum `plasmid_shortage` in plasmid.h. */
 export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
 
+/** The values of the C enum `plasmid_held_by` in plasmid.h. */
+export const HeldBy = { ELSEWHERE: 0, HERE: 1, RUNNING: 2 } as const;
+
 /** The values of the C enum `plasmid_open_flag` in plasmid.h. */
 export const OpenFlag = { EXISTING: 1, LAST_CLOSE: 2, TRAP: 4, AS_IS: 8, LRU: 16, CHECKSUM: 32, WARN: 64 } as const;
 

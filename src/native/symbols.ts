@@ -110,6 +110,7 @@ export const SIGNATURES = {
   plasmid_tokens: { args: ["ptr"], returns: "i32" },
   plasmid_others: { args: ["ptr"], returns: "i32" },
   plasmid_collectable: { args: ["ptr", "u32"], returns: "i32" },
+  plasmid_capacity_mib: { args: ["ptr"], returns: "i32" },
   plasmid_collectable_changes: { args: ["ptr"], returns: "i32" },
   plasmid_await_resident: { args: ["ptr", "u64", "u32"], returns: "i32" },
   plasmid_collection_asked: { args: ["ptr"], returns: "i32" },

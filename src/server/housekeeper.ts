@@ -121,12 +121,12 @@ export class Housekeeper {
   }
 
   /**
-   * Asks clients to run a GC, since unreachable refs hold their objects until collected. The core rate-limits requests
-   * that free nothing.
+   * Asks clients to run a GC, since unreachable refs hold their objects until collected. No writer waits, so they run
+   * no full one. The core rate-limits requests that free nothing.
    */
   #requestCollection(): void {
     const { core, at } = this.#segment;
-    if (core.plasmid_collection_due(at) > 0) core.plasmid_request_collection(at);
+    if (core.plasmid_collection_due(at) > 0) core.plasmid_hint_collection(at);
   }
 
   /** Refreshes `#stats` and returns the bytes in use, or undefined if the store is locked or destroyed. */

@@ -1,5 +1,7 @@
 import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import { Governor } from "../gc/governor.ts";
+import type { GcMode } from "../gc/policy.ts";
 import type { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
@@ -28,7 +30,6 @@ import { Origins } from "./remote/origins.ts";
 import { SharedStructures } from "./shared/structures.ts";
 import type { Target } from "./target.ts";
 import type { Updater } from "./update/updater.ts";
-import { GcTrigger } from "./wait/gc-trigger.ts";
 import { LockGate } from "./wait/lock-gate.ts";
 import { Readiness } from "./wait/readiness.ts";
 import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
@@ -42,7 +43,8 @@ import { Writer } from "./write/writer.ts";
 
 export interface StoreSettings {
   readonly codec: CodecSettings;
-  readonly fullTimeoutMs: number;
+  readonly fullTimeoutMs: number | undefined;
+  readonly gc: GcMode;
   readonly privateViews: number;
 }
 
@@ -63,7 +65,7 @@ export class StoreInternals implements RefHome {
   readonly exports: Exports;
   readonly lock: LockGate;
   readonly waits: WaitQueue;
-  readonly gc: GcTrigger;
+  readonly gc: Governor;
   readonly warnings: WriteWarnings;
   /** Set if the store was opened through a connection to a cluster node. */
   clusterNames: ClusterNames | undefined;
@@ -84,7 +86,7 @@ export class StoreInternals implements RefHome {
     this.warnings = new WriteWarnings(segment);
     this.lock = new LockGate(segment);
     this.waits = new WaitQueue(segment.name, this.lock, closed => this.#endedError(closed));
-    this.gc = new GcTrigger(segment);
+    this.gc = new Governor(segment, settings.gc);
     const { codec, refs, warnings, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, fullTimeoutMs, privateViews);
     this.#reclaimer = reclaimer;
@@ -218,6 +220,7 @@ export class StoreInternals implements RefHome {
     this.warnings.flush();
     this.closed = true;
     forgetStore(this.segment);
+    this.gc.close();
     this.clusterNames?.close();
     this.drafts.abortAll();
     this.waits.stopListeners();

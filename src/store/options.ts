@@ -6,6 +6,8 @@ import { OptionNames } from "../base/option-names.ts";
 import { parseSize, type Size } from "../base/size.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
+import { GC_MODES, type GcMode } from "../gc/policy.ts";
+import { defaultMode } from "../gc/thread.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
@@ -71,10 +73,16 @@ export interface OpenOptions {
    */
   lockTimeoutMs?: Duration;
   /**
-   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100. With 0, a
-   * put also never waits for other processes to release old versions.
+   * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
+   * 3,000 while other processes collect old versions. With 0, a put never waits for them, even to reuse their pages.
    */
   fullTimeoutMs?: Duration;
+  /**
+   * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
+   * old versions take a lot of memory. `"on-pressure"`: only when a writer waits. `"never"`: a put may fail although
+   * only garbage is in its way. Default: `PLASMID_GC`, or `"auto"`.
+   */
+  gc?: "auto" | "on-pressure" | "never";
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
@@ -146,6 +154,7 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   eviction: 1,
   lockTimeoutMs: 1,
   fullTimeoutMs: 1,
+  gc: 1,
   quota: 1,
   spill: 1,
   code: 1,
@@ -274,8 +283,14 @@ function positiveSize(what: string, size: Size, fallback: string): number {
 }
 
 /** @throws InvalidArgumentError if `fullTimeoutMs` is out of range. */
-export function fullTimeoutOf({ fullTimeoutMs = 100 }: OpenOptions): number {
-  return parseWholeMs(fullTimeoutMs, "fullTimeoutMs", 0, MAX_TIMEOUT_MS);
+export function fullTimeoutOf({ fullTimeoutMs }: OpenOptions): number | undefined {
+  return fullTimeoutMs === undefined ? undefined : parseWholeMs(fullTimeoutMs, "fullTimeoutMs", 0, MAX_TIMEOUT_MS);
+}
+
+/** @throws InvalidArgumentError if `gc` is not a mode. */
+export function gcModeOf({ gc = defaultMode() }: OpenOptions): GcMode {
+  checkChoice(gc, "gc", GC_MODES);
+  return gc;
 }
 
 /** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */

@@ -30,6 +30,7 @@ import {
   ALLOCATE_OPTION_NAMES,
   copyThreadsOf,
   fullTimeoutOf,
+  gcModeOf,
   messageFormatOf,
   type OpenOptions,
   PUT_ASYNC_OPTION_NAMES,
@@ -144,7 +145,12 @@ export class Store implements Disposable {
 
   static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
     const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options) };
-    const settings = { codec, fullTimeoutMs: fullTimeoutOf(options), privateViews: privateViewsOf(options) };
+    const settings = {
+      codec,
+      fullTimeoutMs: fullTimeoutOf(options),
+      privateViews: privateViewsOf(options),
+      gc: gcModeOf(options),
+    };
     const copyThreads = copyThreadsOf(options);
     const segment = openSegment(name, options);
     try {
@@ -485,13 +491,8 @@ export class Store implements Disposable {
     let following = followed.get(this);
     if (following === undefined) {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      following = new Following(
-        this.#segment,
-        this.#refs,
-        this.#internals.waits,
-        this.#internals.gc.collectable,
-        this,
-        (name, ms) => this.#internals.retiringReader(name, ms),
+      following = new Following(this.#segment, this.#refs, this.#internals.waits, this, (name, ms) =>
+        this.#internals.retiringReader(name, ms),
       );
       followed.set(this, following);
     }

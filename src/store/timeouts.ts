@@ -30,6 +30,9 @@ export const PART_FETCH_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
+/** Default time for which a synchronous put blocks for space, and for how long while others collect old versions. */
+export const FULL_TIMEOUT_MS = { usual: 100, collecting: 3000 } as const;
+
 /** Maximum time for which a put waits for other processes to release old versions, while they make no progress. */
 export const MAX_REUSE_WAIT_MS = 100;
 
@@ -52,12 +55,6 @@ export const DROPPED_STORE_POLL_MS = 2000;
 
 /** How often an upload reports its progress. */
 export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
-
-/** Delay before a garbage collection for replaced versions and task results that take little memory. */
-export const LAZY_COLLECTION_DELAY_MS = 100;
-
-/** Once the timer for such a collection is this late, calls assume that the event loop is blocked, and run it. */
-export const BLOCKED_LOOP_MS = 5;
 
 /** Timeout of a request to the local server, added to any wait that it asks for. Without it, a suspended server would hang the caller. */
 export const LOCAL_SERVER_TIMEOUT_MS = 10_000;

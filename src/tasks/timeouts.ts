@@ -115,9 +115,6 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 /** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
-/** How often a worker checks whether to collect garbage to release dropped actor proxies. */
-export const PROXY_POLL_MS = 1000;
-
 /** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };
 

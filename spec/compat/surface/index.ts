@@ -79,7 +79,7 @@ async function metricsOf(checkout: string): Promise<string[]> {
   const zeros = (fields: object = {}) => new Proxy(fields, { get: (known, key) => Reflect.get(known, key) ?? 0 });
   const context = {
     startedMs: 0,
-    stores: { stats: () => [["main", zeros()]] },
+    stores: { stats: () => [["main", zeros()]], inspect: () => new Map() },
     tasks: { hosts: new Map([["main", { report: zeros({ actors: [] }) }]]) },
     node: zeros({ fetches: zeros(), traffic: zeros(), nodes: () => [] }),
   };

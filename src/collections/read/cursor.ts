@@ -2,7 +2,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { checkNotRetired, isDetachedView } from "../../base/retired.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { latin1Slice, readText } from "../../codec/wire/text.ts";
-import { noteGarbage } from "../../engine/gc-pacing.ts";
+import { noteGarbage } from "../../gc/thread.ts";
 import * as f from "../format.ts";
 import { isSameKey, isScalarKey, type Key, type ScalarKey } from "../keys.ts";
 

@@ -1,4 +1,4 @@
-import { noteGarbage } from "../../engine/gc-pacing.ts";
+import { noteGarbage } from "../../gc/thread.ts";
 import { hashOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
 import { KEY_BYTES } from "./cursor.ts";

@@ -2,7 +2,7 @@ import { Decoder, type DecoderOptions } from "../../codec/decoder.ts";
 import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
 import { latin1Slice } from "../../codec/wire/text.ts";
-import { noteGarbage } from "../../engine/gc-pacing.ts";
+import { noteGarbage } from "../../gc/thread.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";

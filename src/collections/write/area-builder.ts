@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { noteGarbage } from "../../engine/gc-pacing.ts";
+import { noteGarbage } from "../../gc/thread.ts";
 import * as f from "../format.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import { free } from "./free.ts";

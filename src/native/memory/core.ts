@@ -18,8 +18,8 @@ export interface MemoryHost {
   readonly toArrayBuffer: ToArrayBuffer;
   /** Call after detaching a buffer whose bytes are no longer in use. */
   detached(buffer: ArrayBuffer): void;
-  /** Runs a garbage collection, and frees closed stores that only garbage referred to. */
-  collect(): void;
+  /** Call after a garbage collection, to free the closed stores that only garbage referred to. */
+  freeCollected(): void;
 }
 
 /** Loads the WebAssembly core for in-process stores. Its functions have the same signatures as the native library's. */
@@ -46,8 +46,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
           ? toArrayBuffer(at, offset, bytes)
           : released.create(at, offset, bytes, context, deallocator),
       detached: (buffer: ArrayBuffer) => released.detached?.(buffer),
-      collect() {
-        Bun.gc(true);
+      freeCollected() {
         calls.releaseCollected();
         instance.runThreadsNow();
       },

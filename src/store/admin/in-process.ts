@@ -1,6 +1,8 @@
 import { isAbsolute } from "node:path";
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, NoSpaceError, OutOfMemoryError, PlatformError, SystemError } from "../../base/errors.ts";
+import type { GcMode } from "../../gc/policy.ts";
+import { collectIfDue } from "../../gc/thread.ts";
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 
@@ -11,7 +13,7 @@ export const IN_PROCESS_CAPACITY = 2 ** 28;
 export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
 /** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError if the retry fails too. */
-export function openInProcess<T>(name: string, open: () => T): T {
+export function openInProcess<T>(name: string, mode: GcMode, open: () => T): T {
   try {
     return open();
   } catch (error) {
@@ -19,7 +21,8 @@ export function openInProcess<T>(name: string, open: () => T): T {
       throw error;
   }
   // A closed store holds its memory until its views are garbage collected, and tests open many stores in a row.
-  symbols().host?.collect();
+  collectIfDue("full", "shortage", { mode });
+  symbols().host?.freeCollected();
   try {
     return open();
   } catch (cause) {

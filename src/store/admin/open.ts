@@ -3,7 +3,7 @@ import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
 import { checkStoreName } from "../name.ts";
-import { type OpenOptions, openSettings } from "../options.ts";
+import { gcModeOf, type OpenOptions, openSettings } from "../options.ts";
 import {
   createParents,
   defaultCapacity,
@@ -29,7 +29,7 @@ export function openSegment(name: string, options: OpenOptions): Segment {
     warnInProcess();
     checkInProcess(name, settings);
     const capacity = Math.min(settings.capacity, MAX_IN_PROCESS_CAPACITY);
-    return openInProcess(name, () =>
+    return openInProcess(name, gcModeOf(options), () =>
       openWith(options, directory, name, { ...settings, capacity }, IN_PROCESS_CAPACITY),
     );
   }

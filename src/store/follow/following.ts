@@ -4,7 +4,6 @@ import type { Segment } from "../../native/segment.ts";
 import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
-import type { CollectableObjects } from "../wait/collectable-objects.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { Current, type CurrentOptions, type VersionReader } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
@@ -25,19 +24,10 @@ export class Following {
   readonly #waits: WaitQueue;
   readonly #store: FollowedStore;
   readonly #retiringReader: NewRetiringReader;
-  readonly #collectable: CollectableObjects;
   /** All readers of a name that have the same options share one `Current`. */
   readonly #currents: Record<"local" | "published", Currents> = { local: new Map(), published: new Map() };
 
-  constructor(
-    segment: Segment,
-    refs: Refs,
-    waits: WaitQueue,
-    collectable: CollectableObjects,
-    store: FollowedStore,
-    retiringReader: NewRetiringReader,
-  ) {
-    this.#collectable = collectable;
+  constructor(segment: Segment, refs: Refs, waits: WaitQueue, store: FollowedStore, retiringReader: NewRetiringReader) {
     this.#segment = segment;
     this.#refs = refs;
     this.#waits = waits;
@@ -84,7 +74,7 @@ export class Following {
   /** @throws BadNameError */
   #versionsOf(name: string, names: ClusterNames | undefined, prefetches: boolean): Versions {
     checkObjectName(name);
-    if (names === undefined) return new NameVersions(this.#segment, this.#refs, this.#collectable, name);
+    if (names === undefined) return new NameVersions(this.#segment, this.#refs, name);
     const check = () => this.#check();
     const wake = () => this.#waits.poll();
     return new PublishedVersions(name, { names, store: this.#store, check, wake, prefetches });

@@ -1,7 +1,6 @@
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
-import type { CollectableObjects } from "../wait/collectable-objects.ts";
 
 /** Result code of `plasmid_watch_rebound`: the name is now bound to a different object than the one passed in. */
 const REBOUND = 0;
@@ -28,14 +27,12 @@ export interface Versions {
 export class NameVersions implements Versions {
   readonly #segment: Segment;
   readonly #refs: Refs;
-  readonly #collectable: CollectableObjects;
   readonly #name: string;
   /** The id of the object that `next` last returned; all zeros if there is none. */
   #last: readonly [number, number, number, number] = [0, 0, 0, 0];
   #isBound = false;
 
-  constructor(segment: Segment, refs: Refs, collectable: CollectableObjects, name: string) {
-    this.#collectable = collectable;
+  constructor(segment: Segment, refs: Refs, name: string) {
     this.#segment = segment;
     this.#refs = refs;
     this.#name = name;
@@ -54,7 +51,6 @@ export class NameVersions implements Versions {
       if (code !== REBOUND) return undefined;
       const ref = this.#refs.tryHold(words);
       if (ref === undefined) continue; // Replaced and freed in the meantime.
-      this.#collectable.expectVersion(ref);
       this.#last = [ref.a, ref.b, ref.c, ref.d];
       return ref;
     }

@@ -2,6 +2,7 @@ import { now } from "../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
@@ -12,7 +13,6 @@ import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../timeouts.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { Readiness } from "../wait/readiness.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
@@ -38,7 +38,7 @@ export interface Readers {
   readonly segment: Segment;
   readonly codec: ObjectCodec;
   readonly refs: Refs;
-  readonly gc: GcTrigger;
+  readonly gc: Governor;
   readonly spilled: SpilledObjects;
   /** See `Resolver`. */
   readonly isPrivate: boolean;
@@ -53,7 +53,7 @@ export class PartReader {
   readonly #segment: Segment;
   readonly #codec: ObjectCodec;
   readonly #readiness: Readiness;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #spilled: SpilledObjects;
   readonly #resolve: Readers["resolve"];
   /** By object id, least recently used first. */

@@ -1,13 +1,13 @@
 import { isIntegerIn, showValue } from "../../base/arguments.ts";
 import { coalesced, now } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
@@ -58,12 +58,12 @@ export class PendingReads {
   readonly #resolver: Resolver;
   readonly #readiness: Readiness;
   readonly #waits: WaitQueue;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
   /** Number of reads that have completed after waiting. */
   #completed = 0;
 
-  constructor(segment: Segment, resolver: Resolver, readiness: Readiness, waits: WaitQueue, gc: GcTrigger) {
+  constructor(segment: Segment, resolver: Resolver, readiness: Readiness, waits: WaitQueue, gc: Governor) {
     this.#segment = segment;
     this.#resolver = resolver;
     this.#readiness = readiness;

@@ -1,4 +1,5 @@
 import { FreedError, ObjectLostError } from "../../base/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
@@ -9,7 +10,6 @@ import { isRefText, type ObjectRef, type RefHome, refAt } from "../../object/ref
 import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Refs } from "../refs.ts";
 import { type Target, targetFailure, targetOf } from "../target.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { PartReader } from "./part-reader.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
@@ -45,8 +45,9 @@ export class Resolver {
   readonly #home: RefHome;
   readonly #cache = new ViewCache();
   readonly #spilled: SpilledObjects;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #isPrivate: boolean;
+  #cachedReads = 0;
   #parts: PartReader | undefined;
 
   /**
@@ -60,7 +61,7 @@ export class Resolver {
     warnings: WriteWarnings,
     home: RefHome,
     spilled: SpilledObjects,
-    gc: GcTrigger,
+    gc: Governor,
     isPrivate = false,
   ) {
     this.#isPrivate = isPrivate;
@@ -214,13 +215,15 @@ export class Resolver {
     let code = peeked;
     if (code === Code.LARGE && mode < ReadMode.LEASE) {
       const cached = this.#fromCache(ref);
+      // A loop that never yields gets no new version, and so takes no lease, while the writer waits for its old ones.
+      if (cached !== undefined && (++this.#cachedReads & 15) === 0) this.#gc.serveRequest();
       if (cached !== undefined) return { value: cached };
     }
     if (code === Code.LARGE || isLease) {
       this.#warnings.flush();
       this.#gc.serveRequest();
       code = this.#lease(target, mode);
-      this.#gc.collectable.afterRead();
+      this.#gc.afterRead();
       if (code >= 0 && mode === ReadMode.COPY) return this.#assemble(this.#codec.leasedCopy(), mode);
       if (code >= 0 && (isLease || this.#isPrivate)) return this.#assemble(this.#codec.leased(), mode);
       if (code >= 0)

@@ -1,10 +1,10 @@
 import { now } from "../../base/clock.ts";
 import { TimedOutError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
+import type { Governor } from "../../gc/governor.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { Refs } from "../refs.ts";
 import { TURN_MS } from "../timeouts.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { BlockingCall, countAsWait } from "../wait/thread-waits.ts";
 import { aborted, type WaitOptions, within } from "../wait/wait-options.ts";
 
@@ -29,7 +29,7 @@ export class Turns {
   constructor(
     readonly segment: Segment,
     readonly refs: Refs,
-    readonly gc: GcTrigger,
+    readonly gc: Governor,
   ) {}
 }
 

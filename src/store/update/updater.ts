@@ -2,6 +2,7 @@ import { checkOptionsStrict } from "../../base/arguments.ts";
 import { nextTurn, now } from "../../base/clock.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
 import { isThenable } from "../../base/race.ts";
+import type { Governor } from "../../gc/governor.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -11,7 +12,6 @@ import { ReadMode } from "../read/read-mode.ts";
 import type { Resolver, Version } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { CONDITION, isConflict, updateOf } from "../write/put-condition.ts";
 import type { Writer } from "../write/writer.ts";
@@ -33,7 +33,7 @@ interface Parts {
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
-  readonly gc: GcTrigger;
+  readonly gc: Governor;
 }
 
 /** The outcome of an update. `ref` doesn't retain the new version. */

@@ -1,13 +1,13 @@
 import { coalesced, now } from "../../base/clock.ts";
 import { LockTimeoutError, SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code, Shortage } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
-import { OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
-import type { GcTrigger } from "./gc-trigger.ts";
+import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
 import type { WaitOptions } from "./wait-options.ts";
@@ -15,6 +15,14 @@ import type { WaitQueue } from "./wait-queue.ts";
 
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
 const RECENT_MS = 1000;
+
+interface Steps {
+  readonly collects?: "shortage" | "waiter" | undefined;
+  /** When the wait began. */
+  readonly since?: number;
+  /** Weak pins go only after other processes have had time to collect garbage. */
+  readonly endsWeakPins?: boolean;
+}
 
 /**
  * Reclaims space for an object that does not fit, after the core has grown the heap and evicted what it can:
@@ -34,8 +42,8 @@ export class SpaceReclaimer {
   readonly reuse: SpaceReuse;
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
-  readonly #gc: GcTrigger;
-  readonly #fullTimeoutMs: number;
+  readonly #gc: Governor;
+  readonly #fullTimeoutMs: number | undefined;
   readonly #privateViews: number;
   // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
   #privateLimit = "";
@@ -47,14 +55,20 @@ export class SpaceReclaimer {
   #spillReason = "";
 
   /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
-  constructor(segment: Segment, waits: WaitQueue, gc: GcTrigger, fullTimeoutMs: number, privateViews: number) {
+  constructor(
+    segment: Segment,
+    waits: WaitQueue,
+    gc: Governor,
+    fullTimeoutMs: number | undefined,
+    privateViews: number,
+  ) {
     this.#segment = segment;
     this.#waits = waits;
     this.#gc = gc;
     this.#fullTimeoutMs = fullTimeoutMs;
     this.#privateViews = privateViews;
     this.#queue = new SpaceQueue(segment);
-    this.reuse = new SpaceReuse(segment, gc.collectable, fullTimeoutMs);
+    this.reuse = new SpaceReuse(segment, gc, fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
   }
 
   /** Whether `code` is a shortage that `reclaim` may be able to fix. */
@@ -81,16 +95,19 @@ export class SpaceReclaimer {
   reclaim(attempt: () => number, bytes: number, largest = bytes): number {
     const { core, at } = this.#segment;
     const needed = this.#spaceNeeded(bytes, largest);
-    let code = this.#reclaimOwn(attempt, needed);
+    let code: number = Code.STORE_FULL;
+    // Views move to private memory only after a collection, to avoid copying those that are garbage.
+    if (now() - this.#gc.at < RECENT_MS) code = this.#spill(attempt, needed === 0 ? attempt() : code, needed);
+    code = this.#steps(attempt, code, needed, { collects: "shortage" });
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
     // Release what dead processes hold, then spill again: the collection may have made more objects spillable.
     core.plasmid_reap(at);
     // Count the other clients before retrying, not after: one could free space and exit between the two steps.
     const isAlone = core.plasmid_others(at) === 0;
-    code = this.#spillOrPrivatize(attempt, attempt(), needed);
-    if (SpaceReclaimer.isOutOfSpace(code))
-      code = this.#gc.retryCompiled(() => this.#spillOrPrivatize(attempt, attempt(), needed), code);
-    if (isAlone) code = this.#endWeakPins(attempt, code, needed);
+    const again = () => this.#steps(attempt, attempt(), needed);
+    code = again();
+    if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retry("last-resort", again, code);
+    if (isAlone) code = this.#steps(attempt, code, needed, { endsWeakPins: true });
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
     if (isAlone && !this.#isUnannounced(code)) throw this.#full(code, bytes);
     const ticket = this.#queue.join(bytes);
@@ -105,15 +122,26 @@ export class SpaceReclaimer {
   #awaitOthers(attempt: () => number, needed: number, bytes: number): number {
     const { core, at } = this.#segment;
     const begin = now();
-    const deadline = begin + this.#fullTimeoutMs;
-    for (;;) {
+    let deadline = begin + (this.#fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
+    for (let extensions = 0; ; ) {
       this.#gc.requestFromOthers();
       // Call the wait even if no time is left, because on timeout it releases the objects of dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
-      const waited = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS));
-      let code = this.#spillOrPrivatize(attempt, attempt(), needed);
-      const timedOut = waited < 0 && now() >= deadline;
-      if (timedOut || now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(attempt, code, needed);
+      let timedOut = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS)) < 0 && now() >= deadline;
+      // A reader with a large heap needs longer than the default to collect old versions. Check before the attempt,
+      // because it may release them in between.
+      if (
+        timedOut &&
+        this.#fullTimeoutMs === undefined &&
+        this.reuse.expectsRelease(now() - begin >= FULL_TIMEOUT_MS.collecting)
+      ) {
+        timedOut = false;
+        deadline = now() + SPACE_POLL_MS;
+        this.#gc.requestFromOthers(extensions++ === 0);
+      }
+      const code = this.#steps(attempt, attempt(), needed, {
+        endsWeakPins: timedOut || now() - begin >= SPACE_POLL_MS,
+      });
       if (!SpaceReclaimer.isOutOfSpace(code)) return code;
       if (timedOut) throw this.#full(code, bytes);
     }
@@ -131,7 +159,7 @@ export class SpaceReclaimer {
   async #reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     const { core, at } = this.#segment;
     const needed = this.#spaceNeeded(bytes, bytes);
-    const begin = now();
+    const since = now();
     const ticket = this.#queue.join(bytes);
     const queuedAttempt = () => this.#segment.checkLock(this.#queue.attempt(ticket, attempt));
     let code = 0;
@@ -144,17 +172,15 @@ export class SpaceReclaimer {
       if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code);
       if (SpaceReclaimer.isOutOfSpace(code) && polls++ === 0) {
         // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
-        code = this.#gc.retryYoung(queuedAttempt);
+        code = this.#gc.retry("queued", queuedAttempt, code);
         if (SpaceReclaimer.isOutOfSpace(code)) this.#pollSoon();
-      } else if (SpaceReclaimer.isOutOfSpace(code)) {
-        const isDue = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS;
-        code = this.#spillOrPrivatize(
-          queuedAttempt,
-          isDue ? this.#gc.retryBriefly(queuedAttempt, code, begin) : code,
-          needed,
-        );
-        // Drop the pins of refs that were serialized to JSON only after others have had time to collect garbage.
-        if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(queuedAttempt, code, needed);
+      } else {
+        const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
+        code = this.#steps(queuedAttempt, code, needed, {
+          collects,
+          since,
+          endsWeakPins: now() - since >= SPACE_POLL_MS,
+        });
       }
       if (!SpaceReclaimer.isOutOfSpace(this.#segment.checkLock(code))) return true;
       this.#gc.requestFromOthers();
@@ -164,9 +190,7 @@ export class SpaceReclaimer {
     };
     const onTimeout = () => {
       core.plasmid_reap(at);
-      code = queuedAttempt();
-      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retryBriefly(queuedAttempt, code, begin);
-      code = this.#endWeakPins(queuedAttempt, code, needed);
+      code = this.#steps(queuedAttempt, queuedAttempt(), needed, { collects: "waiter", since, endsWeakPins: true });
       return SpaceReclaimer.isOutOfSpace(code) ? this.#full(code, bytes) : undefined;
     };
     try {
@@ -202,7 +226,7 @@ export class SpaceReclaimer {
   /** Collects garbage and retries. After a recent collection, returns `code` unchanged unless `again` is true. */
   collect(attempt: () => number, code: number, again = false): number {
     const isRecent = now() - this.#gc.at < RECENT_MS;
-    return isRecent && !again ? code : this.#gc.retry(attempt);
+    return isRecent && !again ? code : this.#gc.retry("shortage", attempt, code);
   }
 
   // Whether space can appear without a wake-up, and must be polled for. That is so when the file system or spill disk
@@ -229,38 +253,25 @@ export class SpaceReclaimer {
     return bytes;
   }
 
-  // Reclaims space without other processes' help: collects garbage, spills, and moves views to private memory.
-  #reclaimOwn(attempt: () => number, needed: number): number {
-    if (now() - this.#gc.at < RECENT_MS) {
-      const code = this.#spill(attempt, needed === 0 ? attempt() : Code.STORE_FULL, needed);
-      // Move views to private memory only after a collection, to avoid copying views that are garbage.
-      return SpaceReclaimer.isOutOfSpace(code) ? this.#privatize(attempt, this.#gc.retry(attempt)) : code;
-    }
-    return this.#spillOrPrivatize(attempt, this.#gc.retry(attempt), needed);
-  }
-
-  // Spills objects, then moves views to private memory. Returns the last attempt's code, or `code` if none ran.
-  #spillOrPrivatize(attempt: () => number, code: number, needed: number): number {
-    return this.#privatize(attempt, this.#spill(attempt, code, needed));
-  }
-
-  // Drops pins that exited processes left by serializing refs to JSON, in batches, until `attempt` succeeds.
-  #endWeakPins(attempt: () => number, code: number, needed: number): number {
-    const { core, at } = this.#segment;
-    const end = (shortage: number) => core.plasmid_end_weak_pins(at, shortage) > 0;
+  // Runs the steps that need no other process, for as long as `attempt` fails. `code` is its last result.
+  #steps(attempt: () => number, code: number, needed: number, { collects, since, endsWeakPins }: Steps = {}): number {
     let last = code;
-    while (SpaceReclaimer.isOutOfSpace(last)) {
-      const isDiskFull = this.#spillCode === Code.SPILL_LIMIT || this.#spillCode === Code.SPILL;
-      const hasEnded =
-        last === Code.TABLE_FULL
-          ? end(Shortage.SLOTS)
-          : last === Code.SPILL_LIMIT
-            ? end(Shortage.DISK)
-            : end(Shortage.MEMORY) || (isDiskFull && end(Shortage.DISK));
-      if (!hasEnded) break;
-      last = this.#spillOrPrivatize(attempt, attempt(), needed);
+    if (collects !== undefined && SpaceReclaimer.isOutOfSpace(last))
+      last = this.#gc.retry(collects, attempt, last, since);
+    for (;;) {
+      last = this.#privatize(attempt, this.#spill(attempt, last, needed));
+      if (!endsWeakPins || !SpaceReclaimer.isOutOfSpace(last) || !this.#endWeakPins(last)) return last;
+      last = attempt();
     }
-    return last;
+  }
+
+  // Drops a batch of the pins that exited processes left by serializing refs to JSON. Returns false if none would help.
+  #endWeakPins(code: number): boolean {
+    const end = (shortage: number) => this.#segment.core.plasmid_end_weak_pins(this.#segment.at, shortage) > 0;
+    if (code === Code.TABLE_FULL) return end(Shortage.SLOTS);
+    if (code === Code.SPILL_LIMIT) return end(Shortage.DISK);
+    const isDiskFull = this.#spillCode === Code.SPILL_LIMIT || this.#spillCode === Code.SPILL;
+    return end(Shortage.MEMORY) || (isDiskFull && end(Shortage.DISK));
   }
 
   // Moves views to private memory in batches and retries, until that frees nothing more.

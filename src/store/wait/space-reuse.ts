@@ -1,7 +1,9 @@
 import { now, startTimeout } from "../../base/clock.ts";
+import type { Governor } from "../../gc/governor.ts";
+import { GROWTH, URGENT_BYTES } from "../../gc/policy.ts";
+import { HeldBy } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { MAX_BLOCKING_CALL_MS, MAX_REUSE_WAIT_MS } from "../timeouts.ts";
-import { type CollectableObjects, GROWTH, URGENT_BYTES } from "./collectable-objects.ts";
 
 const MIB = 2 ** 20;
 /** How long a write may wait for others, per MiB. That is about what writing to new pages would cost. */
@@ -12,18 +14,20 @@ const MAX_ROUNDS = 3;
 /** Lets a writer reuse the space of collectable objects instead of taking new pages from the system. */
 export class SpaceReuse {
   readonly #segment: Segment;
-  readonly #collectable: CollectableObjects;
+  readonly #gc: Governor;
   readonly #maxWaitMs: number;
   /** Bytes written since the last check. */
   #written = 0;
-  /** The value of `CollectableObjects.changes` when this last considered a wait. */
+  /** The value of `Governor.changes` when this last considered a wait. */
   #changes = 0;
   /** The collectable bytes that other processes kept during the last wait that timed out. */
   #kept = 0;
+  /** The same for the last wait in a full store. */
+  #unreleased = 0;
 
-  constructor(segment: Segment, collectable: CollectableObjects, fullTimeoutMs: number) {
+  constructor(segment: Segment, gc: Governor, fullTimeoutMs: number) {
     this.#segment = segment;
-    this.#collectable = collectable;
+    this.#gc = gc;
     this.#maxWaitMs = Math.min(fullTimeoutMs, MAX_REUSE_WAIT_MS);
   }
 
@@ -32,9 +36,11 @@ export class SpaceReuse {
     this.#written += bytes;
     if (this.#written < MIB) return false;
     this.#written = 0;
-    this.#collectable.poll();
+    // Notice that a reader which was blocked has caught up.
+    if (this.#unreleased > 0 && bytes >= this.#unreleased / 16) this.expectsRelease();
+    this.#gc.poll();
     if (!this.#mayBenefit(bytes)) return false;
-    this.#collectable.collectIfCheap();
+    this.#gc.check("write");
     return true;
   }
 
@@ -48,7 +54,7 @@ export class SpaceReuse {
 
   /** Waits without blocking. An asynchronous put must not delay its write, so it calls this afterwards, for the next. */
   async wait(bytes: number): Promise<void> {
-    this.#collectable.pollSoon();
+    this.#gc.pollSoon();
     if (!this.#mayBenefit(bytes)) return;
     const { core, at } = this.#segment;
     for (const _ of this.#waits(bytes)) {
@@ -57,27 +63,34 @@ export class SpaceReuse {
     }
   }
 
+  /** Whether others hold collectable objects that they may release on request. With `isLast`, gives up on those. */
+  expectsRelease(isLast = false): boolean {
+    const held = this.#gc.bytesHeld(HeldBy.RUNNING);
+    this.#unreleased = isLast ? held : Math.min(this.#unreleased, held);
+    return held > GROWTH * this.#unreleased;
+  }
+
   // Returns true if there may be new collectable objects, and `bytes` don't fit into resident memory.
   #mayBenefit(bytes: number): boolean {
     const { core, at } = this.#segment;
-    return this.#changes !== this.#collectable.changes && core.plasmid_await_resident(at, bytes, 0) === 0;
+    return this.#changes !== this.#gc.changes && core.plasmid_await_resident(at, bytes, 0) === 0;
   }
 
   // Yields the milliseconds left for as long as a write should wait for other processes. The caller stops if it fits.
   *#waits(bytes: number): Generator<number, void> {
-    this.#changes = this.#collectable.changes;
-    const held = this.#collectable.bytesHeld("elsewhere");
+    this.#changes = this.#gc.changes;
+    const held = this.#gc.bytesHeld(HeldBy.ELSEWHERE);
     this.#kept = Math.min(this.#kept, held);
     // Readers need time to move on from the previous version, so one object of this size is no reason to wait.
     if (held < Math.max(URGENT_BYTES, GROWTH * bytes, GROWTH * this.#kept)) return;
     const roundMs = Math.min(this.#maxWaitMs, (WAIT_MS_PER_MIB * bytes) / MIB);
     for (let round = 0; round < MAX_ROUNDS; round++) {
-      const before = this.#collectable.changes;
+      const before = this.#gc.changes;
       for (const deadline = now() + roundMs; now() < deadline; ) yield Math.max(1, Math.ceil(deadline - now()));
       // The counter also changes when one of an object's holders releases it.
-      this.#collectable.pollSoon();
-      if (this.#collectable.changes === before) break;
+      this.#gc.pollSoon();
+      if (this.#gc.changes === before) break;
     }
-    this.#kept = this.#collectable.bytesHeld("elsewhere");
+    this.#kept = this.#gc.bytesHeld(HeldBy.ELSEWHERE);
   }
 }

@@ -1,9 +1,9 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
-import type { GcTrigger } from "./gc-trigger.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
 export interface WakeHandler {
@@ -22,7 +22,7 @@ export class WakeLoop implements WakeTarget {
   readonly segment: Segment;
   readonly #handler: WakeHandler;
   readonly #warnings: WriteWarnings;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #onExit: (last: boolean) => void;
   readonly #socket: WakeSocket;
   #holds = 0;
@@ -38,7 +38,7 @@ export class WakeLoop implements WakeTarget {
     segment: Segment,
     handler: WakeHandler,
     warnings: WriteWarnings,
-    gc: GcTrigger,
+    gc: Governor,
     onExit: (last: boolean) => void = () => undefined,
   ) {
     this.segment = segment;
@@ -87,7 +87,7 @@ export class WakeLoop implements WakeTarget {
     const { core, at } = this.segment;
     const events = core.plasmid_events(at);
     if ((events & Event.COLLECT) !== 0) this.#gc.serveRequest();
-    if ((events & Event.COLLECTABLE) !== 0) this.#gc.collectable.pollSoon();
+    if ((events & Event.COLLECTABLE) !== 0) this.#gc.pollSoon();
     if ((events & Event.STRAY) !== 0) this.#warnings.flushAll();
     if ((events & Event.DESTROYED) !== 0) this.#handler.destroyed();
     if ((events & Event.WAKE) === 0 || this.#pollScheduled) return;

@@ -1,6 +1,7 @@
 import type { Pointer } from "bun:ffi";
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { DraftItem } from "../../object/draft-item.ts";
@@ -10,7 +11,6 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
@@ -37,11 +37,11 @@ export class Drafts implements DraftHome {
   readonly #at: Segment["at"];
   readonly refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #draftItem: DraftItem;
   readonly #drafts = new Map<number, WeakRef<Draft<View | Views>>>();
 
-  constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, gc: GcTrigger) {
+  constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, gc: Governor) {
     this.segment = segment;
     this.#codec = codec;
     this.#core = segment.core;

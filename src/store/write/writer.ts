@@ -3,6 +3,7 @@ import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
@@ -15,7 +16,6 @@ import { privateCopy, Snapshot } from "../../object/snapshot.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
-import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
@@ -47,7 +47,7 @@ export class Writer {
   readonly #at: Segment["at"];
   readonly #refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
-  readonly #gc: GcTrigger;
+  readonly #gc: Governor;
   readonly #lock: LockGate;
   readonly #smallItem: SmallItem;
   readonly #memory = new MessageMemory();
@@ -57,7 +57,7 @@ export class Writer {
     codec: ObjectCodec,
     refs: Refs,
     reclaimer: SpaceReclaimer,
-    collector: GcTrigger,
+    collector: Governor,
     lock: LockGate,
   ) {
     this.segment = segment;

@@ -156,6 +156,7 @@ export class TaskHost {
         origin: this.#origin,
         parent: process.pid,
         code,
+        gc: store.internals.gc.mode,
         forwardsLines,
         ...this.welcome,
       },

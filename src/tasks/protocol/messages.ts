@@ -91,6 +91,8 @@ export interface OpenMessage extends Welcome {
   readonly forwardsLines?: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
+  /** See `OpenOptions`. Earlier releases neither send nor read it. */
+  readonly gc?: string;
 }
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */

@@ -3,13 +3,14 @@ import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
+import { defaultMode, watchProxies } from "../../gc/thread.ts";
+import { proxyCounts } from "../client/actor-proxy.ts";
 import { enterPool } from "../client/current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
 import { WorkerStateView } from "../protocol/worker-state.ts";
 import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
-import { collectProxies } from "./collect-proxies.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { inherit } from "./inherit.ts";
 import { outsideReplay } from "./replay.ts";
@@ -48,7 +49,7 @@ export function runWorker(replay?: () => Promise<void>): void {
   ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
-  collectProxies();
+  watchProxies(proxyCounts);
   // The application may have installed its shutdown handlers meanwhile.
   replayed = replay?.().then(ignoreSignals);
 }
@@ -70,6 +71,8 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   early = [];
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
+  // As a variable, the pool's option also applies to the stores and caches that tasks open.
+  if (open.gc !== undefined && open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
   await replayed;
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);

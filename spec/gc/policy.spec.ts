@@ -1,0 +1,93 @@
+import { expect, test } from "bun:test";
+import { Glob } from "bun";
+import { root } from "../../scripts/paths.ts";
+import { type Cause, decide, type Generation, type Situation } from "../../src/gc/policy.ts";
+
+const MIB = 2 ** 20;
+const NOW = 1_000_000;
+const LONG_AGO = { endedAt: 0, costMs: 100 };
+const JUST_NOW = { endedAt: NOW, costMs: 100 };
+const PRESSURE: Cause[] = ["shortage", "last-resort", "queued", "waiter", "request"];
+const OTHERS: Cause[] = ["hint", "collectable", "write", "records", "proxies"];
+
+/** Returns the delay of a collection in a process with a large heap. */
+function delay(generation: Generation, cause: Cause, facts: Partial<Situation> = {}): number {
+  const last = { young: LONG_AGO, full: LONG_AGO };
+  return Math.max(0, decide(generation, { mode: "auto", cause, now: NOW, since: 0, last, ...facts }) - NOW);
+}
+
+/** Old versions that a young collection has not released. */
+function promoted(mib: number, capacityMib: number, keptMib = 0) {
+  return { bytes: mib * MIB, young: mib * MIB, full: keptMib * MIB, capacity: capacityMib * MIB };
+}
+
+const justCollected = { last: { young: JUST_NOW, full: JUST_NOW } };
+
+test.each([
+  ["auto", [...PRESSURE, ...OTHERS]],
+  ["on-pressure", PRESSURE],
+  ["never", []],
+] as const)("the mode %s allows exactly its causes", (mode, allowed) => {
+  const facts = { mode, held: promoted(500, 1024) };
+  const isAllowed = (cause: Cause) => Math.min(delay("young", cause, facts), delay("full", cause, facts)) < Infinity;
+  expect([...PRESSURE, ...OTHERS].filter(isAllowed)).toEqual([...allowed]);
+});
+
+test.each([
+  [0.1, 1024, false, false],
+  [7, 8, false, false],
+  [25, 94, false, true],
+  [50, 94, true, true],
+  [20, 38, true, true],
+  [63, 1024, false, true],
+  [64, 1024, true, true],
+  [100, 65_536, false, false],
+])(
+  "%d of %d MiB are worth a full collection of a large heap: %p, of a small one: %p",
+  (mib, capacity, ifLarge, ifSmall) => {
+    const held = promoted(mib, capacity);
+    for (const cause of ["collectable", "write"] as const)
+      expect([false, true].map(isHeapSmall => delay("full", cause, { held, isHeapSmall }) < Infinity)).toEqual([
+        ifLarge,
+        ifSmall,
+      ]);
+  },
+);
+
+test("hints and decoded records never cause a full collection", () => {
+  for (const cause of ["hint", "records", "queued"] as const)
+    expect(delay("full", cause, { held: promoted(900, 1024) })).toBe(Infinity);
+});
+
+test("old versions get a young collection first, and small ones only in a lull", () => {
+  const fresh = (mib: number) => ({ since: NOW, held: { ...promoted(mib, 1024), young: 0 } });
+  expect([delay("young", "collectable", fresh(200)), delay("full", "collectable", fresh(200))]).toEqual([0, Infinity]);
+  expect(delay("young", "collectable", fresh(0.1))).toBe(2000);
+  expect(delay("young", "collectable", { held: promoted(1, 1024) })).toBe(Infinity);
+});
+
+test("retries for versions that the application keeps back off, and new ones are collected soon", () => {
+  const retry = (futile: number) =>
+    delay("full", "collectable", { ...justCollected, futile, held: promoted(200, 1024, 200) });
+  expect([0, 1, 2, 2000].map(retry)).toEqual([5000, 10_000, 20_000, 100_000]);
+  expect(delay("full", "collectable", { ...justCollected, futile: 9, held: promoted(300, 1024, 200) })).toBe(200);
+});
+
+test("a request waits for the pause after a collection, unless there are new old versions", () => {
+  expect(delay("full", "request", { ...justCollected, held: promoted(25, 94, 25) })).toBe(1000);
+  expect(delay("full", "request", { ...justCollected, held: promoted(0.1, 94) })).toBe(1000);
+  expect(delay("full", "request", { ...justCollected, held: promoted(25, 94), hasYoungHelped: true })).toBe(0);
+  expect(delay("full", "request", { held: promoted(0, 94), hasYoungHelped: true })).toBe(Infinity);
+});
+
+test("an asynchronous put delays a slow collection, and collections for proxies back off", () => {
+  expect([false, true].map(isHeapSmall => delay("full", "waiter", { since: NOW, isHeapSmall }))).toEqual([100, 0]);
+  expect([0, 1, 20].map(futile => delay("full", "proxies", { since: NOW, futile }))).toEqual([1000, 2000, 60_000]);
+});
+
+test("only the governor forces collections", async () => {
+  const files: string[] = [];
+  for await (const file of new Glob("src/**/*.{ts,js}").scan(root))
+    if (/Bun\.(gc|shrink)\b|edenGC|fullGC|gcAndSweep/.test(await Bun.file(`${root}/${file}`).text())) files.push(file);
+  expect(files).toEqual(["src/gc/thread.ts"]);
+});

@@ -1,0 +1,89 @@
+import { expect, test } from "bun:test";
+import { useClock } from "../../src/base/clock.ts";
+import { realClock } from "../../src/base/real-clock.ts";
+import { type Store, StoreFullError } from "../../src/index.ts";
+import { HeldBy } from "../../src/native/code.ts";
+import { until } from "../support/until.ts";
+import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
+import { type Body, type Child, startProcess } from "./process.ts";
+
+cleanUpAfterEach();
+
+const BYTES = 2 ** 20;
+
+// Holds two versions. Its full collections take longer than a put's usual timeout, like those of a large heap.
+const slowReader: Body<[string, string, boolean]> = async ({ plasmid, say, hear }, name, directory, keeps) => {
+  const store = plasmid.Store.open(name, { directory });
+  const views: unknown[] = [];
+  for (const _ of [1, 2]) {
+    await hear();
+    say(views.push(store.peek("model")));
+  }
+  const { gc } = Bun;
+  Bun.gc = force => {
+    Bun.sleepSync(250);
+    if (!keeps) views.length = 0;
+    return gc(force);
+  };
+  say("ready");
+  await hear();
+  say(views.length);
+};
+
+function publish(store: Store): void {
+  store.put(new Uint8Array(BYTES), { name: "model", replace: true, pin: "name" })[Symbol.dispose]();
+}
+
+/** Returns a store with room for three versions, which holds the current one and the reader's two. */
+async function fullStore(keeps: boolean): Promise<{ store: Store; reader: Child }> {
+  const store = freshStore({ capacity: 3.75 * BYTES, gc: "never" });
+  const reader = startProcess(slowReader, store.name, directory, keeps);
+  for (const _ of [1, 2]) {
+    publish(store);
+    reader.send("read");
+    await reader.line();
+  }
+  await reader.line();
+  publish(store);
+  return { store, reader };
+}
+
+/** Returns how long a put waits until it fails, on a clock that advances only while the put waits. */
+function failureMs(store: Store): number {
+  const { segment } = store.internals;
+  const { core } = segment;
+  let time = realClock.now();
+  const begin = time;
+  const plasmid_wait_space = (_: unknown, ms: number) => {
+    time += ms;
+    return -1;
+  };
+  Object.assign(segment, { core: Object.create(core, { plasmid_wait_space: { value: plasmid_wait_space } }) });
+  using _clock = useClock({ ...realClock, now: () => time });
+  try {
+    expect(() => publish(store)).toThrow(StoreFullError);
+  } finally {
+    Object.assign(segment, { core });
+  }
+  return time - begin;
+}
+
+test("a synchronous put waits for a reader whose collection is slow", async () => {
+  const { store } = await fullStore(false);
+  expect(() => publish(store)).not.toThrow();
+  store.check();
+});
+
+test("a put waits once for a reader that keeps its versions, and never beyond fullTimeoutMs", async () => {
+  const { store } = await fullStore(true);
+  expect(failureMs(sameStore(store, { fullTimeoutMs: 50, gc: "never" }))).toBeWithin(49, 52);
+  expect(failureMs(store)).toBeWithin(2999, 3200);
+  expect(failureMs(store)).toBeWithin(99, 102);
+});
+
+test("a put does not wait for a stopped reader", async () => {
+  const { store, reader } = await fullStore(false);
+  reader.signal("SIGSTOP");
+  await until(() => store.internals.gc.bytesHeld(HeldBy.RUNNING) === 0);
+  expect(failureMs(store)).toBeWithin(99, 102);
+});

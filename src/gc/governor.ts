@@ -1,0 +1,212 @@
+import { now, startTimeout, type Timeout } from "../base/clock.ts";
+import { HeldBy } from "../native/code.ts";
+import type { Segment } from "../native/segment.ts";
+import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
+import { collect, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
+
+const GENERATIONS = ["young", "full"] as const;
+const FULL_EVERY = 16;
+/** After a scan of the object table, wait this many times its duration. */
+const SCAN_PAUSE = 20;
+/** Once the timer is this late, calls assume that the event loop is blocked, and do its work. */
+const BLOCKED_LOOP_MS = 5;
+
+type Facts = Partial<Situation>;
+
+/**
+ * Reports the situation of one Store to the policy, and runs the collections that it allows. Replaced versions, task
+ * results and freed objects are *collectable*: their memory is released with their last ref or view.
+ */
+export class Governor {
+  readonly mode: GcMode;
+  readonly close: () => void;
+  /** Called when another process requests a collection. */
+  onRequest: () => void = () => undefined;
+  /** Differs between two polls if any object of the store may have become collectable in between. */
+  changes = 0;
+  readonly #segment: Segment;
+  /** Pressure has a budget per store, so that a store that stays full doesn't make another one's puts fail. */
+  readonly #last = { young: NO_RUN, full: NO_RUN };
+  #failedLastResort = NO_RUN;
+  #shortages = 0;
+  #futileYoung = 0;
+  #hasYoungHelped = false;
+  readonly #held = { bytes: 0, young: 0, full: 0, capacity: 0 };
+  #heldSince = 0;
+  #futileFull = 0;
+  /** Whether the survivors of the last full collection get one prompt retry, and whether that is pending. */
+  #retry: "none" | "after-read" | "pending" = "none";
+  #nextScanAt = -Infinity;
+  #dueAt = Infinity;
+  #timer: Timeout | undefined;
+  #timerAt = Infinity;
+
+  constructor(segment: Segment, mode: GcMode) {
+    this.#segment = segment;
+    this.mode = mode;
+    this.close = register(segment, mode);
+  }
+
+  /** When the last collection for this store ended. */
+  get at(): number {
+    return Math.max(this.#last.young.endedAt, this.#last.full.endedAt);
+  }
+
+  /** Returns the size of the collectable objects with such holders; 0 after a close. */
+  bytesHeld(heldBy: number): number {
+    return Math.max(0, this.#segment.core.plasmid_collectable(this.#segment.at, heldBy)) * 1024;
+  }
+
+  /** Repeats `attempt`, which has failed with `code`, after each collection that is allowed. Returns its last code. */
+  retry(
+    cause: "shortage" | "last-resort" | "queued" | "waiter",
+    attempt: () => number,
+    code: number,
+    since?: number,
+  ): number {
+    const skipsYoung = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
+    if (skipsYoung) this.#futileYoung = 0;
+    const last = cause === "last-resort" ? { ...this.#last, full: this.#failedLastResort } : this.#last;
+    const begin = now();
+    let result = code;
+    for (const generation of GENERATIONS) {
+      if (!this.#collectIfDue(generation, cause, { last, since, skipsYoung, futile: this.#futileYoung })) continue;
+      this.#segment.check(this.#drain());
+      result = attempt();
+      if (generation === "young") this.#futileYoung = Number(result < 0 && cause !== "queued");
+      if (result >= 0) break;
+      if (cause === "last-resort") this.#failedLastResort = { endedAt: now(), costMs: now() - begin };
+    }
+    return result;
+  }
+
+  /** Asks all other threads and processes to collect. Unless `isUrgent`, requests that free nothing back off. */
+  requestFromOthers(isUrgent = false): void {
+    const { core, at } = this.#segment;
+    if (core.plasmid_collection_due(at) !== 1 && !isUrgent) return;
+    core.plasmid_request_collection(at);
+    core.plasmid_collection_asked(at);
+  }
+
+  /** Serves a request, and does the timer's work if it gets no turn. For calls that take microseconds anyway. */
+  serveRequest(): void {
+    const { core, at } = this.#segment;
+    if (core.plasmid_collection_asked(at) === 1)
+      this.#serve(core.plasmid_collection_hinted(at) === 1 ? "hint" : "request");
+    this.pollSoon();
+    if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
+  }
+
+  /** Collects now if the collectable objects make that due. */
+  poll(): void {
+    this.#readChanges();
+    if (this.#dueAt !== Infinity && now() >= this.#dueAt) this.check("collectable");
+    this.#startTimer();
+  }
+
+  /** Like `poll`, but from a timer, when the application has handled the current event and dropped what it replaces. */
+  pollSoon(): void {
+    this.#readChanges();
+    this.#startTimer();
+  }
+
+  /** Call when the application receives a large value. It may replace one that survived the last collection. */
+  afterRead(): void {
+    if (this.#retry !== "after-read") return;
+    this.#retry = "pending";
+    this.#held.full = 0;
+    this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);
+    this.#startTimer();
+  }
+
+  /** Measures the collectable objects, runs the collections that are due, and schedules the next check. */
+  check(cause: "collectable" | "write"): void {
+    if (this.mode !== "auto") return;
+    this.#measure();
+    const facts = () => ({ last: lastRuns, held: this.#held, since: this.#heldSince, futile: this.#futileFull });
+    for (const generation of GENERATIONS) if (this.#collectIfDue(generation, cause, facts())) this.#measure(generation);
+    const times = GENERATIONS.map(generation => this.#decide(generation, "collectable", facts()));
+    this.#dueAt = Math.max(Math.min(...times), this.#nextScanAt);
+    this.#startTimer();
+  }
+
+  #serve(cause: "request" | "hint"): void {
+    const { core, at } = this.#segment;
+    this.onRequest();
+    const tokens = core.plasmid_tokens(at);
+    if (tokens <= 0 || !this.#collectIfDue("young", cause, { held: this.#held })) return;
+    this.#measure("young");
+    // Young collections alone serve at most every other request: a busy thread always has some young garbage.
+    this.#hasYoungHelped = !this.#hasYoungHelped && core.plasmid_tokens(at) < tokens;
+    const facts = { held: this.#held, hasYoungHelped: this.#hasYoungHelped };
+    if (this.#collectIfDue("full", cause, facts)) this.#measure("full");
+    if (core.plasmid_tokens(at) < tokens) core.plasmid_collection_helped(at);
+  }
+
+  #decide(generation: Generation, cause: Cause, facts: Facts, time = now()): number {
+    // Measuring the heap is a pause too, and its size makes no difference to small amounts.
+    const isSmall = (facts.held?.bytes ?? Infinity) >= MIN_LARGE_BYTES && isHeapSmall();
+    return decide(generation, { mode: this.mode, cause, now: time, last: this.#last, isHeapSmall: isSmall, ...facts });
+  }
+
+  #collectIfDue(generation: Generation, cause: Cause, facts: Facts): boolean {
+    const time = now();
+    if (this.#decide(generation, cause, facts, time) > time) return false;
+    // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
+    if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
+    this.#last[generation] = collect(generation, cause);
+    return true;
+  }
+
+  #drain(): number {
+    return this.#segment.core.plasmid_drain(this.#segment.at);
+  }
+
+  // Updates `#held`. After a collection, what remains has survived it.
+  #measure(after?: Generation): void {
+    if (after !== undefined) this.#drain();
+    const held = this.#held;
+    const begin = now();
+    // Versions that `retireAfter` will release need no collection.
+    const bytes = Math.max(0, this.bytesHeld(HeldBy.HERE) - this.#segment.retiringBytes);
+    this.#nextScanAt = begin + SCAN_PAUSE * (now() - begin);
+    if (bytes !== held.bytes) this.#heldSince = begin;
+    if (Math.abs(bytes - held.full) >= MIN_LARGE_BYTES) this.#futileFull = 0;
+    else if (after === "full") this.#futileFull++;
+    const hadNewObjects = this.#retry !== "pending" && held.bytes - held.full >= MIN_LARGE_BYTES;
+    if (after === "full") this.#retry = hadNewObjects && bytes > 0 ? "after-read" : "none";
+    held.bytes = bytes;
+    held.young = after === undefined ? Math.min(held.young, bytes) : bytes;
+    held.full = after === "full" ? bytes : Math.min(held.full, bytes);
+    held.capacity = this.#segment.core.plasmid_capacity_mib(this.#segment.at) * 2 ** 20;
+  }
+
+  #readChanges(): void {
+    const changes = this.#segment.core.plasmid_collectable_changes(this.#segment.at);
+    if (changes === this.changes) return;
+    this.changes = changes;
+    if (this.mode === "auto") this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);
+  }
+
+  #startTimer(): void {
+    if (this.#dueAt === Infinity) return;
+    const time = now();
+    const at = Math.max(this.#dueAt, time);
+    if (at >= this.#timerAt) return;
+    this.#timer?.cancel();
+    this.#timerAt = at;
+    this.#timer = Governor.#startWeakTimer(new WeakRef(this), at - time);
+  }
+
+  // Starts a timer that keeps neither the process nor a dropped store alive.
+  static #startWeakTimer(target: WeakRef<Governor>, ms: number): Timeout {
+    const timer = startTimeout(() => {
+      const governor = target.deref();
+      if (governor === undefined) return;
+      governor.#timerAt = Infinity;
+      governor.poll();
+    }, ms);
+    timer.unref();
+    return timer;
+  }
+}

@@ -1,0 +1,133 @@
+// Decides when Plasmid forces a garbage collection. The engine doesn't know that refs and views retain shared memory,
+// and may not collect them for a long time. But a full collection pauses a thread for about 50 ms per million objects.
+
+export const GC_MODES = ["auto", "on-pressure", "never"] as const;
+export type GcMode = (typeof GC_MODES)[number];
+export type Generation = "young" | "full";
+
+/** Causes of pressure: a call fails or waits unless something is released. */
+const PRESSURE = [
+  "shortage", // a call of this thread lacks space, table slots, disk space or address space
+  "last-resort", // it is about to fail, so it also waits for the JIT compiler to release its references
+  "queued", // an asynchronous put begins to wait, while its caller's stack may still reference garbage
+  "waiter", // it continues to wait
+  "request", // a writer in another thread or process waits
+] as const;
+
+export type Cause =
+  | (typeof PRESSURE)[number]
+  | "hint" // the server finds the store nearly full
+  | "collectable" // this process holds replaced versions, task results or freed objects
+  | "write" // the same, and a put would otherwise take new pages
+  | "records" // megabytes of records were decoded
+  | "proxies"; // a worker holds actor proxies, each of which may be all that keeps a process running
+
+/** The last collection of a generation. */
+export interface Run {
+  readonly endedAt: number;
+  readonly costMs: number;
+}
+
+export interface Situation {
+  readonly mode: GcMode;
+  readonly cause: Cause;
+  readonly now: number;
+  readonly last: Readonly<Record<Generation, Run>>;
+  readonly isHeapSmall?: boolean;
+  /** When the put began to wait, the amount of collectable memory last changed, or the last proxy was created. */
+  readonly since?: number;
+  /** How many collections in a row have not helped. For "shortage" and "waiter", young ones. */
+  readonly futile?: number;
+  /** Asks for a periodic full collection, because young ones promote their survivors. */
+  readonly skipsYoung?: boolean;
+  /** Whether a young collection has just released something. */
+  readonly hasYoungHelped?: boolean;
+  readonly held?: Held;
+}
+
+/** The bytes of collectable objects that a process holds, and how many of them survived each kind of collection. */
+export interface Held extends Readonly<Record<Generation, number>> {
+  readonly bytes: number;
+  readonly capacity: number;
+}
+
+const MIB = 2 ** 20;
+/** A smaller amount is never worth a full collection. */
+export const MIN_LARGE_BYTES = 8 * MIB;
+/** From this many collectable bytes on, collecting them is cheaper than touching as many new pages. */
+export const URGENT_BYTES = 16 * MIB;
+/** After an attempt that left objects behind, the next urgent one needs this many times their size. */
+export const GROWTH = 1.5;
+
+const CHEAP_MS = 50;
+/** The minimum delay of a collection that is slow or not urgent. */
+const PATIENCE_MS = 100;
+/** Small amounts wait for a lull, because a young collection would promote the version that is in use. */
+const LULL_MS = 2000;
+const PROXY_DELAY_MS = { initial: 1000, max: 60_000 };
+/** The pause after a collection is a multiple of its cost, which bounds their share of the thread's time. */
+const PAUSE = { records: 5, pressure: 10, lazy: 50, max: 1000 };
+const NEVER = Infinity;
+
+/**
+ * Returns the earliest time at which a collection of this generation may run, or Infinity. Callers ask about the young
+ * generation first, and about a full collection only if they still need one.
+ */
+export function decide(generation: Generation, situation: Situation): number {
+  const { mode, cause, now, last, isHeapSmall = false, since = now, futile = 0, held } = situation;
+  if (mode === "never" || (mode === "on-pressure" && !(PRESSURE as readonly Cause[]).includes(cause))) return NEVER;
+  const isYoung = generation === "young";
+  const after = (pause: number) => last[generation].endedAt + pause * last[generation].costMs;
+  switch (cause) {
+    case "shortage":
+      // Only a full collection frees objects that were recently read through a WeakRef.
+      return isYoung && (situation.skipsYoung || (futile > 0 && isHeapSmall)) ? NEVER : now;
+    case "last-resort":
+      return isYoung ? NEVER : after(PAUSE.pressure);
+    case "queued":
+    case "hint":
+      return isYoung ? now : NEVER;
+    case "waiter":
+      // Thousands of puts may time out at once.
+      if (isYoung) return futile > 0 ? after(PAUSE.pressure) : now;
+      return Math.max(after(PAUSE.pressure), isHeapSmall ? now : since + PATIENCE_MS);
+    case "request":
+      // The writer cannot wait out a pause, and new old versions are very likely what it needs.
+      if (isYoung || (held !== undefined && held.bytes - held.full >= held.capacity / 64)) return now;
+      return situation.hasYoungHelped ? NEVER : after(PAUSE.pressure);
+    case "records":
+      return isYoung ? after(PAUSE.records) : NEVER;
+    case "proxies": {
+      const delay = Math.min(PROXY_DELAY_MS.initial * 2 ** futile, PROXY_DELAY_MS.max);
+      return isYoung ? NEVER : Math.max(since + delay, after(PAUSE.lazy));
+    }
+    case "collectable":
+    case "write":
+      return held === undefined ? NEVER : decideCollectable(generation, situation, held);
+  }
+}
+
+function decideCollectable(generation: Generation, situation: Situation, held: Held): number {
+  const { cause, now, isHeapSmall = false, since = now, futile = 0 } = situation;
+  const { endedAt, costMs } = situation.last[generation];
+  const large = largeBytes(held.capacity, isHeapSmall);
+  // A full collection is only for what a young one has failed to release.
+  const bytes = generation === "young" ? held.bytes : held.young;
+  const kept = held[generation];
+  if (generation === "young" ? bytes <= kept : bytes < large) return NEVER;
+  if (bytes >= Math.max(kept + URGENT_BYTES, GROWTH * kept)) {
+    if (cause === "write" && costMs < CHEAP_MS) return now;
+    // The pause grows with the cost, so that a slow collection has no cliff.
+    return endedAt + costMs * Math.min(Math.max(1, costMs / CHEAP_MS), PAUSE.pressure);
+  }
+  // The application may drop what survived at any time, so retries continue, and back off.
+  const pause = generation === "young" ? PAUSE.lazy : Math.min(PAUSE.lazy * 2 ** futile, PAUSE.max);
+  const isSmall = generation === "young" && bytes - kept < Math.min(large, held.capacity / 8);
+  return Math.max(endedAt + Math.max(PATIENCE_MS, pause * costMs), isSmall ? since + LULL_MS : now);
+}
+
+/** Returns how much collectable memory is worth a full collection. */
+export function largeBytes(capacity: number, isHeapSmall: boolean): number {
+  const worthAPause = Math.max(capacity / 16, Math.min(32 * MIB, capacity / 2));
+  return Math.max(MIN_LARGE_BYTES, isHeapSmall ? capacity / 128 : worthAPause);
+}

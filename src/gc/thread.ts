@@ -1,0 +1,105 @@
+// Runs the collections of this thread, whose stores all share one heap. No other module may force one.
+
+import { edenGC, heapSize } from "bun:jsc";
+import { showValue, warnOnce } from "../base/arguments.ts";
+import { now, startInterval } from "../base/clock.ts";
+import { awaitCompiler, installCompiledCode } from "../engine/jit-roots.ts";
+import type { Segment } from "../native/segment.ts";
+import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run } from "./policy.ts";
+
+/** A full collection of a heap below this size takes 5 to 25 ms. */
+const SMALL_HEAP_BYTES = 48 << 20;
+const RECORD_GARBAGE_BYTES = 4 << 20;
+const POLL_MS = 1000;
+
+export const NO_RUN: Run = { endedAt: -Infinity, costMs: 0 };
+export const lastRuns: Record<Generation, Run> = { young: NO_RUN, full: NO_RUN };
+
+const state = { garbageLeft: RECORD_GARBAGE_BYTES, isHeapSmall: true, measuredAt: -Infinity };
+const openStores = new Map<WeakRef<Segment>, GcMode>();
+const dropped = new FinalizationRegistry<WeakRef<Segment>>(store => openStores.delete(store));
+
+/** Counts this thread's collections in the store's statistics, until the returned function is called. */
+export function register(segment: Segment, mode: GcMode): () => void {
+  const store = new WeakRef(segment);
+  openStores.set(store, mode);
+  dropped.register(segment, store);
+  return () => openStores.delete(store);
+}
+
+export function defaultMode(): GcMode {
+  const given = (process.env.PLASMID_GC || "auto") as GcMode;
+  if (GC_MODES.includes(given)) return given;
+  warnOnce("PLASMID_GC", () => `PLASMID_GC is ${showValue(given)}, and is ignored. Use auto, on-pressure or never.`);
+  return "auto";
+}
+
+export function isHeapSmall(): boolean {
+  if (Math.abs(now() - state.measuredAt) >= POLL_MS) {
+    // `heapTotal` excludes buffers, which a collection doesn't scan.
+    state.isHeapSmall = heapSize() < SMALL_HEAP_BYTES || process.memoryUsage().heapTotal < SMALL_HEAP_BYTES;
+    state.measuredAt = now();
+  }
+  return state.isHeapSmall;
+}
+
+/** Runs a collection that `decide` has allowed. */
+export function collect(generation: Generation, cause: Cause): Run {
+  if (cause === "last-resort") awaitCompiler();
+  const begin = now();
+  const usage = process.cpuUsage();
+  if (generation === "young") edenGC();
+  else {
+    installCompiledCode();
+    Bun.gc(true);
+  }
+  const { user, system } = process.cpuUsage(usage);
+  const endedAt = now();
+  const ms = endedAt - begin;
+  // The Stores that one process opens on a segment share their statistics.
+  const counted = new Set<string>();
+  for (const store of openStores.keys()) {
+    const segment = store.deref();
+    const path = `${segment?.directory}/${segment?.name}`;
+    if (segment === undefined || counted.has(path)) continue;
+    if (segment.core.plasmid_count_collection(segment.at, +(generation === "full"), Math.ceil(ms * 1000)) === 0)
+      counted.add(path);
+  }
+  // On a busy machine, even a cheap collection can take long, so judge it by its processor time.
+  lastRuns[generation] = { endedAt, costMs: Math.min(ms, (user + system) / 1000) };
+  return lastRuns[generation];
+}
+
+/** Collects on behalf of no open store if that is due, and returns whether it was. The strictest store's mode applies. */
+export function collectIfDue(
+  generation: Generation,
+  cause: Cause,
+  facts?: { mode?: GcMode; since?: number; futile?: number },
+): boolean {
+  const modes = [...openStores.values()];
+  const mode = GC_MODES.findLast(each => modes.includes(each)) ?? defaultMode();
+  const time = now();
+  const isDue = decide(generation, { mode, cause, now: time, last: lastRuns, ...facts }) <= time;
+  if (isDue) collect(generation, cause);
+  return isDue;
+}
+
+/**
+ * Records an estimate of short-lived allocations. JavaScriptCore collects once a program has allocated a multiple of its
+ * heap size, and counts buffers in shared memory as heap. So a loop that reads a collection of 100 MB would pile up
+ * 300 MB of decoded records first. The canary is in spec/engine/gc-pacing.spec.ts.
+ */
+export function noteGarbage(bytes: number): void {
+  state.garbageLeft -= bytes;
+  if (state.garbageLeft < 0) state.garbageLeft = RECORD_GARBAGE_BYTES / (collectIfDue("young", "records") ? 1 : 8);
+}
+
+/** Collects while this thread holds actor proxies but creates none. Otherwise, dropped ones would keep their actors. */
+export function watchProxies(counts: { readonly created: number; readonly live: number }): void {
+  let idle = { created: 0, since: 0, futile: 0 };
+  startInterval(() => {
+    if (counts.created !== idle.created) idle = { created: counts.created, since: now(), futile: 0 };
+    else if (counts.live > 0 && collectIfDue("full", "proxies", idle))
+      idle = { ...idle, since: now(), futile: idle.futile + 1 };
+  }, POLL_MS).unref();
+}
