@@ -107,6 +107,7 @@ target_link_options(test_any_call_to_the_disk_may_fail PRIVATE ${injected})
 target_link_options(test_a_get_without_a_free_mapping_is_a_copy PRIVATE ${injected})
 target_link_options(test_an_interrupted_reservation_continues PRIVATE -Wl,--wrap=fallocate)
 target_link_options(test_free_pages_return_to_the_system PRIVATE -Wl,--wrap=fallocate)
+target_link_options(test_stray_pages_return_to_the_system PRIVATE -Wl,--wrap=fallocate)
 target_link_options(test_a_store_may_have_terabytes PRIVATE -Wl,--wrap=pm_file_reserve -Wl,--wrap=pm_bulk_reserve -Wl,--wrap=pm_file_space)
 target_link_options(test_a_structure_on_its_way_to_disk_may_change PRIVATE -Wl,--wrap=pwrite)
 # This one loads the library at run time, as Bun does.

@@ -984,7 +984,7 @@ export declare class Store implements Disposable {
   static open(name: string, options?: OpenOptions): Store;
   /**
    * Destroys the store and removes its file. Processes that have it open get StoreDestroyedError, but their views
-   * remain valid.
+   * remain valid. They return the memory of all other objects within two seconds.
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @throws StoreNotFoundError, BadNameError.
@@ -1326,8 +1326,8 @@ export declare class Store implements Disposable {
    */
   check(options?: CheckOptions): void;
   /**
-   * Returns the heap's free pages to the operating system now, and reports the number of bytes released. Pages that stay
-   * unused for 5 to 10 seconds are returned automatically.
+   * Returns free pages to the operating system now, and reports the number of bytes released. That includes unused parts
+   * of the tables, and what dead processes held. Pages that stay unused for 5 to 10 seconds are returned automatically.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */
@@ -1440,13 +1440,13 @@ export declare class StoreNotFoundError extends StoreError {
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;
-  /** The part of the heap for which the file system has allocated space. */
+  /** The part of the heap for which the file system has allocated space, including what a killed process left. */
   committed: number;
   /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
-  /** Space reserved for the store's internal tables. */
+  /** Space reserved for the store's internal tables. With `committed`, it is the memory of the store's file. */
   metadata: number;
   /** Length of the store's file. The file is sparse, so it may occupy much less. */
   file: number;

@@ -20,9 +20,9 @@
 #include "platform/futex.h"
 #include "object/space/quota.h"
 #include "recovery/reap.h"
-#include "object/space/free_pages.h"
+#include "object/space/stray_pages.h"
+#include "object/space/trim.h"
 #include "object/table/object_table.h"
-#include "object/table/tombstones.h"
 #include "object/holders/token.h"
 #include "spill/file_table.h"
 #include "api/store.h"
@@ -31,16 +31,6 @@
 #define CHECKED_AT_ONCE 16384u /* a check of this many slots takes a few milliseconds */
 #define CHECK_ATTEMPTS 4u
 #define CHECK_STEP 2048u /* slots checked per critical section */
-
-static uint64_t metadata_bytes(const pm_client *client) {
-	const pm_superblock *super = client->super;
-	uint64_t unit = sizeof(pm_entry) + 16u * client->plan.holder_words + sizeof(uint32_t) +
-	                (pm_sums_enabled(client) ? sizeof(uint64_t) : 0);
-	uint64_t fixed = pm_align(sizeof *super, PM_PAGE) + client->plan.names_at - client->plan.clients_at;
-	for (uint32_t lane = 0; lane < pm_lane_count(&client->plan); lane++)
-		fixed += pm_lane_has_tombstones(client, lane) ? sizeof(pm_lane_tombstones) : 0;
-	return fixed + super->entries_reserved * unit + (uint64_t)super->nodes_reserved * sizeof(pm_extent);
-}
 
 static uint32_t clients_of(const pm_client *client) {
 	uint32_t count = 0;
@@ -81,12 +71,13 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	const pm_client_record *record = &client->records[client->slot];
 	uint32_t leases, handles;
 	pm_held_objects(client, &leases, &handles);
+	const uint64_t committed = pm_committed_bytes(client) + pm_stray_bytes(client);
 	*stats = (plasmid_stats){
 			.capacity = pm_capacity(client),
-			.committed = pm_to_bytes(client, super->committed - pm_hole_granules(client, 0, super->committed)),
+			.committed = committed < pm_capacity(client) ? committed : pm_capacity(client),
 			.used = pm_to_bytes(client, super->heap.used),
 			.largest = pm_to_bytes(client, largest(client)),
-			.metadata = metadata_bytes(client),
+			.metadata = pm_metadata_bytes(client),
 			.file = pm_file_length(client),
 			.sealed_total = super->sealed_total - pm_slots_preallocated(client),
 			.evicted_total = super->evicted_total,
@@ -200,15 +191,18 @@ PLASMID_API int32_t plasmid_verify(plasmid_store *store) {
 }
 
 PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store) {
-	uint64_t released = 0;
+	pm_trim trim = {0};
+	const int32_t reaped = plasmid_reap(store);
+	if (reaped < 0)
+		return reaped;
 	for (;;) {
 		int32_t r = pm_enter_call(store);
 		if (r != 0)
 			return r;
-		r = pm_free_pages_return(store->client, false, &released);
+		r = pm_trim_step(store->client, &trim);
 		pm_exit_call(store);
 		if (r <= 0)
-			return r < 0 ? r : (int64_t)released;
+			return r < 0 ? r : (int64_t)trim.bytes;
 		pm_lock_await_handoff(store->client);
 	}
 }

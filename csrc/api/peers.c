@@ -36,7 +36,8 @@ PLASMID_API int32_t plasmid_renew_peer_pins(plasmid_store *store, uint32_t ttl_m
 static void describe_slot(const pm_client *client, uint32_t slot, plasmid_remote *row) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	*row = (plasmid_remote){.ref.slot = slot};
-	if (pm_word_preallocated(pm_load(&entry->word)) || pm_state_of(entry) == PLASMID_ABSENT)
+	if (slot > client->super->entries_reserved || pm_word_preallocated(pm_load(&entry->word)) ||
+	    pm_state_of(entry) == PLASMID_ABSENT)
 		return;
 	if (pm_promise_is_copy(client, slot))
 		pm_promise_describe(client, slot, row);
@@ -55,6 +56,9 @@ PLASMID_API int32_t plasmid_changes(plasmid_store *store, uint32_t *cursor, plas
 		return r;
 	uint32_t last = client->super->entries_reserved, group = cursor[0], round = cursor[1], count = 0;
 	PM_VERIFY(last <= client->plan.max_objects);
+	/* The table may have shrunk before the caller has learned of the removals. */
+	if (client->super->returned_slot > last && client->super->returned_slot <= client->plan.max_objects)
+		last = client->super->returned_slot;
 	while (group < PM_CHANGE_GROUPS && limit - count >= PM_CHANGE_RUN) {
 		uint64_t *word = &client->super->changed[group / 64], bit = 1ull << group % 64;
 		if (round == 0 && *word == 0) {

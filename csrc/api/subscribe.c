@@ -129,7 +129,10 @@ static int32_t reserve_ring(const pm_client *client) {
 	int file = pm_store_fd(client);
 	if (file < 0)
 		return pm_descriptor_lost(client);
-	return pm_file_reserve(file, from, to) != 0 ? pm_fail_errno("reserving space for events") : 0;
+	if (pm_file_reserve(file, from, to) != 0)
+		return pm_fail_errno("reserving space for events");
+	pm_store(&client->super->has_events, 1);
+	return 0;
 }
 
 PLASMID_API int32_t plasmid_subscribe(plasmid_store *store, uint32_t kinds, uint32_t existing) {

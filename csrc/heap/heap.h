@@ -52,7 +52,10 @@ uint32_t pm_heap_wanted_limit(const pm_heap *heap, const pm_extent *nodes, uint3
  * number of granules released. The caller may then decommit that many granules, starting at the new limit. */
 uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep);
 
-/* Raises the number of usable slots in the node table to `node_reserved`. */
+/* Lowers the node table's high-water mark to its last extent. If that changes it, the lowest slots are reused first. */
+void pm_heap_lower_nodes(pm_heap *heap, pm_extent *nodes);
+
+/* Sets the number of usable slots in the node table, which must not be below its high-water mark. */
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved);
 
 /* Allocates `size` granules (> 0) at a multiple of `align`. `align` is a power of two,

@@ -31,8 +31,23 @@ uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep) {
 	return released;
 }
 
+void pm_heap_lower_nodes(pm_heap *heap, pm_extent *nodes) {
+	uint32_t high = heap->node_high;
+	PM_VERIFY(high >= PM_HEAP_MIN_NODES && high <= heap->node_reserved);
+	while (high > PM_HEAP_MIN_NODES && nodes[high - 1].link[KIND] == IS_SLOT)
+		high--;
+	if (high == heap->node_high)
+		return;
+	heap->node_high = high;
+	heap->node_free = 0;
+	heap->spare = heap->node_reserved - high;
+	for (uint32_t slot = high - 1; slot > TOP; slot--)
+		if (nodes[slot].link[KIND] == IS_SLOT)
+			slot_release(heap, nodes, slot);
+}
+
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved) {
-	PM_ASSERT(node_reserved >= heap->node_reserved && node_reserved <= FIRST_TAG);
+	PM_ASSERT(node_reserved >= heap->node_high && node_reserved <= FIRST_TAG);
 	heap->spare += node_reserved - heap->node_reserved;
 	heap->node_reserved = node_reserved;
 }

@@ -863,7 +863,7 @@ PLASMID_API int32_t plasmid_unsubscribe(plasmid_store *store, uint32_t subscript
 
 typedef struct plasmid_stats {
 	uint64_t capacity;     /* bytes of the heap */
-	uint64_t committed;    /* bytes of the heap that are reserved in the file */
+	uint64_t committed;    /* bytes of the heap that are reserved in the file, and pages that belong to nothing */
 	uint64_t used;         /* heap bytes in use, including padding and other processes' preallocations */
 	uint64_t largest;      /* size of the largest object that fits without eviction */
 	uint64_t metadata;     /* bytes reserved for tables */
@@ -1475,8 +1475,8 @@ typedef struct plasmid_payload_check {
 PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repairs, plasmid_payload_check *check,
                                            plasmid_object_row *rows, uint32_t limit);
 
-/* Returns the heap's free pages to the operating system now, as happens automatically once they have been unused for 5
- * to 10 seconds. Returns the amount in MiB. */
+/* Reaps dead clients, and returns the free pages of the heap and the tables to the operating system now, as happens
+ * automatically once they have been unused for 5 to 10 seconds. Returns the amount in MiB. */
 PLASMID_API int32_t plasmid_trim(plasmid_store *store);
 
 /* Like plasmid_trim, but returns bytes. */

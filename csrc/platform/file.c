@@ -29,6 +29,7 @@ static void fill_info(const struct stat *from, pm_file_info *info) {
 	*info = (pm_file_info){.id = {.device = from->st_dev, .inode = from->st_ino},
 	                       .bytes = (uint64_t)from->st_size,
 	                       .changed_ns = (uint64_t)from->st_ctim.tv_sec * 1000000000u + (uint64_t)from->st_ctim.tv_nsec,
+	                       .allocated = (uint64_t)from->st_blocks * 512,
 	                       .links = (uint32_t)from->st_nlink,
 	                       .user = from->st_uid,
 	                       .mode = from->st_mode & 0777,

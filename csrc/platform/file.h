@@ -34,6 +34,7 @@ typedef struct pm_file_id {
 typedef struct pm_file_info {
 	pm_file_id id;
 	uint64_t bytes;
+	uint64_t allocated;  /* bytes of its blocks */
 	uint64_t changed_ns; /* Unix time of the last change (ctime); writes through a mapping do not always count */
 	uint32_t links;      /* number of hard links */
 	uint32_t user;       /* the owner's user ID */

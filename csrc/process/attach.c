@@ -16,6 +16,7 @@
 #include "object/holders/token.h"
 #include "recovery/reap.h"
 #include "process/clean_mark.h"
+#include "process/housekeeping.h"
 #include "process/segment.h"
 
 #define REMOVAL_ATTEMPTS 20u
@@ -136,6 +137,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 			pm_store_relaxed(&record->gc_us[is_full], 0);
 			pm_store_relaxed(&record->gc_count[is_full], 0);
 		}
+		pm_store_relaxed(&record->reserving, 0);
 		pm_store_relaxed(&record->gc_epoch, client->epoch);
 		pm_store(&record->awaited_groups, 0);
 		pm_store(&record->waiting, 0);
@@ -218,6 +220,7 @@ void pm_deactivate(pm_client *client) {
 		return;
 	pm_store(&client->records[client->slot].state, PM_CLIENT_LINGERING);
 	pm_fence(); /* of two clients that leave together, at least one sees that the other is not active */
+	pm_housekeeping_on_leaving(client, !others_active(client));
 	if (!pm_clean_mark_applies(client) || others_active(client) || pm_lock_within(client, MARK_WAIT_NS) != 0)
 		return;
 	if (!others_active(client))

@@ -9,7 +9,8 @@
  * LOCK_TIMEOUT, NO_MEMORY, DESTROYED. */
 int32_t pm_attach(pm_client *client);
 
-/* Marks a client as lingering. If it was the last active one, also marks the store as clean (process/clean_mark.h). */
+/* Marks a client as lingering, and returns free pages (process/housekeeping.h). If it was the last active one, also marks
+ * the store as clean (process/clean_mark.h). */
 void pm_deactivate(pm_client *client);
 
 /* Releases the client slot. The caller must already have released all of the client's leases and handles. */

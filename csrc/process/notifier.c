@@ -152,7 +152,7 @@ static void stop_waiting(pm_client *client) {
  * free or evict objects never wait for it. Returns true while the delay has not yet elapsed. */
 static bool compact(pm_client *client, uint64_t *since) {
 	if (pm_load(&client->notifier.compaction_requested) == 0 || pm_load(&client->refused) != 0 ||
-	    pm_load(&client->closing) != 0)
+	    pm_load(&client->closing) != 0 || pm_load(&client->super->destroyed) == PM_DESTROYED)
 		return false;
 	*since = *since != 0 ? *since : pm_monotonic_ns();
 	if (pm_monotonic_ns() - *since < COMPACT_DELAY_NS)
@@ -169,8 +169,8 @@ typedef struct range {
 } range;
 
 /* Prefaults at most PREFAULT_STEP bytes of the range, so that notifications and other threads' mmap calls are not
- * delayed. Returns true if more remains. Stops at the end of the committed heap: the heap may shrink at any time, and
- * touching the freed pages would allocate them again. */
+ * delayed. Returns true if more remains. Stops at a hole and at the end of the heap: the object may be gone, and
+ * touching returned pages would allocate them again. */
 static bool prefault_step(pm_client *client, range *ahead) {
 	uint64_t committed_bytes = pm_to_bytes(client, pm_load(&client->super->committed));
 	bool is_new = ahead->from >= ahead->to;
@@ -187,7 +187,9 @@ static bool prefault_step(pm_client *client, range *ahead) {
 		from = to;
 	to = from < to && to - from > PREFAULT_STEP ? from + PREFAULT_STEP : to;
 	ahead->from = to;
-	if (from >= to || pm_memory_prefault(client->heap + from, to - from) != 0) {
+	const pm_chunks chunks = pm_chunks_touching(pm_to_granules(client, from), pm_granules_for(client, to));
+	if (from >= to || pm_chunks_any(client->super->chunks.holes, chunks) ||
+	    pm_memory_prefault(client->heap + from, to - from) != 0) {
 		ahead->to = 0; /* give up (pages freed, old kernel or no memory); the rest faults in on first use */
 		return false;
 	}
@@ -249,13 +251,14 @@ static void *run(void *argument) {
 			client->notifier.end_late(client);
 			sleep_ns = sleep_ns < LINGER_NS ? sleep_ns : LINGER_NS;
 		}
+		if (pm_load(&client->refused) == 0)
+			pm_housekeeping_when_due(client);
 		if (finished) {
 			if (pm_load(&client->closing) != 0 && client->notifier.detach_unused(client))
 				return NULL;
 			pm_futex_wait(&client->notifier_wakes, notifier_wakes, LINGER_NS);
 			continue;
 		}
-		pm_housekeeping_when_due(client);
 		if (compact(client, &compaction_since))
 			sleep_ns = sleep_ns < COMPACT_DELAY_NS ? sleep_ns : COMPACT_DELAY_NS;
 		if (pm_futex_wait(notifier_seq, seen, sleep_ns) != 0 && loop_waiting && seems_idle(client))

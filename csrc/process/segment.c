@@ -12,6 +12,7 @@
 #include "object/space/space.h"
 #include "platform/atomic.h"
 #include "platform/bytelock.h"
+#include "platform/clock.h"
 #include "platform/file.h"
 #include "platform/memory.h"
 #include "platform/process.h"
@@ -173,6 +174,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	super->entries_reserved = entries;
 	super->nodes_reserved = nodes;
 	super->event_next = 1;
+	super->chunks.swept_ms = (uint32_t)pm_monotonic_ms();
 	super->capacity = pm_capacity_word(plan, plan->capacity);
 	pm_heap_init(&super->heap, client->nodes, nodes, 0, pm_to_granules(client, plan->capacity));
 	pm_index_clear(client);

@@ -44,18 +44,34 @@ static bool wait_for_release(const pm_client *client) {
 	return false;
 }
 
+static bool is_spare_row(const pm_client *client, uint64_t at) {
+	pm_range ranges[PM_TABLE_RANGES];
+	const uint32_t count = pm_plan_spare_ranges(&client->plan, pm_load(&client->super->entries_reserved),
+	                                            pm_load(&client->super->nodes_reserved), ranges);
+	for (uint32_t i = 0; i < count; i++)
+		if (at >= ranges[i].from && at < ranges[i].to)
+			return true;
+	return false;
+}
+
 /* Handles a lock-free read of a page that was returned to the system, by mapping zeros over the page. Returns false
  * if it mapped nothing. This never hides an object that another thread is leasing at the same time: either that thread
  * waits for `hole_faults` to reach 0, or the object's pages were reserved before this function checked them. */
 static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_client *client = mapping->client;
+	const bool is_table = mapping->kind == PM_MAPPING_FILE;
 	pm_store(&client->truncation.hole_seen, 1);
 	pm_add(&client->truncation.hole_faults, 1);
+	if (is_table) {
+		pm_table_holes_note(client);
+		pm_fence();
+	}
 	pm_fence_after_update();
-	bool hole = pm_granule_missing(client, pm_to_granules(client, at - mapping->at));
+	bool hole =
+			is_table ? is_spare_row(client, at) : pm_granule_missing(client, pm_to_granules(client, at - mapping->at));
 	uintptr_t page = (mapping->address + (at - mapping->at)) & ~(uintptr_t)(pm_page_bytes() - 1);
 	if (hole)
-		hole = pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_READ) == 0;
+		hole = pm_memory_zero_at((void *)page, pm_page_bytes(), is_table ? PM_ACCESS_WRITE : PM_ACCESS_READ) == 0;
 	pm_add(&client->truncation.hole_faults, UINT32_MAX);
 	return hole;
 }
@@ -82,7 +98,10 @@ bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
 	if (!stat_file(client, &info))
 		return false;
 	bool truncated = info.bytes < length;
-	if (!truncated && (mapping->kind == PM_MAPPING_HEAP || mapping->kind == PM_MAPPING_PEEK) && map_hole(mapping, at))
+	const bool may_be_hole =
+			mapping->kind == PM_MAPPING_HEAP || mapping->kind == PM_MAPPING_PEEK ||
+			(mapping->kind == PM_MAPPING_FILE && at >= client->plan.names_at && is_spare_row(client, at));
+	if (!truncated && may_be_hole && map_hole(mapping, at))
 		return true;
 	/* Retry the access if the page exists again or soon will: the file may have grown, or another thread may be mapping
 	 * zeros there. */

@@ -11,7 +11,8 @@
  *               until the next get (segment/view_mapping.h).
  *   hole        No data is lost: a trim freed pages that a lock-free reader is accessing, and the file system is full.
  *               The handler maps zero pages, which fail that reader's validation. From then on, `hole_seen`
- *               invalidates all lock-free reads, and new views remap their pages. */
+ *               invalidates all lock-free reads, and new views remap their pages. Returned rows of the tables are
+ *               handled in the same way, and remapped when the lock is next taken. */
 #ifndef PM_RECOVERY_TRUNCATION_H
 #define PM_RECOVERY_TRUNCATION_H
 

@@ -2,7 +2,12 @@
 
 #include "base/error.h"
 #include "platform/atomic.h"
+#include "platform/clock.h"
+#include "platform/memory.h"
+#include "segment/descriptors.h"
 #include "segment/table_offsets.h"
+
+#define HANDLER_PAUSE_NS 50000u
 
 uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word) {
 	uint64_t bytes = (word & UINT32_MAX) << plan->granule_shift;
@@ -14,6 +19,28 @@ void pm_capacity_set(pm_client *client, uint64_t bytes) {
 	pm_store_relaxed(&client->size.max_objects, pm_plan_objects(&client->plan, bytes));
 	pm_store_relaxed(&client->size.capacity, bytes);
 	pm_store_relaxed(&client->size.capacity_word, pm_capacity_word(&client->plan, bytes));
+	pm_fence();
+	if (pm_load(&client->truncation.table_holes) != 0)
+		pm_table_holes_note(client);
+}
+
+void pm_table_holes_note(pm_client *client) {
+	pm_store(&client->truncation.table_holes, 1);
+	pm_fence();
+	pm_store(&client->size.capacity_word, 0);
+}
+
+static int32_t clear_table_holes(pm_client *client) {
+	if (pm_exchange(&client->truncation.table_holes, 0) == 0)
+		return 0;
+	while (pm_load(&client->truncation.hole_faults) != 0)
+		pm_sleep_ns(HANDLER_PAUSE_NS);
+	const pm_plan *plan = &client->plan;
+	const uint64_t from = pm_align(plan->names_at, plan->page), bytes = pm_plan_tables_end(plan) - from;
+	if (pm_memory_map_at(client->base + from, pm_store_fd(client), from, bytes, PM_ACCESS_WRITE, PM_SHARED) == 0)
+		return 0;
+	pm_table_holes_note(client);
+	return pm_fail_errno("mapping the store's tables");
 }
 
 int32_t pm_capacity_update(pm_client *client) {
@@ -26,8 +53,9 @@ int32_t pm_capacity_update(pm_client *client) {
 	}
 	if (bytes > client->size.heap_mapped)
 		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was being opened", client->file.path);
+	int32_t r = clear_table_holes(client);
 	pm_capacity_set(client, bytes);
-	return 0;
+	return r;
 }
 
 uint64_t pm_file_length(const pm_client *client) {

@@ -28,6 +28,11 @@ uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word);
 /* Sets this process's cached capacity. */
 void pm_capacity_set(pm_client *client, uint64_t bytes);
 
+/* Call before mapping zeros over a page of the tables (recovery/truncation.h). It invalidates this process's copy of the
+ * capacity, so the next thread to take the lock calls pm_capacity_update, which maps the file again. Lanes defer to the
+ * lock until then. That way, neither needs a check of its own. Async-signal-safe. */
+void pm_table_holes_note(pm_client *client);
+
 /* Refreshes this process's cached capacity from the superblock. If the superblock's value is corrupt, restores it from
  * the allocator's `maximum`. Requires the lock. Returns DESTROYED if the store outgrew this process's mapping while it
  * was being opened; the caller must then reopen it. */

@@ -175,9 +175,16 @@ typedef struct pm_client_truncation {
 	const uint8_t *last_table_byte;
 	uint64_t at;          /* file offset from which zero pages have replaced the truncated file */
 	uint32_t hole_seen;   /* a fault handler may have mapped zeros into `heap`, so lock-free reads must not use it */
-	uint32_t hole_faults; /* number of threads that may be mapping zero pages into `heap` */
+	uint32_t hole_faults; /* number of threads that may be mapping zero pages into `heap` or the tables */
+	uint32_t table_holes; /* the tables may have such pages; see segment/capacity.h */
 	uint32_t faults;      /* number of faults treated as transient and retried; bounds the retries */
 } pm_client_truncation;
+
+/* See object/space/stray_pages.h. Under the store's lock. */
+typedef struct pm_client_strays {
+	uint64_t remainder; /* bytes that the last pass could not return, such as the file system's own overhead */
+	uint64_t next_ms;   /* monotonic time of the next pass, while a client of 0.3 is attached */
+} pm_client_strays;
 
 /* The token table; see object/holders/token.h. The store's lock guards all fields except `released`. */
 typedef struct pm_client_tokens {
@@ -219,6 +226,7 @@ typedef struct pm_client_notifier {
 	uint64_t last_scan;           /* the last scan for dead clients that the thread has acted on */
 	uint64_t next_drain_ns;       /* monotonic time until which released tokens are left to the lane */
 	uint64_t first_sweep_ms;      /* monotonic time before which the thread does no housekeeping */
+	uint64_t clear_ms;            /* when to empty the destroyed store; 0: not destroyed yet, UINT64_MAX: done */
 	uint64_t wake_key; /* key sent with wake-ups; a local copy, because truncating the file destroys the shared one */
 } pm_client_notifier;
 
@@ -318,6 +326,7 @@ typedef struct pm_client {
 	} server_seen;       /* caches a positive result of pm_server_fetches; guarded by the lock */
 	uint64_t claimed_ns; /* when this process last waited for a lock or semaphore; see object/structures/claims.h */
 
+	pm_client_strays strays;
 	pm_client_prefault prefault;
 	pm_client_notifier notifier;
 	struct pm_io_thread *io_thread; /* performs blocking disk I/O; NULL until needed */

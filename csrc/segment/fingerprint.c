@@ -32,7 +32,8 @@ static const fact of_superblock[] = {
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(collect_hints)
 	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
-	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
+	F(name_buckets), ADDED(returned_version) ADDED(returned_slot) ADDED(has_events)
+	F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
 	F(promise_lists), F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), ADDED(last_scan) F(chunks), F(collectable_changes), F(peer_lease), F(changed)
@@ -82,7 +83,7 @@ static const fact of_client_record[] = {
 	F(waiting), F(pad), ADDED(held_sections) ADDED(held_check)
 	F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
-	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(gc_epoch)
+	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(gc_epoch) ADDED(reserving)
 };
 #undef T
 

@@ -131,7 +131,8 @@ typedef struct pm_client_record {
 		struct {
 			uint64_t gc_us[2];
 			uint32_t gc_count[2];
-			uint32_t gc_epoch; /* they count only if this equals `epoch`, because a client of 0.3 does not reset them */
+			uint32_t gc_epoch;  /* they count only if this equals `epoch`, because a client of 0.3 does not reset them */
+			uint32_t reserving; /* likewise: threads that are reserving pages; see object/space/stray_pages.h */
 		};
 	};
 } pm_client_record;
@@ -499,17 +500,20 @@ typedef struct pm_superblock {
 	uint32_t collect_pause_ms; /* delay before the next garbage collection request */
 	uint32_t collect_hints;    /* how many of the requests were hints; see plasmid_hint_collection */
 
-	/* How much of the file is allocated. A rebuild trusts these values; they shrink only when the heap is trimmed. */
+	/* How much of the file is allocated. A rebuild trusts these values; they shrink only in a trim. */
 	uint32_t entries_reserved __attribute__((aligned(64)));
 	uint32_t nodes_reserved;
 	uint32_t committed; /* heap granules that are backed by memory */
 	uint32_t touched;   /* hint: granules below this have been written before, so their pages are resident */
-	/* incremented when heap pages are returned to the system, so that a concurrent heap growth restarts */
+	/* incremented when pages are returned to the system, so that a concurrent growth restarts */
 	uint32_t trims;
 	uint32_t queued; /* some thread waits for space: see object/space/space_queue.h */
 	/* Derived: the number of name buckets in use; see object/table/name_index.c. Every lookup by name reads it, so it
 	 * is kept off the cache line that every put writes. */
 	uint32_t name_buckets;
+	/* The highest version and number of the slots whose rows were returned; see object/space/table_pages.h. */
+	uint32_t returned_version, returned_slot;
+	uint32_t has_events; /* hint: the ring of events is allocated */
 
 	/* The following fields change under the lock, and a rebuild recomputes them. They are ordered so that a put into a
 	 * full store writes only the first cache line. */

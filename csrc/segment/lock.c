@@ -148,7 +148,7 @@ static inline int32_t repair_if_damaged(pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->damaged) != 0, 0) ? repair(client) : 0;
 }
 
-/* Called when the store has grown or its capacity word is corrupt. */
+/* Called when the store has grown or its capacity word is corrupt, and after pm_table_holes_note. */
 static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client) {
 	int32_t r = pm_capacity_update(client);
 	if (r == 0)

@@ -41,6 +41,23 @@ uint32_t pm_plan_table_ranges(const pm_plan *plan, const pm_table_rows *rows, pm
 	return count;
 }
 
+uint32_t pm_plan_spare_ranges(const pm_plan *plan, uint32_t entries, uint32_t nodes, pm_range ranges[PM_TABLE_RANGES]) {
+	const pm_table_rows rows = {.entries_from = entries < plan->max_objects ? entries + 1 : entries,
+	                            .entries_to = plan->max_objects,
+	                            .nodes_from = nodes,
+	                            .nodes_to = pm_max_nodes(plan->max_objects),
+	                            .promises = true,
+	                            .sums = true};
+	uint32_t count = 0;
+	for (uint32_t i = 0, all = pm_plan_table_ranges(plan, &rows, ranges); i < all; i++) {
+		/* A table's last page stays, because pm_lock reads that of the last table. */
+		const pm_range pages = {pm_align(ranges[i].from, plan->page), pm_align(ranges[i].to, plan->page) - plan->page};
+		if (pages.from < pages.to)
+			ranges[count++] = pages;
+	}
+	return count;
+}
+
 /* The heap is last except in a store converted from an older layout, whose new tables were placed after it. */
 bool pm_heap_is_last(const pm_plan *plan) {
 	return plan->heap_at == 0 || plan->heap_at >= plan->tables_at;

@@ -33,6 +33,9 @@ typedef struct pm_table_rows {
 /* Lists the parts of the tables that must be reserved before these rows are used. Returns their number. */
 uint32_t pm_plan_table_ranges(const pm_plan *plan, const pm_table_rows *rows, pm_range ranges[PM_TABLE_RANGES]);
 
+/* Lists the whole pages of the tables that are not needed for this many slots and heap nodes. Returns their number. */
+uint32_t pm_plan_spare_ranges(const pm_plan *plan, uint32_t entries, uint32_t nodes, pm_range ranges[PM_TABLE_RANGES]);
+
 /* Returns true if the heap is the last part of the file. In a migrated store the tables follow the heap, and the
  * file starts out at its final length, with a hole for the heap to grow into. */
 bool pm_heap_is_last(const pm_plan *plan);

@@ -557,6 +557,24 @@ static void begin_hole(void) {
 	do_trim();
 	CHECK(pm_hole_granules(store->client, 0, store->client->super->committed) > 0);
 }
+/* Leaves tables and a name index that have grown once, and are nearly empty. */
+static void begin_spare_rows(void) {
+	static plasmid_ref refs[PM_FIRST_SLOTS + 8];
+	open_store();
+	for (uint32_t i = 0; i < sizeof refs / sizeof *refs; i++) {
+		char label[16];
+		snprintf(label, sizeof label, "row/%u", i);
+		refs[i] = put(8, label, NULL, 0, 0);
+		WELL(plasmid_forget(store, token));
+	}
+	for (uint32_t i = 0; i < sizeof refs / sizeof *refs; i++)
+		WELL(plasmid_free(store, REF(refs[i])));
+	do_housekeeping();
+}
+static void do_shrink_tables(void) {
+	do_housekeeping();
+	CHECK(store->client->super->entries_reserved == PM_FIRST_SLOTS);
+}
 static void do_fill_hole(void) {
 	plasmid_span span = {.bytes = 600000};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
@@ -1262,6 +1280,7 @@ static const operation OPERATIONS[] = {
 		{.what = "trim", .prepare = begin_full, .act = do_trim},
 		{.what = "trim, makes a hole", .prepare = begin_gap, .act = do_trim},
 		{.what = "sweep, marks", .prepare = begin_gap, .act = do_housekeeping, .repeats = true},
+		{.what = "sweep, shrinks the tables", .prepare = begin_spare_rows, .act = do_shrink_tables, .max_objects = 4096},
 		{.what = "sweep, returns", .prepare = begin_idle, .act = do_housekeeping, .repeats = true},
 		{.what = "create, fills a hole", .prepare = begin_hole, .act = do_fill_hole},
 		{.what = "drop, replaced", .prepare = begin_replaced, .act = do_forget, .told = true},

@@ -3,15 +3,10 @@
 #include <errno.h>
 #include <linux/falloc.h>
 #include <stdbool.h>
-#include <sys/stat.h>
 
-#include "no_housekeeping.h"
-#include "support.h"
+#include "allocated.h"
 
-#include "process/housekeeping.h"
 #include "segment/chunk_map.h"
-
-#define MIB (1u << 20)
 
 static const char *name;
 static plasmid_store *store;
@@ -67,11 +62,8 @@ static void check_bytes(plasmid_ref ref, uint8_t value) {
 /* Returns the heap's memory, and checks that the statistics agree with the file system. */
 static uint64_t resident(void) {
 	plasmid_stats stats;
-	struct stat file;
 	WELL(plasmid_stats_of(store, &stats));
-	CHECK(fstat(store->client->file.fd, &file) == 0);
-	uint64_t bytes = (uint64_t)file.st_blocks * 512;
-	CHECK(bytes >= stats.committed && bytes <= stats.committed + stats.metadata + MIB / 2);
+	allocated(store);
 	return stats.committed;
 }
 

@@ -166,7 +166,7 @@ export class Store implements Disposable {
 
   /**
    * Destroys the store and removes its file. Processes that have it open get StoreDestroyedError, but their views
-   * remain valid.
+   * remain valid. They return the memory of all other objects within two seconds.
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @throws StoreNotFoundError, BadNameError.
@@ -702,8 +702,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Returns the heap's free pages to the operating system now, and reports the number of bytes released. Pages that stay
-   * unused for 5 to 10 seconds are returned automatically.
+   * Returns free pages to the operating system now, and reports the number of bytes released. That includes unused parts
+   * of the tables, and what dead processes held. Pages that stay unused for 5 to 10 seconds are returned automatically.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */

@@ -176,6 +176,17 @@ static const char *walk(const pm_client *client, uint64_t *last) {
 	return cell == super->event_head ? NULL : "the last record in the event ring is too long";
 }
 
+bool pm_events_release_slots(pm_client *client, uint32_t count) {
+	pm_superblock *super = client->super;
+	if (!pm_subscribed(client))
+		pm_store(&super->event_tail, super->event_head);
+	PM_VERIFY(super->event_head - super->event_tail <= PM_EVENT_CELLS);
+	for (uint64_t cell = super->event_tail; cell < super->event_head; cell += pm_event_cells(pm_event_at(client, cell)))
+		if (pm_event_at(client, cell)->slot > count)
+			return false;
+	return true;
+}
+
 void pm_events_recover(pm_client *client, const uint8_t *living) {
 	pm_superblock *super = client->super;
 	uint64_t last = UINT64_MAX;

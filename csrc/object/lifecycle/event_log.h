@@ -62,6 +62,10 @@ void pm_subscription_end(plasmid_store *store, uint32_t number);
 /* Cancels all subscriptions of a store that is being closed. */
 void pm_subscriptions_end(plasmid_store *store);
 
+/* Returns true if no record refers to a slot above `count`, as a valid ring requires before the table shrinks. Empties
+ * the ring if it has no subscribers. */
+bool pm_events_release_slots(pm_client *client, uint32_t count);
+
 /* Repairs the ring and the subscriber count after a crash under the lock, before the rebuild uses them. `living`
  * marks the live clients. */
 void pm_events_recover(pm_client *client, const uint8_t *living);

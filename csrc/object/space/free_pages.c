@@ -10,6 +10,7 @@
 #include "segment/lock.h"
 
 #define MIN_CHUNK (1u << PM_CHUNK_SHIFT)
+#define NEAR_END_BYTES (1u << 30) /* the heap grows in smaller steps, so few stray pages lie further beyond its end */
 
 /* Iterates over the free extents that hold at least `granules`, starting with `node` 0. */
 static uint32_t next_free(const pm_client *client, uint32_t node, uint32_t granules, uint32_t *steps) {
@@ -30,21 +31,19 @@ void pm_free_pages_mark_idle(pm_client *client) {
 	pm_store(&map->has_marks, pm_chunks_any(map->idle, all) || pm_chunks_any(map->holes, all));
 }
 
-/* Punches a hole in the store's file to free the memory of the granules [from, to). Returns 1 on success, 0 if the file
- * system does not support this, or an error. */
-static int32_t punch(pm_client *client, uint32_t from, uint32_t to) {
+int32_t pm_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 	int file = pm_store_fd(client);
 	if (file < 0)
 		return pm_descriptor_lost(client);
-	uint64_t heap_at = client->plan.heap_at;
-	if (pm_file_punch(file, heap_at + pm_to_bytes(client, from), heap_at + pm_to_bytes(client, to)) == 0)
+	if (pm_file_punch(file, from, to) == 0)
 		return 1;
 	return errno == EOPNOTSUPP ? 0 : pm_fail_errno("returning pages to the system");
 }
 
-/* Another process may be reserving pages without the lock. Call this before a punch, to make it start over. */
-static void count_trim(pm_superblock *super) {
-	pm_store_relaxed(&super->trims, super->trims + 1);
+/* Like pm_pages_punch, for the heap's granules [from, to). */
+static int32_t punch(pm_client *client, uint32_t from, uint32_t to) {
+	const uint64_t heap_at = client->plan.heap_at;
+	return pm_pages_punch(client, heap_at + pm_to_bytes(client, from), heap_at + pm_to_bytes(client, to));
 }
 
 /* Returns the granule from which the heap is idle up to its end. A last, partial chunk is never marked, so it counts as
@@ -68,7 +67,7 @@ static int32_t shrink(pm_client *client, uint32_t min, uint64_t *bytes) {
 	if (after == before)
 		return 0;
 	uint32_t present = before - after - pm_hole_granules(client, after, before);
-	count_trim(super);
+	pm_trims_count(client);
 	if (super->touched > after)
 		super->touched = after;
 	pm_store(&super->committed, after);
@@ -100,7 +99,7 @@ static pm_chunks returnable_run(const pm_client *client, pm_chunks chunks, bool 
 static int32_t make_hole(pm_client *client, pm_chunks run, uint64_t *bytes) {
 	pm_chunk_map *map = &client->super->chunks;
 	uint32_t from = pm_chunk_start(run.first), to = pm_chunk_start(run.end);
-	count_trim(client->super);
+	pm_trims_count(client);
 	pm_store(&map->has_marks, 1);
 	pm_chunks_assign(map->holes, run, true);
 	PM_FAILPOINT("hole:published");
@@ -123,6 +122,43 @@ int32_t pm_free_pages_return(pm_client *client, bool idle_only, uint64_t *bytes)
 	return 0;
 }
 
+/* Returns the lowest run of holes from the granule `from` on, up to PM_RESERVE_STEP. It searches only free extents, so
+ * that a wrong bit damages no object. */
+static pm_chunks next_holes(const pm_client *client, uint32_t from) {
+	const uint64_t *holes = client->super->chunks.holes;
+	const uint32_t step = pm_to_granules(client, PM_RESERVE_STEP);
+	pm_chunks run = {PM_CHUNKS, PM_CHUNKS};
+	for (uint32_t node = 0, steps = 0; (node = next_free(client, node, MIN_CHUNK, &steps)) != 0;) {
+		const pm_extent *extent = &client->nodes[node];
+		pm_chunks chunks = pm_chunks_within(extent->start > from ? extent->start : from, extent->start + extent->size);
+		while (chunks.first < chunks.end && !pm_chunk_test(holes, chunks.first))
+			chunks.first++;
+		if (chunks.first < chunks.end && chunks.first < run.first)
+			run = chunks;
+	}
+	uint32_t end = run.first;
+	while (end < run.end && pm_chunk_test(holes, end) && pm_chunk_start(end) - pm_chunk_start(run.first) < step)
+		end++;
+	return (pm_chunks){run.first, end};
+}
+
+int32_t pm_free_pages_punch_missing(pm_client *client, uint32_t *cursor) {
+	const uint32_t committed = client->super->committed, capacity = pm_heap_granules(client);
+	PM_VERIFY(committed == client->super->heap.limit && committed <= capacity);
+	const pm_chunks holes = next_holes(client, *cursor);
+	uint32_t from = pm_chunk_start(holes.first), to = pm_chunk_start(holes.end);
+	if (from == to) {
+		const uint32_t step = pm_to_granules(client, PM_RESERVE_STEP);
+		from = *cursor > committed ? *cursor : committed;
+		if (from >= capacity)
+			return 0;
+		to = capacity - from > step && pm_to_bytes(client, from - committed) < NEAR_END_BYTES ? from + step : capacity;
+	}
+	*cursor = to;
+	pm_trims_count(client);
+	return punch(client, from, to);
+}
+
 int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 	int32_t r = pm_lock(client);
 	if (r != 0)
@@ -130,7 +166,7 @@ int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 	uint32_t first = pm_to_granules(client, from), end = pm_to_granules(client, pm_align(to, PM_PAGE));
 	first = first > client->super->committed ? first : client->super->committed;
 	if (first < end) {
-		count_trim(client->super);
+		pm_trims_count(client);
 		r = punch(client, first, end);
 	}
 	pm_unlock(client);

@@ -11,12 +11,25 @@
 
 #include "segment/chunk_map.h"
 
+/* Another process may be reserving pages without the lock. Call this before a punch, to make it start over. */
+static inline void pm_trims_count(pm_client *client) {
+	pm_store_relaxed(&client->super->trims, client->super->trims + 1);
+}
+
+/* Frees the memory of the bytes [from, to) of the store's file. Returns 1 on success, 0 if the file system does not
+ * support this, or an error. */
+int32_t pm_pages_punch(pm_client *client, uint64_t from, uint64_t to);
+
 /* Marks exactly the free chunks as idle. */
 void pm_free_pages_mark_idle(pm_client *client);
 
 /* Returns one step of free space to the system, to keep the critical section short: only idle chunks if `idle_only` is
  * set. Adds the number of bytes to *bytes. Returns 1 if there may be more, 0 if not, or an error. */
 int32_t pm_free_pages_return(pm_client *client, bool idle_only, uint64_t *bytes);
+
+/* Punches one step of the space that should have no pages: the holes, and then what lies beyond the heap's end. Starts
+ * at the granule *cursor, and advances it. Returns like pm_free_pages_return. */
+int32_t pm_free_pages_punch_missing(pm_client *client, uint32_t *cursor);
 
 /* Frees the memory behind the heap's byte range [from, to), skipping any part below the heap's committed size. Takes
  * the lock. Errors: LOCK_TIMEOUT, SYSTEM. */

@@ -19,6 +19,7 @@
 #include "object/space/space_queue.h"
 #include "object/space/quota.h"
 #include "object/space/room.h"
+#include "object/space/stray_pages.h"
 #include "object/table/object_table.h"
 #include "segment/lane_lock.h"
 #include "segment/table_offsets.h"
@@ -72,23 +73,28 @@ static uint32_t step(uint32_t have, uint32_t min, uint32_t max, uint32_t limit) 
 	return limit - have < by ? limit : have + by;
 }
 
+/* Call after publishing more rows. A signal handler in another thread may have seen the old size, and mapped zeros over
+ * them; see map_hole in recovery/truncation.c. Taking the lock again removes those. */
+static int32_t uncover_rows(pm_client *client, bool *locked) {
+	pm_fence();
+	return pm_load(&client->truncation.table_holes) != 0 ? pm_lock_pause(client, locked) : 0;
+}
+
 /* Each grow_ function releases the lock around the system call, then publishes the newly reserved range unless
- * another process already has. Sets *locked to false if the lock could not be reacquired. */
+ * another process already has. After a trim in between, some of the pages may be gone again, so it publishes nothing and
+ * lets the caller retry. Sets *locked to false if the lock could not be reacquired. */
 static int32_t grow_entries(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
 	uint32_t from = super->entries_reserved, to = step(from, 1024, ENTRIES_STEP_MAX, pm_max_objects(client));
-	uint32_t promises = super->promises, sums = super->sums;
-	pm_unlock(client);
-	int32_t r = pm_space_reserve_tables(client, from, to, 0, 0);
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	if (taken != 0 || r != 0)
-		return taken != 0 ? taken : r;
-	/* If the promise or checksum table was allocated while the lock was released, it has no rows for the new slots. In
-	 * that case publish nothing, and let the caller retry. */
-	if (super->entries_reserved < to && super->promises == promises && super->sums == sums)
+	uint32_t promises = super->promises, sums = super->sums, trims = super->trims;
+	pm_reserving_begin(client);
+	int32_t r = pm_reserving_end(client, pm_space_reserve_tables(client, from, to, 0, 0), locked);
+	if (r != 0)
+		return r;
+	/* If the promise or checksum table was allocated while the lock was released, it has no rows for the new slots. */
+	if (super->entries_reserved < to && super->promises == promises && super->sums == sums && super->trims == trims)
 		pm_store(&super->entries_reserved, to);
-	return 0;
+	return uncover_rows(client, locked);
 }
 
 /* A table that is allocated on first use. */
@@ -104,15 +110,14 @@ static int32_t reserve_optional(pm_client *client, const optional_table *table, 
 	*locked = true;
 	while (pm_load_relaxed(table->mark) != table->set) {
 		const uint64_t rows = super->entries_reserved;
-		pm_unlock(client);
+		const uint32_t trims = super->trims;
+		pm_reserving_begin(client);
 		int32_t r = reserve_range(client, table->at, 0, (rows + 1) * table->unit);
 		if (r == 0 && table->heads != 0)
 			r = reserve_range(client, table->heads_at, 0, table->heads);
-		int32_t taken = pm_relock(client);
-		*locked = taken == 0;
-		if (taken != 0 || r != 0)
-			return taken != 0 ? taken : r;
-		if (super->entries_reserved == rows)
+		if ((r = pm_reserving_end(client, r, locked)) != 0)
+			return r;
+		if (super->entries_reserved == rows && super->trims == trims)
 			pm_store(table->mark, table->set);
 	}
 	return 0;
@@ -144,19 +149,17 @@ int32_t pm_space_reserve_tombstones(pm_client *client) {
 
 static int32_t grow_nodes(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
-	uint32_t from = super->nodes_reserved,
-					 to = step(from, 1024, 4 * ENTRIES_STEP_MAX, pm_max_nodes(client->plan.max_objects));
-	pm_unlock(client);
-	int32_t r = pm_space_reserve_tables(client, 0, 0, from, to);
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	if (taken != 0 || r != 0)
-		return taken != 0 ? taken : r;
-	if (super->nodes_reserved < to) {
+	uint32_t from = super->nodes_reserved, trims = super->trims;
+	uint32_t to = step(from, 1024, 4 * ENTRIES_STEP_MAX, pm_max_nodes(client->plan.max_objects));
+	pm_reserving_begin(client);
+	int32_t r = pm_reserving_end(client, pm_space_reserve_tables(client, 0, 0, from, to), locked);
+	if (r != 0)
+		return r;
+	if (super->nodes_reserved < to && super->trims == trims) {
 		pm_store(&super->nodes_reserved, to);
 		pm_heap_reserve_nodes(&super->heap, to);
 	}
-	return 0;
+	return uncover_rows(client, locked);
 }
 
 int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked) {
@@ -190,7 +193,7 @@ static int32_t grow_heap(pm_client *client, uint32_t granules, uint32_t min, boo
 	uint32_t bulk_step = pm_to_granules(client, BULK_STEP);
 	uint32_t bulk = (uint32_t)pm_align(min - from < bulk_step ? min - from : bulk_step, mib);
 	uint32_t bulk_to = step(from, bulk, bulk, pm_heap_granules(client));
-	pm_unlock(client);
+	pm_reserving_begin(client);
 	int32_t r = 0;
 	if (commit_in_bulk(client, granules, from, bulk_to))
 		to = bulk_to;
@@ -205,12 +208,8 @@ static int32_t grow_heap(pm_client *client, uint32_t granules, uint32_t min, boo
 		to = next;
 		r = pm_space_commit(client, from, to);
 	}
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	if (taken != 0 || r != 0)
-		return taken != 0 ? taken : r;
-	/* If the heap was trimmed while the lock was released, some of these pages may be gone again. In that case publish
-	 * nothing, and let the caller retry. */
+	if ((r = pm_reserving_end(client, r, locked)) != 0)
+		return r;
 	if (super->trims == trims && super->committed < to) {
 		pm_store(&super->committed, to);
 		/* A signal handler in another thread may still see the old `committed` and map zeros over the new pages. The fence
@@ -227,14 +226,12 @@ static int32_t fill_holes(pm_client *client, uint32_t granules, bool *locked) {
 	pm_chunks chunks = pm_chunks_touching(client->shortage.hole_from, client->shortage.hole_to);
 	uint32_t trims = super->trims, end = pm_chunk_start(chunks.end);
 	end = end < super->committed ? end : super->committed;
-	pm_unlock(client);
+	pm_reserving_begin(client);
 	uint32_t start = pm_chunk_start(chunks.first);
 	int32_t r = commit_in_bulk(client, granules, start, end) ? 0 : pm_space_commit(client, start, end);
 	PM_FAILPOINT("hole:filled");
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	if (taken != 0 || r != 0)
-		return taken != 0 ? taken : r;
+	if ((r = pm_reserving_end(client, r, locked)) != 0)
+		return r;
 	/* The check and the fence have the same reasons as in grow_heap. */
 	if (super->trims == trims) {
 		pm_chunks_assign(client->super->chunks.holes, chunks, false);

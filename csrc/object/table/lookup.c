@@ -49,24 +49,26 @@ static int32_t missing_code(const pm_client *client, const uint32_t id[4]) {
 	return pm_tombstone_has(client, id) ? PLASMID_E_FREED : PLASMID_E_LOST;
 }
 
-/* Finds a promised object by id. This is needed for a ref from another store, whose slot number is meaningless here.
- * Returns 0 and sets *slot, or returns an error. */
-static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, const uint32_t id[4], uint32_t *slot) {
+/* Finds an object that does not seem to be in *slot. A promised one is found by id, because the slot number of a ref from
+ * another store is meaningless here. Returns 0 and sets *slot, or returns an error. */
+static __attribute__((noinline, cold)) int32_t find_missing(pm_client *client, const uint32_t id[4], uint32_t *slot) {
+	const uint32_t hint = *slot;
 	*slot = pm_promise_find_optimistic(client, id);
 	if (*slot != 0 && is_in_slot(client, *slot, id))
 		return 0;
 	int32_t r = missing_code(client, id);
-	if (r == PLASMID_E_FREED || pm_load_relaxed(&client->super->promises) != PM_PROMISES)
+	if (r == PLASMID_E_FREED ||
+	    (pm_load_relaxed(&client->super->promises) != PM_PROMISES && pm_load(&client->truncation.hole_seen) == 0))
 		return r;
-	/* A lock-free miss is inconclusive, because the index may have changed during the search. Search again under the
-	 * lock. */
+	/* A lock-free miss is inconclusive, because the index may have changed during the search, or zeros may have covered
+	 * the slot (recovery/truncation.h). Search again under the lock. */
 	r = pm_lock(client);
 	if (r != 0)
 		return r;
-	*slot = pm_promise_find(client, id);
-	r = *slot != 0 ? 0 : missing_code(client, id);
+	int32_t code;
+	*slot = pm_locate(client, hint, id, &code);
 	pm_unlock(client);
-	return r;
+	return code;
 }
 
 /* Returns true for a draft that the lock's next holder seals, is sealing, or has just sealed. Its put has already
@@ -83,7 +85,7 @@ int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], p
 		while (slot == 0 || !pm_snapshot_take(client, slot, id, snapshot)) {
 			if (slot != 0 && is_in_slot(client, slot, id))
 				continue;
-			int32_t missing = find_promised(client, id, &slot);
+			int32_t missing = find_missing(client, id, &slot);
 			if (missing != 0)
 				return missing;
 		}

@@ -99,6 +99,20 @@ static void split_names(pm_client *client) {
 	pm_store(&super->name_buckets, fresh + 1);
 }
 
+void pm_index_shrink(pm_client *client, uint32_t count) {
+	pm_superblock *super = client->super;
+	for (uint32_t last = buckets(client) - 1; last >= count; last--) {
+		const uint32_t first = client->names[last];
+		if (first != 0) {
+			uint32_t *end = &client->names[split_source(last)];
+			for (uint32_t steps = 0; *end != 0; end = &pm_entry_linked(client, *end)->name_next)
+				PM_VERIFY(steps++ < super->names);
+			pm_store(end, first);
+		}
+		pm_store(&super->name_buckets, last);
+	}
+}
+
 void pm_index_add_name(pm_client *client, uint32_t slot, uint32_t hash) {
 	pm_superblock *super = client->super;
 	pm_entry *entry = pm_entry_at(client, slot);

@@ -31,6 +31,9 @@ void pm_index_withdraw_name(pm_client *client, uint32_t slot);
 /* Adds the number of names that lanes have bound, modulo 2^32, and grows the index accordingly. */
 void pm_index_count_names(pm_client *client, uint32_t added);
 
+/* Merges buckets until there are at most `count`. */
+void pm_index_shrink(pm_client *client, uint32_t count);
+
 /* For a thread in a lane (object/lanes/lane.h): lock and unlock the chain of this hash. The lock is a bit in the chain's
  * head, so it needs no cache line of its own. pm_chain_lock returns false if the chain stays locked for a moment. */
 bool pm_chain_lock(pm_client *client, uint32_t hash);

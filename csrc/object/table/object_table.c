@@ -14,8 +14,10 @@ static uint32_t take_unused(pm_client *client) {
 		return 0;
 	uint32_t slot = ++super->entries_used;
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* Keep the version, because the slot may have been in use before a rebuild, and readers may still refer to it. */
-	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), 0, PLASMID_ABSENT));
+	/* Keep the version, because the slot may have been in use before a rebuild, and readers may still refer to it. A
+	 * row that was returned to the system has lost its own. */
+	const uint32_t version = pm_word_version(pm_load(&entry->word));
+	pm_store(&entry->word, pm_word(version != 0 ? version : super->returned_version, 0, PLASMID_ABSENT));
 	pm_holders_reset(client, slot);
 	if (client->locations != NULL)
 		memset(&client->locations[slot], 0, sizeof(pm_disk_location));

@@ -5,13 +5,13 @@ import type { Segment } from "../../native/segment.ts";
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;
-  /** The part of the heap for which the file system has allocated space. */
+  /** The part of the heap for which the file system has allocated space, including what a killed process left. */
   committed: number;
   /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
-  /** Space reserved for the store's internal tables. */
+  /** Space reserved for the store's internal tables. With `committed`, it is the memory of the store's file. */
   metadata: number;
   /** Length of the store's file. The file is sparse, so it may occupy much less. */
   file: number;

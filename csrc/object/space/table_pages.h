@@ -1,0 +1,34 @@
+/* table_pages.h - returns the memory of the unused rows at the ends of the tables.
+ *
+ * Refs contain slots, so rows never move, and a table shrinks only as far as its last used row. A sweep lowers the
+ * high-water marks to that row, and sorts the free lists so that low rows are reused first. The next sweep returns what
+ * is still far above the marks, so tables that fill up again in between keep their pages.
+ *
+ * A returned row reads as an ABSENT entry, which is what a reader with a stale slot must find. If the file system has no
+ * page for that reader, recovery/truncation.h provides the zeros. Clients of 0.3 cannot do that, and do not notice that a
+ * table has shrunk while they grow it. So nothing happens here while one of them is attached.
+ *
+ * All functions require the lock. */
+#ifndef PM_OBJECT_TABLE_PAGES_H
+#define PM_OBJECT_TABLE_PAGES_H
+
+#include "segment/client.h"
+
+/* Returns true for a client of 0.3, which leaves `gc_epoch` alone. */
+static inline bool pm_record_is_old(const pm_client_record *record) {
+	return pm_load_relaxed(&record->gc_epoch) != pm_load(&record->epoch);
+}
+
+/* Returns true if a client of 0.3 is attached. */
+bool pm_has_old_clients(const pm_client *client);
+
+/* Lowers the high-water marks of the tables that are at most half full. */
+void pm_table_pages_mark_idle(pm_client *client);
+
+/* Shrinks the tables by one step. Returns 1 if there may be more, 0 if not, or an error. */
+int32_t pm_table_pages_return(pm_client *client);
+
+/* Punches all rows that are not reserved. Returns a negative error, or another number on success. */
+int32_t pm_table_pages_punch(pm_client *client);
+
+#endif
