@@ -29,6 +29,7 @@ const ORDER = [
   "peers",
   "ycsb",
   "collection-updates",
+  "pauses",
   "contention",
   "fairness",
   "two-processes",

@@ -50,6 +50,22 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
+  "Live data": [
+    {
+      label: "Longest turn while following 100 KiB",
+      bench: "pauses",
+      what: "longest turn while following 100 KiB",
+      peer: "a reader",
+    },
+    {
+      label: "Longest turn while following small updates of 1,000,000 records",
+      bench: "pauses",
+      what: "longest turn while following 100 of",
+      peer: "a reader",
+    },
+    { label: "Memory with `retireAfter`, for 25 MiB six times a second", bench: "pauses", what: "versions in memory" },
+    { label: "CPU per process of 128 idle followers", bench: "pauses", what: "CPU per process", peer: "8 followers" },
+  ],
   "Caches, channels and locks": [
     {
       label: "Cache hit, decoded each time",
