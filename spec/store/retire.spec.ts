@@ -47,7 +47,8 @@ test("a version is detached and freed retireAfter after its replacement, and the
   store.free("n");
   timers.advance(100 * MINUTE);
   expect([current.value[0], ...state()]).toEqual([3, [undefined, undefined, 3], 1]);
-  expect(store.internals.segment.retiringBytes).toBe(0);
+  // A collection could not release that one either.
+  expect(store.internals.segment.retiringBytes).toBe(8 * LENGTH);
   store.check();
 });
 
@@ -141,6 +142,21 @@ test("closing the store leaves the value of a Current valid, and a damaged versi
   store.close();
   timers.advance(200 * MINUTE);
   expect(second[0]).toBe(2);
+});
+
+test("versions that are waiting to retire cause no forced collection", () => {
+  const store = freshStore({ capacity: "128MiB" });
+  const current = store.current<Uint8Array>("n", { retireAfter: "1h" });
+  const bytes = new Uint8Array(20 << 20);
+  const seen: Uint8Array[] = [];
+  for (let version = 0; version < 4; version++) {
+    publish(store, bytes);
+    // The Current has not noticed the replacement yet.
+    store.internals.gc.check("collectable");
+    seen.push(current.value!);
+  }
+  expect(store.internals.segment.retiringBytes).toBe(3 * seen[0]!.length);
+  expect(store.stats()).toMatchObject({ forcedCollections: 0, forcedYoungCollections: 0 });
 });
 
 test("a garbage collection still releases a version before its time", async () => {

@@ -86,8 +86,8 @@ export class Segment {
   isCopiedInUse = false;
   #nameData!: Uint8Array;
   readonly #contextBase: number;
-  /** The size of the replaced versions that `retireAfter` is going to release without a garbage collection. */
-  retiringBytes = 0;
+  /** The readers that have the option `retireAfter`. */
+  readonly retiring = new Set<WeakRef<{ readonly retiringBytes: number }>>();
 
   private constructor(directory: string, name: string, core: Symbols, at: Pointer) {
     this.directory = directory;
@@ -156,6 +156,13 @@ export class Segment {
     // Point the views at a dummy buffer, because the core may give the real one to another store once this is closed.
     this.#view(new ArrayBuffer(Exchange.size));
     this.core.plasmid_close(this.at);
+  }
+
+  /** The size of the replaced versions that `retireAfter` is going to release without a garbage collection. */
+  get retiringBytes(): number {
+    let bytes = 0;
+    for (const reader of this.retiring) bytes += reader.deref()?.retiringBytes ?? 0;
+    return bytes;
   }
 
   /** Returns the code if it is not negative. @throws the error of a negative code. */

@@ -30,8 +30,8 @@ export interface VersionReader {
   get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
   /** With `retireAfter`: reports that the version which was read last has been replaced. Reading another implies it. */
   onReplaced?(): void;
-  /** With `retireAfter`: names the object that notices replacements. It must live as long as the views. */
-  setWatcher?(watcher: object): void;
+  /** With `retireAfter`: names the object that notices replacements, if any. It must live as long as the views. */
+  setWatcher?(watcher: object | undefined): void;
 }
 
 /**

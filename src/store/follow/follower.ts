@@ -167,6 +167,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     this.#isWatching = false;
     this.#versions.stop?.();
     this.#unlisten?.();
+    this.#reader.setWatcher?.(undefined);
   }
 
   async #next(): Promise<IteratorResult<T, undefined>> {

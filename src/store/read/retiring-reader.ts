@@ -4,8 +4,7 @@ import { type FailRetired, retiredBuffers } from "../../base/retired.ts";
 import type { ViewFields } from "../../codec/classes/serializers.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
-import type { ObjectRef } from "../../object/ref.ts";
-import type { Target } from "../target.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { PendingReads } from "./pending-reads.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
@@ -13,6 +12,8 @@ import type { Resolver } from "./resolver.ts";
 
 /** What must be disabled in one version. It is held weakly, so that a garbage collection can still release it sooner. */
 interface Version {
+  /** Retains nothing. */
+  readonly ref: ObjectRef;
   readonly buffers: readonly HeldBuffer[];
   readonly fields: readonly (readonly [holder: WeakRef<object>, names: readonly string[]])[];
   /** Infinity until the version is replaced. */
@@ -34,6 +35,7 @@ interface Readers {
 
 /** Keeps a `Current` or `Follower` alive while its views are, so that it still notices their replacement. */
 const watchers = new WeakMap<object, object | undefined>();
+const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /** Reads the versions of one name, and retires each some time after it was replaced. */
 export class RetiringReader {
@@ -47,6 +49,7 @@ export class RetiringReader {
   #latest: Version | undefined;
   /** Oldest first. */
   readonly #replaced = new Set<Version>();
+  #replacedBytes = 0;
 
   /** `resolver` must be private, and have no other user. */
   constructor(readers: Readers, resolver: Resolver, name: string, retireAfterMs: number) {
@@ -54,10 +57,22 @@ export class RetiringReader {
     this.#resolver = resolver;
     this.#retireAfterMs = retireAfterMs;
     this.#fail = failureOf(readers.segment.name, name, retireAfterMs);
+    const weak = new WeakRef(this);
+    const { retiring } = readers.segment;
+    retiring.add(weak);
+    dropped.register(this, Set.prototype.delete.bind(retiring, weak));
   }
 
-  setWatcher(watcher: object): void {
-    this.#watcher = new WeakRef(watcher);
+  /** Includes the latest version if it has been replaced, which the governor may find out before the watcher does. */
+  get retiringBytes(): number {
+    if (this.#latest === undefined || this.#watcher === undefined) return this.#replacedBytes;
+    const { core, at } = this.#readers.segment;
+    const { slot, a, b, c, d } = this.#latest.ref;
+    return this.#replacedBytes + (core.plasmid_is_bound(at, slot, a, b, c, d) === 1 ? 0 : bytesOf(this.#latest));
+  }
+
+  setWatcher(watcher: object | undefined): void {
+    this.#watcher = watcher && new WeakRef(watcher);
   }
 
   peek(ref: ObjectRef): unknown {
@@ -69,7 +84,7 @@ export class RetiringReader {
   }
 
   /** Like `Resolver.resolve`. A value that it finds replaces the previous one. */
-  resolve(target: Target, mode: ReadMode): Found | Absent | Spilled {
+  resolve(target: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
     const { codec } = this.#readers;
     if (codec.busy) return codec.reentrant(() => this.resolve(target, mode));
     // Timers don't fire in a loop that never yields.
@@ -81,7 +96,7 @@ export class RetiringReader {
     const found = codec.listingViewFields(fields, () => this.#resolver.resolve(target, mode));
     if ("absent" in found || "spilled" in found) return found;
     this.onReplaced();
-    this.#latest = this.#adopt((found as Partial<ValueWithBuffers>).buffers ?? [], fields);
+    this.#latest = this.#adopt(target, (found as Partial<ValueWithBuffers>).buffers ?? [], fields);
     return found;
   }
 
@@ -92,12 +107,13 @@ export class RetiringReader {
     if (version === undefined || version.buffers.length + version.fields.length === 0) return;
     version.retiresAt = now() + this.#retireAfterMs;
     this.#replaced.add(version);
-    for (const { bytes } of version.buffers) this.#readers.segment.retiringBytes += bytes;
+    this.#replacedBytes += bytesOf(version);
     startUserTimeout(() => this.#retire(version), this.#retireAfterMs).unref();
   }
 
-  #adopt(buffers: readonly ArrayBuffer[], fields: readonly ViewFields[]): Version {
+  #adopt({ slot, a, b, c, d }: ObjectRef, buffers: readonly ArrayBuffer[], fields: readonly ViewFields[]): Version {
     const version = {
+      ref: refAt([slot, a, b, c, d]),
       buffers: [] as HeldBuffer[],
       fields: fields.map(([holder, names]) => [new WeakRef(holder), names] as const),
       retiresAt: Infinity,
@@ -109,7 +125,7 @@ export class RetiringReader {
         held = { buffer: new WeakRef(buffer), bytes: buffer.byteLength, owner: version };
         this.#held.set(buffer, held);
       } else if (this.#replaced.has(held.owner)) {
-        this.#readers.segment.retiringBytes -= held.bytes;
+        this.#replacedBytes -= held.bytes;
       }
       held.owner = version;
       version.buffers.push(held);
@@ -130,7 +146,7 @@ export class RetiringReader {
     }
     for (const { buffer: weak, bytes, owner } of version.buffers) {
       if (owner !== version) continue;
-      segment.retiringBytes -= bytes;
+      this.#replacedBytes -= bytes;
       const buffer = weak.deref();
       if (buffer === undefined) continue;
       watchers.delete(buffer);
@@ -140,6 +156,10 @@ export class RetiringReader {
     // If this call fails, a later call or the notifier thread frees the memory.
     segment.core.plasmid_finish_releases(segment.at);
   }
+}
+
+function bytesOf({ buffers }: Version): number {
+  return buffers.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 function ignore(): void {}
