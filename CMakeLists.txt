@@ -122,6 +122,7 @@ target_link_options(test_waiters_share_the_scan_for_deaths PRIVATE -Wl,--wrap=cl
 target_link_options(test_a_repair_times_out_no_waiter PRIVATE -Wl,--wrap=clock_gettime -Wl,--wrap=pm_lock_queue_sleep -Wl,--wrap=pm_progress_step)
 target_link_options(test_a_clean_store_opens_without_a_check PRIVATE -Wl,--wrap=pm_repair_file -Wl,--wrap=pm_holder_clear
                     -Wl,--wrap=pm_lock_release -Wl,--wrap=pm_boot_id)
+target_link_options(test_polls_of_waiters_probe_no_owners PRIVATE -Wl,--wrap=pm_bytelock_held)
 target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 target_link_options(test_any_wait_for_the_lock_may_time_out PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within
                     -Wl,--wrap=pm_relock_briefly -Wl,--wrap=pm_lock_queue_sleep -Wl,--wrap=clock_gettime)
