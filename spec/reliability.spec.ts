@@ -33,6 +33,7 @@ test("docs/internals/failure-handling.md names every core test that shows a faul
   const faultless = [
     "a_draft_view_keeps_its_bytes.c",
     "a_large_copy_is_exact.c",
+    "a_scan_by_name_reports_each_name_once.c",
     "a_store_may_have_terabytes.c",
     "a_bound_name_is_seen_without_the_lock.c",
     "expired_objects_go_first.c",

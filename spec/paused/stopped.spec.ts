@@ -101,10 +101,11 @@ test("putAsync outlasts a recovery that makes progress, up to its own timeout", 
   const store = freshStore({ lockTimeoutMs: 50 });
   const lock = new StuckLock(store);
   const { core, at } = store.internals.segment;
+  const calls: { plasmid_lock_progress(store: typeof at): number } = core;
   const original = core.plasmid_lock_progress;
   let polls = 0;
   let isStalled = false;
-  const progress = spyOn(core, "plasmid_lock_progress").mockImplementation(() => {
+  const progress = spyOn(calls, "plasmid_lock_progress").mockImplementation(() => {
     polls++;
     if (!isStalled) lock.reportProgress();
     return original(at);
