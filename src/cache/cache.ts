@@ -123,7 +123,7 @@ export class Cache<T = unknown> implements Disposable {
     const times = durationsOf(settings);
     const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
     const entries = new Entries(name, settings);
-    if (decodedEntries.isShared) entries.store.internals.node.onSpaceNeeded(() => decodedEntries.dropArrays());
+    if (decodedEntries.isShared) entries.store.internals.gc.onRequest = () => decodedEntries.dropArrays();
     return new Cache<T>(name, entries, times, decodedEntries);
   }
 

@@ -423,7 +423,10 @@ export class NodeService {
     this.#savedNames.delete();
     for (const [name, text] of this.#directory.adoptedNames) this.#published.add(name, text);
     for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
-    this.#store.internals.node.onSpaceNeeded(() => this.#askForCollections());
+    this.#store.internals.gc.onRequest = isHint => {
+      // Other nodes would run full collections, which are only for a writer that waits.
+      if (!isHint) this.#askForCollections();
+    };
     this.#fetcher.run().catch(error => this.#log("fetcher stopped", error));
     this.#timer = startInterval(() => void this.#update(), REFERENCE_UPDATE_INTERVAL_MS);
   }

@@ -11,8 +11,6 @@ const SCAN_PAUSE = 20;
 /** Once the timer is this late, calls assume that the event loop is blocked, and do its work. */
 const BLOCKED_LOOP_MS = 5;
 
-type Facts = Partial<Situation>;
-
 /**
  * Reports the situation of one Store to the policy, and runs the collections that it allows. Replaced versions, task
  * results and freed objects are *collectable*: their memory is released with their last ref or view.
@@ -21,7 +19,7 @@ export class Governor {
   readonly mode: GcMode;
   readonly close: () => void;
   /** Called when another process requests a collection. */
-  onRequest: () => void = () => undefined;
+  onRequest: (isHint: boolean) => void = () => undefined;
   /** Differs between two polls if any object of the store may have become collectable in between. */
   changes = 0;
   readonly #segment: Segment;
@@ -58,12 +56,7 @@ export class Governor {
   }
 
   /** Repeats `attempt`, which has failed with `code`, after each collection that is allowed. Returns its last code. */
-  retry(
-    cause: "shortage" | "last-resort" | "queued" | "waiter",
-    attempt: () => number,
-    code: number,
-    since?: number,
-  ): number {
+  retry(cause: Cause, attempt: () => number, code: number, since?: number): number {
     const skipsYoung = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
     if (skipsYoung) this.#futileYoung = 0;
     const last = cause === "last-resort" ? { ...this.#last, full: this.#failedLastResort } : this.#last;
@@ -71,7 +64,7 @@ export class Governor {
     let result = code;
     for (const generation of GENERATIONS) {
       if (!this.#collectIfDue(generation, cause, { last, since, skipsYoung, futile: this.#futileYoung })) continue;
-      this.#segment.check(this.#drain());
+      this.#segment.check(this.#segment.core.plasmid_drain(this.#segment.at));
       result = attempt();
       if (generation === "young") this.#futileYoung = Number(result < 0 && cause !== "queued");
       if (result >= 0) break;
@@ -91,8 +84,7 @@ export class Governor {
   /** Serves a request, and does the timer's work if it gets no turn. For calls that take microseconds anyway. */
   serveRequest(): void {
     const { core, at } = this.#segment;
-    if (core.plasmid_collection_asked(at) === 1)
-      this.#serve(core.plasmid_collection_hinted(at) === 1 ? "hint" : "request");
+    if (core.plasmid_collection_asked(at) === 1) this.#serve();
     this.pollSoon();
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
@@ -130,9 +122,10 @@ export class Governor {
     this.#startTimer();
   }
 
-  #serve(cause: "request" | "hint"): void {
+  #serve(): void {
     const { core, at } = this.#segment;
-    this.onRequest();
+    const cause = core.plasmid_collection_hinted(at) === 1 ? "hint" : "request";
+    this.onRequest(cause === "hint");
     const tokens = core.plasmid_tokens(at);
     if (tokens <= 0 || !this.#collectIfDue("young", cause, { held: this.#held })) return;
     this.#measure("young");
@@ -143,13 +136,13 @@ export class Governor {
     if (core.plasmid_tokens(at) < tokens) core.plasmid_collection_helped(at);
   }
 
-  #decide(generation: Generation, cause: Cause, facts: Facts, time = now()): number {
+  #decide(generation: Generation, cause: Cause, facts: Partial<Situation>, time = now()): number {
     // Measuring the heap is a pause too, and its size makes no difference to small amounts.
     const isSmall = (facts.held?.bytes ?? Infinity) >= MIN_LARGE_BYTES && isHeapSmall();
     return decide(generation, { mode: this.mode, cause, now: time, last: this.#last, isHeapSmall: isSmall, ...facts });
   }
 
-  #collectIfDue(generation: Generation, cause: Cause, facts: Facts): boolean {
+  #collectIfDue(generation: Generation, cause: Cause, facts: Partial<Situation>): boolean {
     const time = now();
     if (this.#decide(generation, cause, facts, time) > time) return false;
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
@@ -158,17 +151,14 @@ export class Governor {
     return true;
   }
 
-  #drain(): number {
-    return this.#segment.core.plasmid_drain(this.#segment.at);
-  }
-
   // Updates `#held`. After a collection, what remains has survived it.
   #measure(after?: Generation): void {
-    if (after !== undefined) this.#drain();
+    const { core, at, retiringBytes } = this.#segment;
+    if (after !== undefined) core.plasmid_drain(at);
     const held = this.#held;
     const begin = now();
     // Versions that `retireAfter` will release need no collection.
-    const bytes = Math.max(0, this.bytesHeld(HeldBy.HERE) - this.#segment.retiringBytes);
+    const bytes = Math.max(0, this.bytesHeld(HeldBy.HERE) - retiringBytes);
     this.#nextScanAt = begin + SCAN_PAUSE * (now() - begin);
     if (bytes !== held.bytes) this.#heldSince = begin;
     if (Math.abs(bytes - held.full) >= MIN_LARGE_BYTES) this.#futileFull = 0;
@@ -178,7 +168,7 @@ export class Governor {
     held.bytes = bytes;
     held.young = after === undefined ? Math.min(held.young, bytes) : bytes;
     held.full = after === "full" ? bytes : Math.min(held.full, bytes);
-    held.capacity = this.#segment.core.plasmid_capacity_mib(this.#segment.at) * 2 ** 20;
+    held.capacity = core.plasmid_capacity_mib(at) * 2 ** 20;
   }
 
   #readChanges(): void {

@@ -1,6 +1,8 @@
 // Decides when Plasmid forces a garbage collection. The engine doesn't know that refs and views retain shared memory,
 // and may not collect them for a long time. But a full collection pauses a thread for about 50 ms per million objects.
 
+import { backoffDelay } from "../base/backoff.ts";
+
 export const GC_MODES = ["auto", "on-pressure", "never"] as const;
 export type GcMode = (typeof GC_MODES)[number];
 export type Generation = "young" | "full";
@@ -97,10 +99,8 @@ export function decide(generation: Generation, situation: Situation): number {
       return situation.hasYoungHelped ? NEVER : after(PAUSE.pressure);
     case "records":
       return isYoung ? after(PAUSE.records) : NEVER;
-    case "proxies": {
-      const delay = Math.min(PROXY_DELAY_MS.initial * 2 ** futile, PROXY_DELAY_MS.max);
-      return isYoung ? NEVER : Math.max(since + delay, after(PAUSE.lazy));
-    }
+    case "proxies":
+      return isYoung ? NEVER : Math.max(since + backoffDelay(PROXY_DELAY_MS, futile), after(PAUSE.lazy));
     case "collectable":
     case "write":
       return held === undefined ? NEVER : decideCollectable(generation, situation, held);
@@ -127,7 +127,7 @@ function decideCollectable(generation: Generation, situation: Situation, held: H
 }
 
 /** Returns how much collectable memory is worth a full collection. */
-export function largeBytes(capacity: number, isHeapSmall: boolean): number {
+function largeBytes(capacity: number, isHeapSmall: boolean): number {
   const worthAPause = Math.max(capacity / 16, Math.min(32 * MIB, capacity / 2));
   return Math.max(MIN_LARGE_BYTES, isHeapSmall ? capacity / 128 : worthAPause);
 }

@@ -5,7 +5,7 @@ import { showValue, warnOnce } from "../base/arguments.ts";
 import { now, startInterval } from "../base/clock.ts";
 import { awaitCompiler, installCompiledCode } from "../engine/jit-roots.ts";
 import type { Segment } from "../native/segment.ts";
-import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run } from "./policy.ts";
+import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run, type Situation } from "./policy.ts";
 
 /** A full collection of a heap below this size takes 5 to 25 ms. */
 const SMALL_HEAP_BYTES = 48 << 20;
@@ -71,11 +71,7 @@ export function collect(generation: Generation, cause: Cause): Run {
 }
 
 /** Collects on behalf of no open store if that is due, and returns whether it was. The strictest store's mode applies. */
-export function collectIfDue(
-  generation: Generation,
-  cause: Cause,
-  facts?: { mode?: GcMode; since?: number; futile?: number },
-): boolean {
+export function collectIfDue(generation: Generation, cause: Cause, facts?: Partial<Situation>): boolean {
   const modes = [...openStores.values()];
   const mode = GC_MODES.findLast(each => modes.includes(each)) ?? defaultMode();
   const time = now();

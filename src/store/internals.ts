@@ -32,7 +32,7 @@ import type { Target } from "./target.ts";
 import type { Updater } from "./update/updater.ts";
 import { LockGate } from "./wait/lock-gate.ts";
 import { Readiness } from "./wait/readiness.ts";
-import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
+import { SpaceReclaimer, type SpaceSettings } from "./wait/space-reclaimer.ts";
 import { WaitQueue } from "./wait/wait-queue.ts";
 import { WakeLoop } from "./wait/wake-loop.ts";
 import { CachedObjects } from "./write/cached-objects.ts";
@@ -41,11 +41,9 @@ import { Exports } from "./write/exports.ts";
 import { NO_CLUSTER_ADVICE } from "./write/publisher.ts";
 import { Writer } from "./write/writer.ts";
 
-export interface StoreSettings {
+export interface StoreSettings extends SpaceSettings {
   readonly codec: CodecSettings;
-  readonly fullTimeoutMs: number | undefined;
   readonly gc: GcMode;
-  readonly privateViews: number;
 }
 
 /** The components of one Store, and the operations that only this package uses. */
@@ -77,7 +75,6 @@ export class StoreInternals implements RefHome {
   #updater: Updater | undefined;
 
   constructor(store: object, segment: Segment, settings: StoreSettings) {
-    const { fullTimeoutMs, privateViews } = settings;
     this.name = segment.name;
     this.store = store;
     this.segment = segment;
@@ -88,7 +85,7 @@ export class StoreInternals implements RefHome {
     this.waits = new WaitQueue(segment.name, this.lock, closed => this.#endedError(closed));
     this.gc = new Governor(segment, settings.gc);
     const { codec, refs, warnings, waits, gc } = this;
-    const reclaimer = new SpaceReclaimer(segment, waits, gc, fullTimeoutMs, privateViews);
+    const reclaimer = new SpaceReclaimer(segment, waits, gc, settings);
     this.#reclaimer = reclaimer;
     this.#origins = new Origins(segment);
     this.spilled = new SpilledObjects(segment, codec, reclaimer);
@@ -132,7 +129,7 @@ export class StoreInternals implements RefHome {
   get node(): NodeAccess {
     if (this.#node !== undefined) return this.#node;
     const { NodeAccess } = require("./node/node-access.ts") as typeof import("./node/node-access.ts");
-    this.#node = new NodeAccess(this.segment, this.waits, this.#reclaimer, this, this.#origins);
+    this.#node = new NodeAccess(this.segment, this.waits, this.#reclaimer, this.gc, this, this.#origins);
     return this.#node;
   }
 

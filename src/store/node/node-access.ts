@@ -1,5 +1,6 @@
 import { ptr } from "bun:ffi";
 import { MAX_TIMER_MS, startInterval } from "../../base/clock.ts";
+import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
 import { Exchange, Home, Item, setU64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
@@ -44,17 +45,26 @@ export class NodeAccess {
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
+  readonly #gc: Governor;
   readonly #home: RefHome;
   readonly #origins: Origins;
   readonly #requested = new RemoteRows(ROWS);
   readonly #item = new Uint32Array(Item.size / 4);
 
-  constructor(segment: Segment, waits: WaitQueue, reclaimer: SpaceReclaimer, home: RefHome, origins: Origins) {
+  constructor(
+    segment: Segment,
+    waits: WaitQueue,
+    reclaimer: SpaceReclaimer,
+    gc: Governor,
+    home: RefHome,
+    origins: Origins,
+  ) {
     this.changes = new SlotChanges(segment);
     this.lock = waits.lock;
     this.#segment = segment;
     this.#waits = waits;
     this.#reclaimer = reclaimer;
+    this.#gc = gc;
     this.#home = home;
     this.#origins = origins;
   }
@@ -396,14 +406,10 @@ export class NodeAccess {
     this.#segment.core.plasmid_renew_peer_pins(this.#segment.at, Math.min(ttlMs, MAX_TIMER_MS));
   }
 
-  /** Registers a callback for when another process needs space and requests a garbage collection. */
-  onSpaceNeeded(callback: () => void): void {
-    this.#reclaimer.onNeed(callback);
-  }
-
-  /** Asks all processes of this store to collect garbage, because another node needs space. */
+  /** Asks all processes of this store, including this one, to collect garbage because another node needs space. */
   collectAll(): void {
-    this.#reclaimer.collectAll();
+    this.#segment.core.plasmid_request_collection(this.#segment.at);
+    this.#gc.serveRequest();
   }
 
   /** Retains an object without creating a ref. Returns a token for `release` or `adopt`, or a negative error code. */

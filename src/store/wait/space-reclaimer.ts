@@ -16,6 +16,12 @@ import type { WaitQueue } from "./wait-queue.ts";
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
 const RECENT_MS = 1000;
 
+export interface SpaceSettings {
+  readonly fullTimeoutMs: number | undefined;
+  /** The maximum number of bytes that may be moved to private memory. */
+  readonly privateViews: number;
+}
+
 interface Steps {
   readonly collects?: "shortage" | "waiter" | undefined;
   /** When the wait began. */
@@ -54,14 +60,7 @@ export class SpaceReclaimer {
   /** The core's explanation of why the last spill failed; empty if it succeeded. */
   #spillReason = "";
 
-  /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
-  constructor(
-    segment: Segment,
-    waits: WaitQueue,
-    gc: Governor,
-    fullTimeoutMs: number | undefined,
-    privateViews: number,
-  ) {
+  constructor(segment: Segment, waits: WaitQueue, gc: Governor, { fullTimeoutMs, privateViews }: SpaceSettings) {
     this.#segment = segment;
     this.#waits = waits;
     this.#gc = gc;
@@ -74,18 +73,6 @@ export class SpaceReclaimer {
   /** Whether `code` is a shortage that `reclaim` may be able to fix. */
   static isOutOfSpace(code: number): boolean {
     return code === Code.STORE_FULL || code === Code.TABLE_FULL || code === Code.NO_SPACE || code === Code.SPILL_LIMIT;
-  }
-
-  /** Registers a callback for when another process needs space and requests a garbage collection. */
-  onNeed(callback: () => void): void {
-    this.#gc.onRequest = callback;
-  }
-
-  /** Asks all processes, including this one, to collect garbage because another node needs space. */
-  collectAll(): void {
-    const { core, at } = this.#segment;
-    core.plasmid_request_collection(at);
-    this.#gc.serveRequest();
   }
 
   /**
@@ -130,18 +117,14 @@ export class SpaceReclaimer {
       let timedOut = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS)) < 0 && now() >= deadline;
       // A reader with a large heap needs longer than the default to collect old versions. Check before the attempt,
       // because it may release them in between.
-      if (
-        timedOut &&
-        this.#fullTimeoutMs === undefined &&
-        this.reuse.expectsRelease(now() - begin >= FULL_TIMEOUT_MS.collecting)
-      ) {
+      const isLast = now() - begin >= FULL_TIMEOUT_MS.collecting;
+      if (timedOut && this.#fullTimeoutMs === undefined && this.reuse.expectsRelease(isLast)) {
         timedOut = false;
         deadline = now() + SPACE_POLL_MS;
         this.#gc.requestFromOthers(extensions++ === 0);
       }
-      const code = this.#steps(attempt, attempt(), needed, {
-        endsWeakPins: timedOut || now() - begin >= SPACE_POLL_MS,
-      });
+      const endsWeakPins = timedOut || now() - begin >= SPACE_POLL_MS;
+      const code = this.#steps(attempt, attempt(), needed, { endsWeakPins });
       if (!SpaceReclaimer.isOutOfSpace(code)) return code;
       if (timedOut) throw this.#full(code, bytes);
     }
@@ -176,11 +159,8 @@ export class SpaceReclaimer {
         if (SpaceReclaimer.isOutOfSpace(code)) this.#pollSoon();
       } else {
         const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
-        code = this.#steps(queuedAttempt, code, needed, {
-          collects,
-          since,
-          endsWeakPins: now() - since >= SPACE_POLL_MS,
-        });
+        const endsWeakPins = now() - since >= SPACE_POLL_MS;
+        code = this.#steps(queuedAttempt, code, needed, { collects, since, endsWeakPins });
       }
       if (!SpaceReclaimer.isOutOfSpace(this.#segment.checkLock(code))) return true;
       this.#gc.requestFromOthers();
