@@ -73,6 +73,12 @@ test("retries for versions that the application keeps back off, and new ones are
   expect(delay("full", "collectable", { ...justCollected, futile: 9, held: promoted(300, 1024, 200) })).toBe(200);
 });
 
+test("old versions that take half of the store get the shortest pause", () => {
+  expect(
+    [1024, 94].map(capacity => delay("full", "collectable", { ...justCollected, held: promoted(70, capacity) })),
+  ).toEqual([200, 100]);
+});
+
 test("a request waits for the pause after a collection, unless there are new old versions", () => {
   expect(delay("full", "request", { ...justCollected, held: promoted(25, 94, 25) })).toBe(1000);
   expect(delay("full", "request", { ...justCollected, held: promoted(0.1, 94) })).toBe(1000);

@@ -117,6 +117,8 @@ function decideCollectable(generation: Generation, situation: Situation, held: H
   if (generation === "young" ? bytes <= kept : bytes < large) return NEVER;
   if (bytes >= Math.max(kept + URGENT_BYTES, GROWTH * kept)) {
     if (cause === "write" && costMs < CHEAP_MS) return now;
+    // The next version may not fit, and a cache doesn't wait for space.
+    if (bytes >= held.capacity / 2) return endedAt + costMs;
     // The pause grows with the cost, so that a slow collection has no cliff.
     return endedAt + costMs * Math.min(Math.max(1, costMs / CHEAP_MS), PAUSE.pressure);
   }
