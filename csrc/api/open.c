@@ -514,6 +514,11 @@ PLASMID_API int32_t plasmid_close(plasmid_store *store) {
 	return close_store(store, false);
 }
 
+PLASMID_API int32_t plasmid_close_remaining(void) {
+	on_thread_exit(NULL);
+	return 0;
+}
+
 PLASMID_API int32_t plasmid_keep_exchange(plasmid_store *store) {
 	store->kept = true;
 	return 0;

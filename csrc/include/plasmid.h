@@ -169,6 +169,10 @@ PLASMID_API int32_t plasmid_wait_briefly(uint32_t briefly);
  * are released. On LOCK_TIMEOUT the store is still closed, and cleanup finishes once the lock is free. */
 PLASMID_API int32_t plasmid_close(plasmid_store *store);
 
+/* Closes all stores that this thread still has open, as its exit would. Call it before the process exits, which closes
+ * none, and so leaves the next client a pass over all slots. */
+PLASMID_API int32_t plasmid_close_remaining(void);
+
 /* Lets a garbage collector close a store that the application has dropped. Use it as the deallocator of a buffer that
  * lives as long as the store, with the store as `context`. The store is closed and freed within seconds after its last
  * view is released. Lock-free. */

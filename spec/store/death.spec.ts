@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { LockTimeoutError, ObjectLostError, Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
@@ -244,6 +245,28 @@ test("the name that a draft reserved is free again after its process dies", asyn
   expect(await waiting).toBe("mine");
   expect(Store.list({ directory })).toEqual([store.name]);
   store.check();
+});
+
+test("an exit also closes a Store that was garbage collected, so that reaping need not visit all slots", async () => {
+  const store = freshStore();
+  store.put(new Uint8Array(100_000), { name: "large", pin: true });
+  const child = startProcess(
+    async ({ plasmid }, name, directory) => {
+      const read = () => plasmid.Store.open(name, { directory, mustExist: true }).getSync("large");
+      Object.assign(globalThis, { view: read() });
+      for (let i = 0; i < 3; i++) {
+        await Bun.sleep(1);
+        Bun.gc(true);
+      }
+    },
+    store.name,
+    directory,
+  );
+  expect(await child.exited).toBe(0);
+  // `clients_at` in the plan, and `held_check` in the second client's record. Reaping leaves that in place.
+  const file = readdirSync(directory).find(name => decodeURIComponent(name).startsWith(store.name))!;
+  const bytes = new DataView(Bun.mmap(join(directory, file)).buffer);
+  expect(bytes.getBigUint64(Number(bytes.getBigUint64(48, true)) + 192 + 56, true)).not.toBe(0n);
 });
 
 test("process.exit closes the stores of running Workers, and is not reported as a death", async () => {

@@ -18,6 +18,7 @@ export const SIGNATURES = {
   plasmid_lock_progress: { args: ["ptr"], returns: "i32" },
   plasmid_wait_briefly: { args: ["i32"], returns: "i32" },
   plasmid_close: { args: ["ptr"], returns: "i32" },
+  plasmid_close_remaining: { args: [], returns: "i32" },
   plasmid_drop: { args: ["ptr", "ptr"], returns: "void" },
   plasmid_destroy: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_sweep: { args: ["ptr", "ptr"], returns: "i32" },

@@ -2,6 +2,7 @@ import { fstatSync } from "node:fs";
 import type { Socket } from "bun";
 import { coalesced } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
+import { symbols } from "../../native/symbols.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
 /** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */
@@ -37,6 +38,8 @@ function wakeSockets(): Map<number, WakeSocket> {
     process.on("exit", function exiting() {
       const last = process.listeners("exit").at(-1) === exiting;
       for (const socket of [...all.values()]) socket.exiting(last);
+      // Stores that were garbage collected are no longer in the list, but may still be open.
+      if (last) symbols().plasmid_close_remaining();
     });
   }
   return shared[KEY];
