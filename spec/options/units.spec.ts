@@ -67,6 +67,15 @@ const CASES: Record<string, () => unknown> = {
     const pinned = () => [...store.objects()].filter(({ pins }) => pins > 0).map(({ name }) => name);
     await until(() => pinned().join() === "kept");
   },
+  async "CurrentOptions.retireAfter"() {
+    const store = freshStore();
+    const publish = () => store.put(new Uint8Array(2 ** 20), { name: "live", replace: true, pin: "name" });
+    publish();
+    const current = await store.current<Uint8Array>("live", { retireAfter: "2ms" }).ready;
+    const old = current.value;
+    publish();
+    await until(() => current.value !== old && old.length === 0);
+  },
   "OpenOptions.lockTimeoutMs"() {
     freshStore({ lockTimeoutMs: "24d" });
     expect(() => freshStore({ lockTimeoutMs: "25d" })).toThrow("to 2147483647");
