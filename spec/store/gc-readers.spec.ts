@@ -13,7 +13,8 @@ const BYTES = 2 ** 20;
 
 // Holds two versions. Its full collections take longer than a put's usual timeout, like those of a large heap.
 const slowReader: Body<[string, string, boolean]> = async ({ plasmid, say, hear }, name, directory, keeps) => {
-  const store = plasmid.Store.open(name, { directory });
+  // `using` keeps the Store reachable. A collected one serves no requests.
+  using store = plasmid.Store.open(name, { directory });
   const views: unknown[] = [];
   for (const _ of [1, 2]) {
     await hear();
