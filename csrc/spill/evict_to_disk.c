@@ -34,6 +34,7 @@
 #define MIN_SPARE_NODES 4u        /* allocator nodes that must be spare for any allocation or free */
 #define POLL_NS 10000000u         /* how often a waiter checks that the spilling process is alive */
 #define TAKEOVER_NS 1000000000ull /* stop waiting for another spiller after this long; safe even if it resumes */
+#define MAX_ATTEMPTS 16u          /* times a pass chooses victims, if readers keep leasing those it chose */
 #define MIN_PASS_DIVISOR 16u      /* a spill pass frees at least 1/16 of the capacity, to amortize its scan */
 
 /* ---- one pass at a time ---------------------------------------------------------------------------- */
@@ -347,7 +348,9 @@ static int32_t drop_copies(pm_client *client, bool own, uint64_t wanted) {
 	return dropped;
 }
 
-static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) {
+/* Chooses objects and evicts them. Returns the number evicted, or an error. Sets *has_victims if it chose any. */
+static int32_t try_pass(pm_client *client, pm_victim *victims, uint64_t wanted, bool *has_victims) {
+	*has_victims = false;
 	int32_t own = is_over_quota(client, wanted);
 	uint64_t share = own > 0 ? pm_to_bytes(client, client->quota) : pm_capacity(client);
 	uint64_t min_bytes = share / MIN_PASS_DIVISOR < pm_file_table_max_bytes(client) ? share / MIN_PASS_DIVISOR
@@ -364,8 +367,19 @@ static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) 
 		found = pm_victims_find(client, own > 0, victims);
 	if (found <= 0)
 		return found;
+	*has_victims = true;
 	pm_store(&client->spill->mark, pm_load(&client->super->clock) + 1);
 	return evict_victims(client, victims, (uint32_t)found, has_region ? UINT64_MAX : bytes);
+}
+
+/* The lock is released between the choice and the eviction, so all victims may have been leased or freed by then. Callers
+ * take 0 to mean that the store is full, so choose again. */
+static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) {
+	int32_t r = 0;
+	bool has_victims = true;
+	for (uint32_t attempt = 0; r == 0 && has_victims && attempt < MAX_ATTEMPTS; attempt++)
+		r = try_pass(client, victims, wanted, &has_victims);
+	return r;
 }
 
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {

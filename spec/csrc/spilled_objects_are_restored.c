@@ -2,7 +2,9 @@
  * exceeded limit are reported, and lose no object in memory. */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 
 #include "spilling.h"
 
@@ -270,6 +272,36 @@ static __attribute__((unused)) void many_readers(void) {
 	spilling_end(&s);
 }
 
+/* A reader leases the objects that another process has chosen to spill. That process must then spill others, because its
+ * caller would report a full store. Only debug builds have the failpoint. */
+static __attribute__((unused)) void victims_are_leased(void) {
+	if (plasmid_test_crash_at("none", 0) != 0)
+		return;
+	spilling s;
+	int status;
+	spilling_begin(&s, 1);
+	plasmid_store *store = spilling_open(&s);
+	for (uint32_t i = 0; i < 8; i++)
+		refs[i] = put_number(store, i, 50000, 0, NULL, 0);
+	WELL(plasmid_close(store));
+	pid_t pid = fork();
+	CHECK(pid >= 0);
+	store = spilling_open(&s);
+	if (pid == 0) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL); /* a stopped process would outlive a failing test */
+		WELL(plasmid_test_crash_at("stop:spill:begun", 1));
+		_exit(plasmid_spill(store, 1) > 0 ? 0 : 1);
+	}
+	CHECK(waitpid(pid, &status, WUNTRACED) == pid && WIFSTOPPED(status));
+	WELL(plasmid_lease(store, REF(refs[0])));
+	CHECK(kill(pid, SIGCONT) == 0 && waitpid(pid, &status, 0) == pid && status == 0);
+	check_leased(store, 0, 50000);
+	CHECK(stats_of(store).spilled == 1);
+	WELL(plasmid_check(store));
+	WELL(plasmid_close(store));
+	spilling_end(&s);
+}
+
 static plasmid_ref replace(plasmid_store *store, const char *name, uint32_t words) {
 	plasmid_span span = {.bytes = words * 4u};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span,
@@ -349,6 +381,7 @@ int main(void) {
 #ifndef __SANITIZE_THREAD__
 	/* The children open stores, whose threads may hang after a fork under the thread sanitizer. */
 	many_readers();
+	victims_are_leased();
 #endif
 	return 0;
 }
