@@ -162,6 +162,17 @@ describe("with one slot", () => {
     expect(statesOf(run([neighbour, rogue], [{ at: 200, type: "kill", target: 1 }]))).toEqual(["failed", "cancelled"]);
   });
 
+  test("a task that ignores a cancellation is bound by its timeout, even if it was last seen importing", () => {
+    const limits = { maxTasksPerWorker: Infinity, maxMemory: Infinity, idleMs: 100, importMs: 30_000 };
+    const config = { slots: 1, minWorkers: 1, resources: {}, isInline: false, ...limits };
+    for (let at = 50; at < 300; at += 5) {
+      const calls = [{ at: 0, owner: 0, program: programOf([{ type: "compute", ms: Infinity }], { timeoutMs: 300 }) }];
+      const incidents = [{ at, type: "cancel", target: 0 } as const];
+      const world = new World(1, {}, { config, calls, incidents, importMs: { a: 90 }, failedStarts: 0 }).run();
+      expect([at, statesOf(world), world.now < limits.importMs]).toEqual([at, ["cancelled"], true]);
+    }
+  });
+
   test("neighbours with timeouts survive a task with `cpus: 0` that times out and never yields", () => {
     const neighbour = () => programOf([{ type: "sleep", ms: 500 }], { cpus: 0, timeoutMs: 50_000 });
     const rogue = programOf([{ type: "compute", ms: Infinity }], { cpus: 0, timeoutMs: 50 });

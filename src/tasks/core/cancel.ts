@@ -24,7 +24,9 @@ export function cancel(state: State, job: Job, isEnforced: boolean): void {
     else inspect(state, worker);
     return;
   } else {
-    const leftMs = job.timerAt === undefined ? job.call.options.timeoutMs : Math.max(0, job.timerAt - state.now);
+    // A job that was last seen importing may have started since, and its timer is the much longer limit for imports.
+    const timeoutAt = from === "running" ? job.timerAt : undefined;
+    const leftMs = timeoutAt === undefined ? job.call.options.timeoutMs : Math.max(0, timeoutAt - state.now);
     state.transition(job, "cancelling");
     // A task that ignores its signal is still bound by its timeout.
     if (leftMs !== undefined && !isEnforced) state.setTimer(job, leftMs + TIMEOUT_GRACE_MS);
