@@ -39,17 +39,9 @@ static int32_t return_pages(pm_client *client, bool idle_only, const uint32_t *s
 	return r < 0 ? r : 0;
 }
 
-static int32_t reap(pm_client *client) {
-	const bool before = pm_waits_briefly;
-	pm_waits_briefly = true;
-	const int32_t r = pm_reap_dead(client);
-	pm_waits_briefly = before;
-	return r < 0 ? r : 0;
-}
-
 int32_t pm_housekeeping(pm_client *client) {
-	int32_t r = reap(client);
-	return r != 0 ? r : return_pages(client, true, &client->notifier.stop);
+	int32_t r = pm_reap_dead_briefly(client);
+	return r < 0 ? r : return_pages(client, true, &client->notifier.stop);
 }
 
 /* Returns true for one process in each interval. */
@@ -77,7 +69,7 @@ void pm_housekeeping_on_leaving(pm_client *client, bool is_last) {
 	const uint64_t allocated = pm_allocated_bytes(client);
 	if (allocated <= MIN_LEAVING_BYTES)
 		return;
-	if (claim_sweep(client) && (reap(client) != 0 || return_pages(client, true, &never) != 0))
+	if (claim_sweep(client) && (pm_reap_dead_briefly(client) < 0 || return_pages(client, true, &never) != 0))
 		return;
 	if (is_last && is_oversized(client, allocated))
 		return_pages(client, false, &never);
@@ -99,7 +91,7 @@ static int32_t free_objects_from(pm_client *client, uint32_t from) {
 
 /* The objects are freed in the ordinary way, so views keep their bytes, and lock-free readers notice the change. */
 static bool clear(pm_client *client) {
-	if (reap(client) != 0)
+	if (pm_reap_dead_briefly(client) < 0)
 		return false;
 	for (int32_t from = 1; from != 0; pm_lock_await_handoff(client))
 		if (pm_load(&client->notifier.stop) != 0 || (from = free_objects_from(client, (uint32_t)from)) < 0)

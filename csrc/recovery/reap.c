@@ -225,3 +225,11 @@ int32_t pm_reap_dead(pm_client *client) {
 		r = release_peer_pins(client);
 	return r != 0 ? r : reaped;
 }
+
+int32_t pm_reap_dead_briefly(pm_client *client) {
+	const bool before = pm_waits_briefly;
+	pm_waits_briefly = true;
+	const int32_t r = pm_reap_dead(client);
+	pm_waits_briefly = before;
+	return r;
+}

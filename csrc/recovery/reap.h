@@ -21,6 +21,9 @@ void pm_reap_prepare(pm_client *client);
 /* Cleans up after all dead clients. Call without the lock. Returns the number of dead clients, or LOCK_TIMEOUT. */
 int32_t pm_reap_dead(pm_client *client);
 
+/* Like pm_reap_dead, but waits for the lock only briefly. */
+int32_t pm_reap_dead_briefly(pm_client *client);
+
 /* Releases this process's pins, and marks the objects that it had promised to create as lost. Called, without the lock,
  * when the process closes its last store. */
 int32_t pm_end_own_pins(pm_client *client);

@@ -50,10 +50,7 @@ static bool sees_all_deaths(pm_client *client) {
 
 static void scan(pm_client *client, uint64_t record) {
 	/* The caller is waiting for something else, and may have a shorter timeout. */
-	bool before = pm_waits_briefly;
-	pm_waits_briefly = true;
-	bool is_complete = pm_reap_dead(client) >= 0 && sees_all_deaths(client);
-	pm_waits_briefly = before;
+	bool is_complete = pm_reap_dead_briefly(client) >= 0 && sees_all_deaths(client);
 	record |= pm_wakeups_pending(client) ? WAKEUPS : 0;
 	pm_store_relaxed(&client->own_scan, record);
 	if (is_complete)
