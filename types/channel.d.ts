@@ -94,13 +94,14 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    */
   leased(options?: LeaseOptions): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable;
   /**
-   * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
-   * fulfilled. If `work` fails, the message is redelivered after a delay that doubles from 10 ms to 10 s.
+   * Calls `work` with each message until the channel ends, or `stop` is called on the returned promise. A message is
+   * done when `work` returns or its promise is fulfilled. If `work` fails, the message is redelivered after a delay
+   * that doubles from 10 ms to 10 s.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
    * @example `await jobs.each(async job => work(job), { concurrency: 4, maxAttempts: 5, deadLetter: "failed" });`
    */
-  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void>;
+  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer;
   /**
    * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
    * effect. The channel stays in the store.
@@ -149,6 +150,22 @@ export declare class ChannelOptionsError extends StoreError {
   constructor(what: string, context?: FailureContext);
 }
 
+/** The promise that `each` returns. It resolves when the channel has ended, or the loop has been stopped. */
+export interface Consumer extends Promise<void> {
+  /**
+   * Takes no more messages, waits for the running jobs, and then settles like `each`. The other messages stay in the
+   * channel. A job must not await it, because it would wait for itself.
+   *
+   * @throws (rejects) InvalidArgumentError; the error with which `each` rejects.
+   * @example
+   * ```ts
+   * const consumer = jobs.each(work, { concurrency: 4 });
+   * await consumer.stop({ timeoutMs: "30s" });
+   * ```
+   */
+  stop(options?: StopOptions): Promise<void>;
+}
+
 /** The delay of a message, for `send`, `sendMany`, `trySend` and `job.retry`. */
 export interface DelayOptions {
   /**
@@ -162,7 +179,7 @@ export interface DelayOptions {
 export interface EachOptions extends LeaseOptions {
   /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
   concurrency?: number;
-  /** Stops `each` when aborted, after the running work has finished. Default: none. */
+  /** Aborting it makes `each` reject, after the running work has finished. To resolve, use `stop`. Default: none. */
   signal?: AbortSignal;
   /**
    * Called with errors that `work` throws, and with a TimedOutError after `leaseTimeout`. It may settle the job with
@@ -197,7 +214,7 @@ export declare class Job<T = unknown> implements Disposable {
    * to a process that died or hung while it also held other messages.
    */
   get attempts(): number;
-  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires. */
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
   get signal(): AbortSignal;
   /**
    * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
@@ -242,6 +259,15 @@ export interface LeaseOptions {
    * fails, `job.signal` aborts, and `job.done()` returns false. Default: no limit.
    */
   leaseTimeout?: Duration;
+}
+
+/** Options for `Consumer.stop`. */
+export interface StopOptions {
+  /**
+   * How long the running jobs may take: milliseconds, or a string like `"30s"`. After that, their signals abort, and
+   * their messages return to the channel as failed attempts. Default: no limit.
+   */
+  timeoutMs?: Duration;
 }
 
 export {};

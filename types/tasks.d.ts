@@ -187,6 +187,20 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
+/** Options for `pool.close`. */
+export interface CloseOptions {
+  /**
+   * Refuses new calls, and waits for those that were already made, with their subtasks. The store then stays open, so
+   * that you can read the results. Default: false.
+   */
+  drain?: boolean;
+  /**
+   * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
+   * Default: no limit.
+   */
+  timeoutMs?: Duration;
+}
+
 /** Options for `Pool.connect`. They extend those of `Store.open`. */
 export interface ConnectOptions extends OpenOptions {
   /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
@@ -246,13 +260,18 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
   /**
    * Closes the connection and the store. This client's unfinished tasks are cancelled.
    *
+   * With `drain`, first waits for the client's queued and running tasks and actor calls, and leaves the store open for reading
+   * results. A later `close()` closes it, or cuts the drain short.
+   *
+   * @throws (rejects) InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
+   * await pool.close({ drain: true, timeoutMs: "30s" });
    * await pool.close();
    * ```
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -376,13 +395,18 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
   /**
    * Stops the workers and closes the store. Unfinished tasks are cancelled.
    *
+   * With `drain`, first waits for the queued and running tasks and actor calls, and leaves the store open for reading
+   * results. A later `close()` closes it, or cuts the drain short.
+   *
+   * @throws (rejects) InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
+   * await pool.close({ drain: true, timeoutMs: "30s" });
    * await pool.close();
    * ```
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -55,6 +55,15 @@ const CASES: Record<string, () => unknown> = {
     const onError = (error: unknown) => Promise.reject(error);
     await expect(channel.each(never, { leaseTimeout: "2ms", onError })).rejects.toThrow(TimedOutError);
   },
+  async "StopOptions.timeoutMs"() {
+    using channel = Channel.open(freshStore(), "channel");
+    await channel.send(1);
+    const started = Promise.withResolvers<AbortSignal>();
+    const consumer = channel.each((_, job) => Promise.all([started.resolve(job.signal), never()]));
+    const signal = await started.promise;
+    await consumer.stop(soon);
+    expect(String(signal.reason)).toContain("2 ms");
+  },
   "Store.getSync.options.timeoutMs"() {
     expect(() => freshStore().getSync("missing", soon)).toThrow(TimedOutError);
     expect(() => freshStore().getSync(["missing"], soon)).toThrow(TimedOutError);
@@ -166,6 +175,12 @@ const CASES: Record<string, () => unknown> = {
   async "SubmitOptions.timeoutMs"() {
     await using pool = await openPool({ workers: 1 });
     await expect(pool.run(sleep.with(soon), 60_000)).rejects.toThrow("longer than 2 ms");
+  },
+  async "CloseOptions.timeoutMs"() {
+    await using pool = await openPool({ workers: 1 });
+    const ref = sleep.submit(60_000);
+    await pool.close({ drain: true, ...soon });
+    await expect(pool.get(ref)).rejects.toThrow(TaskCancelledError);
   },
   async "MapOptions.timeoutMs"() {
     await using pool = await openPool({ workers: 1 });

@@ -115,6 +115,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
     within(openChannel(), async channel => channel.trySend(1) && (await channel.leased().next()).value!.retry(options)),
   "Channel.each": options =>
     within(openChannel(), channel => Promise.all([channel.each(() => {}, options), channel.end()])),
+  "Consumer.stop": options => within(openChannel(), channel => channel.each(() => {}).stop(options)),
   "Lock.acquire": async options => (await Lock.acquire(freshStore(), "lock", options)).release(),
   Semaphore: options => new Semaphore(freshStore(), "semaphore", { permits: 1, ...options }),
   "Semaphore.acquire": async options => (await openSemaphore().acquire(options)).release(),
@@ -123,6 +124,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
 
   "Pool.open": async options => (await Pool.open(freshName(), { ...temporary, workers: 0, ...options })).close(),
   "Pool.connect": options => withoutServer(Pool.connect, options),
+  "Pool.close": options => within(openPool(), pool => pool.close(options)),
   connect: options => withoutServer(connect, options),
   task: options => task(import.meta, "task", () => 1, { code: true, ...options }),
   "Task.with": options => add.with(options),
@@ -153,8 +155,9 @@ test("each public function with options has a case above", () => {
   const functions = pathsOf(publicInputs().filter(({ name }) => name === "options")).map(path =>
     path.replace(/\.options$/, ""),
   );
-  // Errors take the language's ErrorOptions. NodeConnection.get needs a cluster, and only calls Store.get.
-  expect(functions.filter(path => !(path in CALLS || path.endsWith("Error")))).toEqual(["NodeConnection.get"]);
+  // Errors take the language's ErrorOptions. The others need a server, and share the code of Pool.close and Store.get.
+  const untested = functions.filter(path => !(path in CALLS || path.endsWith("Error")));
+  expect(untested).toEqual(["ConnectedPool.close", "NodeConnection.get"]);
 });
 
 test("an unknown option is noticed in a single call among many, at any position", () => {

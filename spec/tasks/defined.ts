@@ -305,6 +305,11 @@ export const markAgain = task(import.meta, "markAgain", (file: string) => mark.r
 export const gatedParent = task(import.meta, "gatedParent", (file: string) =>
   Pool.current.store.get([gated.submit(file, "a"), gated.submit(file, "b")]),
 );
+/** Once the file `gate` exists, submits a subtask that outlives this one, and returns a list with its ref. */
+export const leavesSubtask = task(import.meta, "leavesSubtask", async (gate: string) => {
+  await gated.run(gate, "");
+  return [sleep.submit(50)];
+});
 export const killsHost = task(
   import.meta,
   "killsHost",

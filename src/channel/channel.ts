@@ -15,7 +15,7 @@ import type { Store } from "../store/store.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
-import { type EachOptions, runEach } from "./each.ts";
+import { type Consumer, consumerOf, type EachOptions, runEach } from "./each.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
@@ -217,13 +217,22 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
-   * fulfilled. If `work` fails, the message is redelivered after a delay that doubles from 10 ms to 10 s.
+   * Calls `work` with each message until the channel ends, or `stop` is called on the returned promise. A message is
+   * done when `work` returns or its promise is fulfilled. If `work` fails, the message is redelivered after a delay
+   * that doubles from 10 ms to 10 s.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
    * @example `await jobs.each(async job => work(job), { concurrency: 4, maxAttempts: 5, deadLetter: "failed" });`
    */
-  async each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void> {
+  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer {
+    try {
+      return this.#each(work, options);
+    } catch (error) {
+      return consumerOf(Promise.reject(error));
+    }
+  }
+
+  #each(work: (value: T, job: Job<T>) => unknown, options: EachOptions | undefined): Consumer {
     checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
     const { concurrency = 1, signal, onError } = options ?? {};
     if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
@@ -232,8 +241,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
     checkSignal(options, this.#store.name);
     const limits = limitsOf(options);
-    await runEach(this.#receive(limits), work, { concurrency, signal, onError, limits });
-    checkSignal(options, this.#store.name);
+    return runEach(this.#receive(limits), work, { store: this.#store.name, concurrency, signal, onError, limits });
   }
 
   /**

@@ -1,8 +1,12 @@
 import { inspect } from "node:util";
-import { showValue } from "../base/arguments.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
+import { type Duration, parseDuration } from "../base/duration.ts";
+import { TimedOutError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { race, whenAborted } from "../base/race.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-import type { Inbox, Received } from "./inbox.ts";
+import { checkSignal } from "../store/wait/wait-options.ts";
+import type { Inbox } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import type { LeaseLimits, LeaseOptions } from "./options.ts";
 import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
@@ -11,7 +15,7 @@ import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from ".
 export interface EachOptions extends LeaseOptions {
   /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
   concurrency?: number;
-  /** Stops `each` when aborted, after the running work has finished. Default: none. */
+  /** Aborting it makes `each` reject, after the running work has finished. To resolve, use `stop`. Default: none. */
   signal?: AbortSignal;
   /**
    * Called with errors that `work` throws, and with a TimedOutError after `leaseTimeout`. It may settle the job with
@@ -20,7 +24,50 @@ export interface EachOptions extends LeaseOptions {
   onError?: (error: unknown, job: Job) => unknown;
 }
 
+/** Options for `Consumer.stop`. */
+export interface StopOptions {
+  /**
+   * How long the running jobs may take: milliseconds, or a string like `"30s"`. After that, their signals abort, and
+   * their messages return to the channel as failed attempts. Default: no limit.
+   */
+  timeoutMs?: Duration;
+}
+
+/** The promise that `each` returns. It resolves when the channel has ended, or the loop has been stopped. */
+export interface Consumer extends Promise<void> {
+  /**
+   * Takes no more messages, waits for the running jobs, and then settles like `each`. The other messages stay in the
+   * channel. A job must not await it, because it would wait for itself.
+   *
+   * @throws (rejects) InvalidArgumentError; the error with which `each` rejects.
+   * @example
+   * ```ts
+   * const consumer = jobs.each(work, { concurrency: 4 });
+   * await consumer.stop({ timeoutMs: "30s" });
+   * ```
+   */
+  stop(options?: StopOptions): Promise<void>;
+}
+
+const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeoutMs: 1 });
+
+/** Adds `stop` to the promise of a loop. `onStop` ends the loop within a number of milliseconds. */
+export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) => void = () => {}): Consumer {
+  const stop = (options?: StopOptions) => {
+    try {
+      checkOptions(options, '{ timeoutMs: "30s" }', STOP_OPTION_NAMES);
+      onStop(parseDuration(options?.timeoutMs ?? Infinity, "timeoutMs"));
+      return finished;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  return Object.defineProperty(finished, "stop", { value: stop }) as Consumer;
+}
+
 interface EachSettings {
+  /** The name of the store. */
+  readonly store: string;
   readonly concurrency: number;
   readonly signal: AbortSignal | undefined;
   readonly onError: EachOptions["onError"];
@@ -28,15 +75,17 @@ interface EachSettings {
 }
 
 /** Calls `work` with each of the inbox's messages, and then closes it. See `Channel.each`. */
-export async function runEach<T>(
+export function runEach<T>(
   inbox: Inbox,
   work: (value: T, job: Job<T>) => unknown,
-  { concurrency, signal, limits, onError = (error, job) => warn(error, job, limits) }: EachSettings,
-): Promise<void> {
+  { store, concurrency, signal, limits, onError = (error, job) => warn(error, job, limits) }: EachSettings,
+): Consumer {
   const loop: Loop = { inbox, backoff: REDELIVERY_BACKOFF_MS };
   const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
   const isTimed = limits.timeoutMs !== Infinity;
   let running = 0;
+  /** True once `stop` has given up on the running jobs. */
+  let isAbandoned = false;
   let failure: { error: unknown } | undefined;
   let wake: (() => void) | undefined;
   const change = () =>
@@ -50,6 +99,7 @@ export async function runEach<T>(
       await (isTimed ? race(result, { signal: job.signal }) : result);
       if (!job.done() && isTimed) job.signal.throwIfAborted();
     } catch (error) {
+      if (isAbandoned) return;
       await onError(error, job);
       job.retry();
     }
@@ -67,28 +117,44 @@ export async function runEach<T>(
     running--;
     wake?.();
   };
-  const removeAbortListener = signal && whenAborted(signal, () => inbox.stop());
-  try {
-    for (;;) {
-      if (slice.isOver()) await slice.yield();
-      let message: Received | undefined;
-      try {
-        message = await inbox.next();
-      } catch (error) {
-        await inbox.outlast(error);
-        continue;
+  const receive = async () => {
+    const removeAbortListener = signal && whenAborted(signal, () => inbox.stop());
+    try {
+      while (!isAbandoned) {
+        // Always wait, so that `each` has returned before the first job, and finished jobs are settled before the next.
+        await (slice.isOver() && slice.yield());
+        try {
+          // Start the job in the turn in which it is claimed, so that none starts after a stop.
+          let message = inbox.take();
+          if (message instanceof Promise) message = await message;
+          if (message !== undefined) void run(new Job<T>(loop, message));
+          else if (!inbox.isFinished) await inbox.wait();
+          // The channel is empty, but a message that is still being processed may fail and be redelivered.
+          else if (running > 0 && !isAbandoned) await change();
+          else break;
+        } catch (error) {
+          await inbox.outlast(error);
+        }
+        while (running >= concurrency && !isAbandoned) await change();
       }
-      if (message !== undefined) void run(new Job<T>(loop, message));
-      // The channel is empty, but a message that is still being processed may fail and be redelivered.
-      else if (running > 0) await change();
-      else if (inbox.isFinished) break;
-      while (running >= concurrency) await change();
+      if (failure !== undefined) throw failure.error;
+    } finally {
+      removeAbortListener?.();
+      inbox.close();
     }
-    if (failure !== undefined) throw failure.error;
-  } finally {
-    removeAbortListener?.();
-    inbox.close();
-  }
+    checkSignal({ ...(signal && { signal }) }, store);
+  };
+  const finished = receive();
+  const abandon = (timeoutMs: number) => {
+    isAbandoned = true;
+    const what = `the job was still running ${timeoutMs} ms after its loop was stopped`;
+    inbox.abandon(new TimedOutError(what, { store }, "Pass a longer timeoutMs to stop."));
+    wake?.();
+  };
+  return consumerOf(finished, timeoutMs => {
+    inbox.stop();
+    if (timeoutMs !== Infinity) race(finished, { timeoutMs, onTimeout: () => abandon(timeoutMs) }).catch(() => {});
+  });
 }
 
 function warn(error: unknown, job: Job, { maxAttempts, deadLetter }: LeaseLimits): void {

@@ -61,7 +61,7 @@ export interface Received {
   original: Original | undefined;
   /** True while the message is leased and neither settled nor timed out. */
   isOpen: boolean;
-  /** Only set for a lease with a time limit. */
+  /** Only set for a lease that has a time limit, or whose signal is in use. */
   timer: LeaseTimer | undefined;
 }
 
@@ -102,8 +102,10 @@ export class Inbox {
   #isClosed = false;
   /** The number of leased messages for which neither `done` nor `retry` has been called yet. */
   #open = 0;
-  /** Those that have a time limit, by `#keyOf`. */
+  /** Those that have a `timer`, by `#keyOf`. */
   readonly #timed = new Map<unknown, Received>();
+  /** The argument of `abandon`. */
+  #abandonedWith: Error | undefined;
   /** At the last fetch, the milliseconds until a delay or lease of the channel expires; 0 if there was none. */
   #nextTimerMs = 0;
   readonly #onClose: (inbox: Inbox) => void;
@@ -152,24 +154,30 @@ export class Inbox {
   /** Like `take`, but waits for a message. Returns undefined if the channel has ended or the inbox was stopped. */
   async next(): Promise<Received | undefined> {
     for (;;) {
-      const message = (await this.take()) ?? (this.#spinForMessage() ? await this.take() : undefined);
+      const message = await this.take();
       if (message !== undefined || this.isFinished) return message;
-      const { structures } = this.#calls;
-      const start = now();
-      let timer: Timeout | undefined;
-      const poll = () => {
-        timer?.cancel();
-        if (this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.isFinished) return true;
-        if (this.#nextTimerMs > 0) timer = startUserTimeout(() => structures.poll(), this.#nextTimerMs);
-        return false;
-      };
-      try {
-        await structures.until(poll, undefined, () => undefined);
-      } finally {
-        timer?.cancel();
-      }
-      this.#spins = now() - start < SHORT_WAIT_MS;
+      await this.wait();
     }
+  }
+
+  /** Waits until `take` may find a message, or the inbox is finished. */
+  async wait(): Promise<void> {
+    if (this.#spinForMessage()) return;
+    const { structures } = this.#calls;
+    const start = now();
+    let timer: Timeout | undefined;
+    const poll = () => {
+      timer?.cancel();
+      if (this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.isFinished) return true;
+      if (this.#nextTimerMs > 0) timer = startUserTimeout(() => structures.poll(), this.#nextTimerMs);
+      return false;
+    };
+    try {
+      await structures.until(poll, undefined, () => undefined);
+    } finally {
+      timer?.cancel();
+    }
+    this.#spins = now() - start < SHORT_WAIT_MS;
   }
 
   /** If `error` says that the store's lock is stuck, waits until it is free or the inbox is stopped. Else throws it. */
@@ -215,6 +223,15 @@ export class Inbox {
     return true;
   }
 
+  /** Returns the signal that aborts if a leased message times out or is abandoned. */
+  signalOf(message: Received): AbortSignal {
+    if (message.timer !== undefined) return message.timer.signal;
+    if (!message.isOpen) return new AbortController().signal;
+    return this.#abandonedWith === undefined
+      ? this.#startTimer(message).signal
+      : AbortSignal.abort(this.#abandonedWith);
+  }
+
   #maySettle(message: Received): boolean {
     if (this.#isClosed) message.timer?.cancel();
     return this.#holds(message);
@@ -237,7 +254,7 @@ export class Inbox {
     } else if (isLast || this.#isStopped) {
       this.#release(message.original);
     } else {
-      this.#retryLocally({ ...message, attempts: message.attempts + 1 }, delayMs);
+      this.#retryLocally({ ...message, attempts: message.attempts + 1, timer: undefined }, delayMs);
     }
     this.#closeIfDrained();
     return wasHeld;
@@ -262,10 +279,14 @@ export class Inbox {
   #beginLease(message: Received): Received {
     this.#open++;
     message.isOpen = true;
-    if (this.#timeoutMs === Infinity) return message;
+    if (this.#timeoutMs !== Infinity) this.#startTimer(message);
+    return message;
+  }
+
+  #startTimer(message: Received): LeaseTimer {
     message.timer = new LeaseTimer(this.#timeoutMs, () => this.#timeOut(message));
     this.#timed.set(this.#keyOf(message), message);
-    return message;
+    return message.timer;
   }
 
   #endLease(message: Received): void {
@@ -291,7 +312,7 @@ export class Inbox {
   #timeOut(message: Received, isHeld = !this.#isClosed): void {
     if (isHeld) this.#fail(message, 0);
     else this.#endLease(message);
-    message.timer!.abort(this.#calls.name, this.#store.name);
+    message.timer!.expire(this.#calls.name, this.#store.name);
   }
 
   /** Stops receiving. The inbox closes once all of its leased messages are settled. */
@@ -300,7 +321,9 @@ export class Inbox {
     this.#isStopped = true;
     this.#dropBatch();
     this.#closeIfDrained();
-    if (!this.#isClosed) this.#calls.structures.poll();
+    if (this.#isClosed) return;
+    if (!this.#fansOut && !this.#store.closed) this.#calls.withdraw(this.#row);
+    this.#calls.structures.poll();
   }
 
   /** Closes the inbox, returning all unsettled messages to the other receivers. */
@@ -317,6 +340,13 @@ export class Inbox {
     for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
     this.#calls.structures.poll();
+  }
+
+  /** Like `close`, and aborts the signals of the unsettled messages. */
+  abandon(reason: Error): void {
+    this.#abandonedWith = reason;
+    this.close();
+    for (const { timer } of this.#timed.values()) timer!.abort(reason);
   }
 
   #dropBatch(): void {
@@ -392,8 +422,8 @@ export class Inbox {
       if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
       message.error = decodeError(error);
     }
-    // If the inbox closed during the read, its row may belong to another receiver by now.
-    if (this.#isClosed) return undefined;
+    // If the inbox stopped during the read, its row may belong to another receiver by now.
+    if (this.#isStopped) return undefined;
     return this.#settleLarge(message) && this.#claim(message) ? message : this.take();
   }
 

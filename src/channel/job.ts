@@ -58,9 +58,9 @@ export class Job<T = unknown> implements Disposable {
     return this.#message.attempts;
   }
 
-  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires. */
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
   get signal(): AbortSignal {
-    this.#signal ??= this.#message.timer?.signal ?? new AbortController().signal;
+    this.#signal ??= this.#loop.inbox.signalOf(this.#message);
     return this.#signal;
   }
 

@@ -2,7 +2,7 @@ import { startUserTimeout, type Timeout } from "../base/clock.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
 
-/** The time limit of one leased message, within the thread that holds it. */
+/** The time limit and the signal of one leased message, within the thread that holds it. */
 export class LeaseTimer {
   readonly #ms: number;
   readonly #onTimeout: () => void;
@@ -28,7 +28,7 @@ export class LeaseTimer {
   restart(): void {
     this.cancel();
     this.#elapsed = startStopwatch();
-    this.#timer = startUserTimeout(this.#onTimeout, this.#ms);
+    if (this.#ms !== Infinity) this.#timer = startUserTimeout(this.#onTimeout, this.#ms);
   }
 
   cancel(): void {
@@ -39,8 +39,13 @@ export class LeaseTimer {
     this.#timer?.unref();
   }
 
-  abort(channel: string, store: string): void {
+  abort(reason: Error): void {
+    this.cancel();
+    this.#controller.abort(reason);
+  }
+
+  expire(channel: string, store: string): void {
     const what = `a message of the channel ${JSON.stringify(channel)} took longer than leaseTimeout (${this.#ms} ms)`;
-    this.#controller.abort(new TimedOutError(what, { store }, "Use a longer leaseTimeout, or call job.extend()."));
+    this.abort(new TimedOutError(what, { store }, "Use a longer leaseTimeout, or call job.extend()."));
   }
 }

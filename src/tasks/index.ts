@@ -11,6 +11,7 @@ export { type TaskContext, taskContext } from "./client/context.ts";
 export type { MapOptions } from "./client/map.ts";
 export type { Progress } from "./client/progress.ts";
 export { type ContextPropagator, propagateContext } from "./client/propagation.ts";
+export type { CloseOptions } from "./client/shutdown.ts";
 export { RefStream, refStream } from "./client/stream.ts";
 export {
   type BoundTask,

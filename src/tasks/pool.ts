@@ -13,6 +13,7 @@ import type { ActorId } from "./client/actor-proxy.ts";
 import { beforeBlocking, PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
+import type { CloseOptions } from "./client/shutdown.ts";
 import { checkResources } from "./client/submit-options.ts";
 import { type WorkerRange, workerRangeOf } from "./client/worker-range.ts";
 import { registerPool } from "./host/reloads.ts";
@@ -234,9 +235,11 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
   /** @internal See `Actor.create`. */
   async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
+    this.shutdown.checkAccepts(this);
     this.checkOpen();
     const { args = [], ...rules } = options;
-    return await this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
+    const create = async () => this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
+    return await this.shutdown.track(create());
   }
 
   /** @internal See `Actor.lookup`. */
@@ -262,14 +265,23 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /**
    * Stops the workers and closes the store. Unfinished tasks are cancelled.
    *
+   * With `drain`, first waits for the queued and running tasks and actor calls, and leaves the store open for reading
+   * results. A later `close()` closes it, or cuts the drain short.
+   *
+   * @throws (rejects) InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
+   * await pool.close({ drain: true, timeoutMs: "30s" });
    * await pool.close();
    * ```
    */
-  async close(): Promise<void> {
-    if (this.#isClosed) return;
+  close(options?: CloseOptions): Promise<void> {
+    const isIdle = () => this.#host.isIdle;
+    return this.shutdown.close({ store: () => this.store, isIdle, stop: () => this.#stop() }, options);
+  }
+
+  async #stop(): Promise<void> {
     this.#isClosed = true;
     this.#leave();
     this.#unregister();
@@ -278,7 +290,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       await this.#host.close();
     } finally {
       this.wake(Infinity);
-      this.store.close();
     }
   }
 

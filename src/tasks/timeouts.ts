@@ -109,6 +109,9 @@ export const IDLE_TASK_POLL_MS = 1;
 /** How often `map` checks its tasks for failures while it waits for its next item. */
 export const MAP_POLL_MS = 10;
 
+/** How often a draining pool checks whether its work has finished. */
+export const DRAIN_POLL_MS = 10;
+
 /** How often a worker measures its memory. */
 export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 

@@ -17,6 +17,7 @@ import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
+import { Shutdown } from "./shutdown.ts";
 import { Signals } from "./signals.ts";
 import { cancelWhenDropped, openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { jobOptionsOf } from "./submit-options.ts";
@@ -84,6 +85,8 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The number of workers on other nodes, which `map` also keeps busy. */
   protected otherWorkers = 0;
+  /** @internal */
+  protected readonly shutdown = new Shutdown();
 
   readonly #functions = new SentFunctions();
   /** For each actor, a promise for the sending of its last `DelayedCall`. Later calls wait for it, to stay in order. */
@@ -116,6 +119,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
+    this.shutdown.checkAccepts(this);
     this.checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
@@ -124,6 +128,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
+    this.shutdown.checkAccepts(this);
     if (!this.isQueueFull) this.checkSpace();
     return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
   }
@@ -140,7 +145,7 @@ export abstract class PoolClient implements TaskPool {
         list: isRef(list) ? list : writer.codec.snapshot(list),
         options: { ...call.options },
       };
-      return this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
+      return this.shutdown.track(this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted)));
     }
     this.checkSpace();
     const send = this.#prepare(call);
@@ -151,12 +156,13 @@ export abstract class PoolClient implements TaskPool {
       isBare: this.isHost,
     });
     if (!(storedArgs instanceof Promise)) return send(storedArgs);
-    return storedArgs.then(stored =>
+    const sent = storedArgs.then(stored =>
       this.#whenQueueHasSpace(() => {
         this.checkSpace();
         return send(stored);
       }),
     );
+    return this.shutdown.track(sent);
   }
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
@@ -237,6 +243,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Calls an actor's method. `token` keeps the actor alive until the call is sent. */
   callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
+    this.shutdown.checkAccepts(this);
     this.checkOpen();
     const storedArgs = this.putForActor(withContext(args, captureContext()));
     const result = this.store.internals.refs.promise();
@@ -250,6 +257,7 @@ export abstract class PoolClient implements TaskPool {
       if (this.#delayed.get(key) === sending) this.#delayed.delete(key);
     });
     this.#delayed.set(key, sending);
+    void this.shutdown.track(sending);
     return result;
   }
 
@@ -337,6 +345,7 @@ export abstract class PoolClient implements TaskPool {
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>> {
     const { task: called, options } = unbind(task, "run");
+    this.shutdown.checkAccepts(this);
     const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
     const list = this.#listOf(called)(args);
     const held: BareRef[] = [];
@@ -401,6 +410,7 @@ export abstract class PoolClient implements TaskPool {
   ): Promise<Awaited<R>[]> {
     const { task: called, options: chunkOptions } = unbind(task, "map");
     const settings = checkMap(items, options);
+    this.shutdown.checkAccepts(this);
     const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
     const pool: MapPool = {
       store: this.store,
@@ -414,7 +424,7 @@ export abstract class PoolClient implements TaskPool {
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
     };
-    return (await runMap(pool, called.name, items, settings)) as Awaited<R>[];
+    return (await this.shutdown.track(runMap(pool, called.name, items, settings))) as Awaited<R>[];
   }
 }
 

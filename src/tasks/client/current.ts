@@ -13,6 +13,9 @@ export interface OpenPool {
 
 const pools = keptAcrossReloads("pools", (): OpenPool[] => []);
 
+/** Closed pools, by the `home` of their refs. After a drain, their results can still be read. */
+const closedPools = new WeakMap<object, OpenPool>();
+
 /** The most recently opened pool that is still open. @throws InvalidArgumentError if there is none */
 export function currentPool(): OpenPool {
   const pool = pools.at(-1);
@@ -23,7 +26,10 @@ export function currentPool(): OpenPool {
 /** Finds the pool that owns `ref`, else the newest pool on the named store, else the current pool. */
 export function findPool(store: string | undefined, ref?: ObjectRef): OpenPool {
   const own = ref && pools.findLast(pool => pool.store.internals === ref.home);
-  return own ?? pools.findLast(pool => pool.store.name === store) ?? currentPool();
+  const open = own ?? pools.findLast(pool => pool.store.name === store);
+  if (open !== undefined) return open;
+  const closed = ref?.home && closedPools.get(ref.home);
+  return closed?.store.closed === false ? closed : currentPool();
 }
 
 /** Makes a pool the current one until the returned function is called. */
@@ -32,5 +38,6 @@ export function enterPool(pool: OpenPool): () => void {
   return () => {
     const at = pools.lastIndexOf(pool);
     if (at >= 0) pools.splice(at, 1);
+    closedPools.set(pool.store.internals, pool);
   };
 }

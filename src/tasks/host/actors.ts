@@ -106,6 +106,10 @@ export class Actors {
     return [...this.#entries.values()].map(({ host, name }) => ({ ...host.report, name }));
   }
 
+  get hasCalls(): boolean {
+    return this.#entries.values().some(({ host }) => host.callCount > 0);
+  }
+
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
   async create(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;

@@ -227,6 +227,11 @@ export class TaskHost {
     };
   }
 
+  /** Whether all tasks and actor calls have finished. */
+  get isIdle(): boolean {
+    return this.scheduler.count === 0 && !this.#actors.hasCalls;
+  }
+
   /** The most recent tasks, and the host's start time in milliseconds since the Unix epoch. */
   get history(): { origin: number; tasks: FinishedTask[] } {
     return { origin: this.#origin, tasks: this.scheduler.history.tasks };
@@ -355,6 +360,8 @@ export class TaskHost {
     trace: ({ answer }) => this.#answer(answer, () => traceOf(this.history)),
     findActor: ({ findActor, answer }) => this.#answer(answer, () => this.findActor(findActor)),
     listActors: ({ answer }) => this.#answer(answer, () => this.#actors.reports),
+    hasTasks: ({ answer }, _, owner) =>
+      this.#answer(answer, () => this.scheduler.jobs.values().some(job => job.owner === owner)),
     endActor: ({ endActor, answer }) => this.#answer(answer, () => this.endActor(endActor)),
   });
 

@@ -8,12 +8,17 @@ import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
+import type { ActorOptions } from "../client/actor.ts";
+import type { ActorId } from "../client/actor-proxy.ts";
 import { beforeBlocking } from "../client/client.ts";
 import { enterPool } from "../client/current.ts";
+import { PendingResults } from "../client/pending-results.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
+import type { CloseOptions } from "../client/shutdown.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type HostEvents, isResubmittable } from "../protocol/messages.ts";
+import { refOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
@@ -57,6 +62,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #closing = new AbortController();
   readonly #held: HeldRequests;
   #resubmissions: Resubmissions;
+  readonly #actorCalls = new PendingResults();
   /** Undefined while the pool is disconnected or closed. */
   #connection: Connection | undefined;
   /** The server has announced that it is shutting down. It only finishes the tasks that are running. */
@@ -167,25 +173,52 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /**
    * Closes the connection and the store. This client's unfinished tasks are cancelled.
    *
+   * With `drain`, first waits for the client's queued and running tasks and actor calls, and leaves the store open for reading
+   * results. A later `close()` closes it, or cuts the drain short.
+   *
+   * @throws (rejects) InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
+   * await pool.close({ drain: true, timeoutMs: "30s" });
    * await pool.close();
    * ```
    */
-  async close(): Promise<void> {
-    if (this.#closing.signal.aborted) return;
+  close(options?: CloseOptions): Promise<void> {
+    const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
+    const stop = (hasDrained: boolean) => this.#stop(hasDrained);
+    return this.shutdown.close({ store: () => this.store, isIdle, stop }, options);
+  }
+
+  async #isIdle(signal: AbortSignal): Promise<boolean> {
+    // A stopping server has reported the tasks that it leaves to this client as finished.
+    if (this.#jobCount > 0 || !this.#resubmissions.isEmpty) return false;
+    try {
+      // A result on another node stays pending here until something waits for it.
+      await this.store.wait(this.#actorCalls.prune(this.store).map(refOf), { signal });
+      // Only the server knows of subtasks that outlive their parent.
+      const ask = () => this.ask(answer => ({ hasTasks: true, findActor: "", answer }));
+      return !this.isConnected || (await ask()) !== true;
+    } catch (error) {
+      return !this.store.internals.lock.catches(error);
+    }
+  }
+
+  #stop(hasDrained: boolean): void {
+    // The store stays open after a drain, so every result must be settled, even if the server does not respond.
+    const actorCalls = hasDrained ? this.#actorCalls.prune(this.store).map(refOf) : [];
+    for (const result of actorCalls.reverse()) this.cancel(result);
     this.flush();
+    const unanswered = hasDrained ? this.takeUnacknowledged() : [];
     this.#closing.abort();
     this.#bar?.end();
     this.#leave();
     this.#connection?.close();
     this.#connection = undefined;
     // Other processes may be waiting for these results, for which no server is responsible.
-    for (const request of [...this.#resubmissions.takeAll(false), ...this.#held.takeAll()])
+    for (const request of [...unanswered, ...this.#resubmissions.takeAll(false), ...this.#held.takeAll()])
       rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);
     this.wake(Infinity);
-    this.store.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -196,6 +229,18 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   protected override add(call: TaskCall): void {
     this.#jobCount++;
     super.add(call);
+  }
+
+  /** @internal */
+  override async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
+    this.shutdown.checkAccepts(this);
+    return await this.shutdown.track(super.createActor(module, type, options));
+  }
+
+  /** @internal */
+  protected override sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+    super.sendCall(actor, method, args, result);
+    this.#actorCalls.add(this.store, result);
   }
 
   /** @internal */

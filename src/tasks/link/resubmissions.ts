@@ -22,6 +22,10 @@ export class Resubmissions {
     this.#store = store;
   }
 
+  get isEmpty(): boolean {
+    return this.#calls.size === 0;
+  }
+
   add({ results, ...request }: TaskRequest): void {
     const sent = { ...request, isCancelled: false };
     for (const result of results) this.#calls.set(idText(result), sent);

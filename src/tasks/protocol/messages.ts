@@ -292,6 +292,8 @@ export interface ClientRequests {
   findActor: { findActor: string; answer: RefWords };
   /** The reply is a list of `ActorInfo`s. Earlier releases, which disconnect on an unknown request, see a lookup. */
   listActors: { listActors: true; findActor: ""; answer: RefWords };
+  /** The reply is true while any of the client's tasks or subtasks is unfinished. Earlier releases see a lookup. */
+  hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
   callActor: { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
@@ -307,6 +309,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   createActor: is.object({ createActor: isActorRequest }),
   findActor: is.object({ findActor: is.string, answer: isRefWords }),
   listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
+  hasTasks: is.object({ hasTasks: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
   trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
   callActor: is.object({
     callActor: is.object({ actor: isActorAddress, method: is.string, args: isRefWords, result: isRefWords }),

@@ -1,0 +1,112 @@
+import { checkOptions, isOptions, showValue, warnOnce } from "../../base/arguments.ts";
+import { type Duration, parseDuration } from "../../base/duration.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import { pause, race } from "../../base/race.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import type { Store } from "../../store/store.ts";
+import { DRAIN_POLL_MS } from "../timeouts.ts";
+import { taskContext } from "./context.ts";
+
+/** Options for `pool.close`. */
+export interface CloseOptions {
+  /**
+   * Refuses new calls, and waits for those that were already made, with their subtasks. The store then stays open, so
+   * that you can read the results. Default: false.
+   */
+  drain?: boolean;
+  /**
+   * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
+   * Default: no limit.
+   */
+  timeoutMs?: Duration;
+}
+
+const OPTION_NAMES = new OptionNames<CloseOptions>("close", { drain: 1, timeoutMs: 1 });
+
+/** What differs between the kinds of pool. */
+export interface Closable {
+  store(): Store;
+  /** Whether the host has finished all of this pool's work. */
+  isIdle(signal: AbortSignal): boolean | Promise<boolean>;
+  /** Cancels the remaining work, and leaves the store open. */
+  stop(hasDrained: boolean): void | Promise<void>;
+}
+
+/** Closes a pool, at once or after its work has finished. */
+export class Shutdown {
+  /** The number of calls that were accepted, but may still hand work to the host. */
+  #pendingCount = 0;
+  /** Exists from the start of a drain. Aborted at its end. */
+  #drain: AbortController | undefined;
+  #stopped: { readonly done: void | Promise<void> } | undefined;
+  #isClosed = false;
+
+  /** Tasks that run in this process may still submit subtasks. @throws InvalidArgumentError during a drain */
+  checkAccepts(pool: { readonly store: Store }): void {
+    if (this.#drain === undefined || this.#stopped !== undefined || taskContext() !== undefined) return;
+    const advice = "stop the code that makes calls before you close the pool";
+    throw new InvalidArgumentError("the pool is closing", { store: pool.store.name }, advice);
+  }
+
+  /** Makes a drain wait for `work`, which the host does not know of yet. */
+  async track<T>(work: Promise<T>): Promise<T> {
+    this.#pendingCount++;
+    try {
+      return await work;
+    } finally {
+      this.#pendingCount--;
+    }
+  }
+
+  async close(pool: Closable, options: CloseOptions | undefined): Promise<void> {
+    const timeoutMs = drainTimeoutOf(options);
+    if (timeoutMs !== undefined) {
+      if (this.#stopped === undefined) await this.#waitUntilIdle(pool, timeoutMs);
+      return await this.#stop(pool);
+    }
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    try {
+      const stopped = this.#stop(pool);
+      if (stopped !== undefined) await stopped;
+    } finally {
+      pool.store().close();
+    }
+  }
+
+  // Polls, so that calls need no bookkeeping while the pool is open.
+  async #waitUntilIdle(pool: Closable, timeoutMs: number): Promise<void> {
+    this.#drain ??= new AbortController();
+    const { signal } = this.#drain;
+    const poll = async () => {
+      while (!signal.aborted && !pool.store().closed) {
+        if (this.#pendingCount === 0 && (await pool.isIdle(signal))) return;
+        await pause(DRAIN_POLL_MS, signal);
+      }
+    };
+    await race(poll(), { timeoutMs, signal, onAbort: ignore });
+  }
+
+  #stop(pool: Closable): void | Promise<void> {
+    this.#drain?.abort();
+    this.#stopped ??= { done: pool.stop(!this.#isClosed) };
+    return this.#stopped.done;
+  }
+}
+
+/** Returns undefined if the pool closes without a drain. @throws InvalidArgumentError */
+function drainTimeoutOf(options: CloseOptions | undefined): number | undefined {
+  checkOptions(options, "{ drain: true }", OPTION_NAMES);
+  if (!isOptions(options)) return undefined;
+  const { drain = false, timeoutMs } = options;
+  if (typeof drain !== "boolean")
+    throw new InvalidArgumentError(`drain is ${showValue(drain)}`, {}, "use true or false, and timeoutMs for a limit");
+  if (drain) return parseDuration(timeoutMs ?? Infinity, "timeoutMs");
+  if (timeoutMs !== undefined && options.drain === undefined)
+    warnOnce(
+      "close.timeoutMs",
+      () => "pool.close ignores timeoutMs without drain: true, and cancels unfinished tasks.",
+    );
+  return undefined;
+}
