@@ -103,6 +103,34 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer;
   /**
+   * Returns the channel's options and counts, as `listChannels` does.
+   *
+   * @example `const { ready, running, oldestMs } = jobs.info();`
+   */
+  info(): ChannelInfo;
+  /**
+   * Returns messages without consuming them: those in the queue in order, and then the delayed ones.
+   *
+   * @throws (rejects) InvalidArgumentError; ChannelEndedError if the channel was destroyed.
+   * @example `for (const { value, failure } of await jobs.peek({ limit: 10 })) console.log(value, failure?.error);`
+   */
+  peek(options?: PeekOptions): Promise<MessageInfo<T>[]>;
+  /**
+   * Moves the ready messages of this dead-letter channel to the end of the channels in which they failed, where their
+   * attempts start again. Each move is atomic. It does not wait for room, and never drops a message.
+   *
+   * @throws (rejects) InvalidArgumentError; ChannelEndedError if the channel was destroyed; the errors of `Channel.open`.
+   * @example `const { requeued, left } = await Channel.open(store, "failed").requeue();`
+   */
+  requeue(options?: RequeueOptions): Promise<Requeued>;
+  /**
+   * Removes the ready and delayed messages, and returns their number. Running jobs and the channel itself stay.
+   *
+   * @throws ChannelEndedError if the channel was destroyed.
+   * @example `jobs.purge();`
+   */
+  purge(): number;
+  /**
    * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
    * effect. The channel stays in the store.
    *
@@ -125,6 +153,29 @@ export declare class ChannelEndedError extends StoreError {
 export declare class ChannelFullError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_FULL";
   constructor(what: string, context?: FailureContext, advice?: string);
+}
+
+/** A channel's options, and what it holds at one moment. */
+export interface ChannelInfo extends Required<ChannelOptions> {
+  /** The name of the channel. */
+  name: string;
+  /** Whether `end` has been called. */
+  ended: boolean;
+  /** The number of messages that wait for a receiver. */
+  ready: number;
+  /** The number of messages whose delay has not expired yet. */
+  delayed: number;
+  /** The number of leased messages that are not settled yet. Always 0 in a fanout channel. */
+  running: number;
+  /** The number of messages dropped so far, because the channel was full or after `maxAttempts`. */
+  dropped: number;
+  /** The number of active receivers in all processes. */
+  receivers: number;
+  /**
+   * Milliseconds since the message at the front of the queue was sent, or up to a second more. Undefined if no message
+   * is ready or running.
+   */
+  oldestMs: number | undefined;
 }
 
 /** The settings of a channel. They are fixed by the process that creates it. */
@@ -188,6 +239,20 @@ export interface EachOptions extends LeaseOptions {
   onError?: (error: unknown, job: Job) => unknown;
 }
 
+/** Why a message is in a dead-letter channel. */
+export interface Failure {
+  /** The name of the channel in which it failed. */
+  source: string;
+  /** The number of times it was delivered there. */
+  attempts: number;
+  /** The last error, like `"TypeError: no address"`. Undefined if there was none, or the store had no space for it. */
+  error: string | undefined;
+  /** That error's stack trace, if it had one. */
+  stack: string | undefined;
+  /** When it failed. Undefined if the store had no space for that. */
+  at: Date | undefined;
+}
+
 /**
  * A leased message, which is redelivered unless `done` is called.
  *
@@ -214,6 +279,8 @@ export declare class Job<T = unknown> implements Disposable {
    * to a process that died or hung while it also held other messages.
    */
   get attempts(): number;
+  /** In a dead-letter channel, why the message is there. Read it before you settle the job. */
+  get failure(): Failure | undefined;
   /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
   get signal(): AbortSignal;
   /**
@@ -230,7 +297,7 @@ export declare class Job<T = unknown> implements Disposable {
    * @throws InvalidArgumentError
    * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry({ delay: "10ms" }) : job.done();`
    */
-  retry(options?: DelayOptions): boolean;
+  retry(options?: DelayOptions & RetryOptions): boolean;
   /**
    * Restarts the loop's `leaseTimeout` for this message. Returns false in the same cases as `done`.
    *
@@ -261,6 +328,56 @@ export interface LeaseOptions {
   leaseTimeout?: Duration;
 }
 
+/** A message that is still in its channel. */
+export interface MessageInfo<T = unknown> {
+  /** The message's value. Reading it throws a DecodeError if this process can't decode it. */
+  readonly value: T;
+  /** Whether it waits for a receiver, is leased, or waits for its delay. */
+  state: "ready" | "running" | "delayed";
+  /** The number of times it has been delivered from this channel. */
+  attempts: number;
+  /** Milliseconds since it was first sent, or up to a second more. */
+  ageMs: number;
+  /** Milliseconds until its delay expires, or 0. */
+  delayMs: number;
+  /** Its encoded size. */
+  bytes: number;
+  /** For a dead letter, why it is one. */
+  failure: Failure | undefined;
+}
+
+/** Options for `peek`. */
+export interface PeekOptions {
+  /** Maximum number of messages to return; may be `Infinity`. Default: 100. */
+  limit?: number;
+  /** Number of messages to skip. Default: 0. */
+  offset?: number;
+  /** Returns only the messages in this state. Default: all. */
+  state?: MessageInfo["state"];
+}
+
+/** Options for `requeue`. */
+export interface RequeueOptions {
+  /** The name of the channel that gets the messages. Default: the `failure.source` of each. */
+  to?: string;
+  /** Maximum number of messages to move. Default: no limit. */
+  limit?: number;
+}
+
+/** The result of `requeue`. */
+export interface Requeued {
+  /** The number of messages that were moved. */
+  requeued: number;
+  /** The number of ready messages that stayed: beyond `limit`, without a source, or with a full or ended target. */
+  left: number;
+}
+
+/** Options for `job.retry`, besides `delay`. */
+export interface RetryOptions {
+  /** Why the attempt failed. If it was the last, the dead letter keeps this. Default: within `each`, what `work` threw. */
+  error?: unknown;
+}
+
 /** Options for `Consumer.stop`. */
 export interface StopOptions {
   /**
@@ -269,5 +386,12 @@ export interface StopOptions {
    */
   timeoutMs?: Duration;
 }
+
+/**
+ * Lists a store's channels by name. Scans all objects in the store.
+ *
+ * @example `for (const { name, ready, running } of listChannels(store)) console.log(name, ready, running);`
+ */
+export declare function listChannels(store: Store): ChannelInfo[];
 
 export {};

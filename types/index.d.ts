@@ -1713,6 +1713,7 @@ declare const StructureKind: {
   readonly counter: "N";
   readonly limiter: "R";
   readonly channel: "C";
+  readonly failures: "F";
   readonly cache: "K";
 };
 

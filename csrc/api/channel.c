@@ -5,6 +5,7 @@
 #include "api/structure.h"
 #include "base/error.h"
 #include "object/structures/channel.h"
+#include "object/structures/channel_list.h"
 #include "object/structures/channel_prefetch.h"
 #include "object/lifecycle/create.h"
 #include "object/table/lookup.h"
@@ -234,6 +235,76 @@ PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structur
 	return r;
 }
 
+/* ---- inspecting, repairing and restoring --------------------------------------------------------------- */
+
+PLASMID_API int32_t plasmid_channel_list(plasmid_store *store, plasmid_channel_query *queries, uint32_t count,
+                                         plasmid_queued *messages, uint32_t limit) {
+	uint32_t total = 0;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	for (plasmid_channel_query *query = queries; query < queries + count; query++) {
+		const uint32_t used = total < limit ? total : limit;
+		pm_channel channel;
+		query->count = 0;
+		query->status = pm_channel_of(store, query->structure, &channel);
+		if (query->status == 0)
+			pm_channel_list(&channel, query, messages + used, limit - used);
+		total = query->count < INT32_MAX - total ? total + query->count : INT32_MAX;
+	}
+	pm_exit_call(store);
+	return (int32_t)total;
+}
+
+/* Fills *target with a channel to which messages of `channel` can move. */
+static int32_t target_of(const plasmid_store *store, const pm_channel *channel, uint32_t structure,
+                         pm_channel *target) {
+	int32_t r = pm_channel_of(store, structure, target);
+	if (r == 0 && (target->fans_out || target->slot == channel->slot))
+		r = pm_fail(PLASMID_E_INVALID, "a message can only move to another queue");
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_move(plasmid_store *store, uint32_t structure, const plasmid_queued *message,
+                                         uint32_t target) {
+	pm_channel channel, other;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0)
+		r = target_of(store, &channel, target, &other);
+	if (r == 0)
+		r = pm_channel_move(&channel, message, &other);
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_purge(plasmid_store *store, uint32_t structure) {
+	pm_channel channel;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0)
+		r = (int32_t)pm_channel_purge(&channel);
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_channel_restore(plasmid_store *store, uint32_t structure, plasmid_channel_load *load,
+                                            const plasmid_queued *messages, uint32_t count) {
+	pm_channel channel;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = pm_channel_of(store, structure, &channel);
+	if (r == 0)
+		r = pm_channel_restore(&channel, load, messages, count);
+	pm_exit_call(store);
+	return r;
+}
+
 /* ---- releases ------------------------------------------------------------------------------------------ */
 
 typedef struct channel_call {
@@ -244,7 +315,8 @@ typedef struct channel_call {
 	uint32_t row;   /* the row of the message */
 	uint32_t target;
 	uint64_t ms;
-	bool again, sends;
+	plasmid_ref failure;
+	bool again, sends, is_fallback;
 } channel_call;
 
 static int32_t run_step(pm_client *client, const void *arguments) {
@@ -296,17 +368,30 @@ PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t s
 
 static int32_t reject(const channel_call *call, pm_channel *channel) {
 	if (call->target == 0)
-		return pm_channel_reject(call->store, channel, call->party, call->row, NULL);
+		return pm_channel_reject(call->store, channel, call->party, call->row, NULL, 0, false);
 	pm_channel other;
-	int32_t r = pm_channel_of(call->store, call->target, &other);
-	if (r == 0 && (other.fans_out || other.slot == channel->slot))
-		r = pm_fail(PLASMID_E_INVALID, "the target of a rejected message must be another queue");
-	return r != 0 ? r : pm_channel_reject(call->store, channel, call->party, call->row, &other);
+	uint32_t failure;
+	if (call->failure.slot == 0 || pm_locate_sealed(channel->client, call->failure.slot, call->failure.id, &failure) != 0)
+		failure = 0;
+	int32_t r = target_of(call->store, channel, call->target, &other);
+	return r != 0 ? r
+	              : pm_channel_reject(call->store, channel, call->party, call->row, &other, failure, call->is_fallback);
 }
 
 PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t target) {
-	return release(store, structure, (channel_call){.step = reject, .party = receiver, .row = row, .target = target});
+	return plasmid_channel_fail(store, structure, receiver, row, target, &(plasmid_ref){0}, 1);
+}
+
+PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                         uint32_t target, const plasmid_ref *failure, uint32_t is_fallback) {
+	const channel_call call = {.step = reject,
+	                           .party = receiver,
+	                           .row = row,
+	                           .target = target,
+	                           .failure = *failure,
+	                           .is_fallback = is_fallback != 0};
+	return release(store, structure, call);
 }
 
 static int32_t end_channel(const channel_call *call, pm_channel *channel) {

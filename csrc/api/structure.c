@@ -14,9 +14,7 @@
 #include "object/table/lookup.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
-#include "object/table/payload_sum.h"
 #include "object/structures/session.h"
-#include "object/table/spill_location.h"
 #include "object/structures/structure.h"
 #include "object/structures/structure_formats.h"
 #include "object/holders/token.h"
@@ -89,18 +87,6 @@ static int32_t create(plasmid_store *store, const uint8_t *name, uint32_t name_b
 	return r;
 }
 
-/* Invalidates the disk copy and the checksum of a structure that is about to be modified. Bumping the version also
- * invalidates a copy that another process is writing right now. */
-static void invalidate_copies(pm_client *client, uint32_t slot) {
-	pm_entry *entry = pm_entry_at(client, slot);
-	uint64_t word = pm_load(&entry->word);
-	pm_sum_clear(client, slot);
-	if (client->locations == NULL)
-		return;
-	pm_disk_location_clear(client, slot);
-	pm_store(&entry->word, pm_word(pm_word_version(word) + 1, pm_word_creator(word), PLASMID_SEALED));
-}
-
 static int32_t lease(plasmid_store *store, uint32_t slot, plasmid_structure *structure) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -110,7 +96,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, plasmid_structure *str
 	pm_token_at(client, token)->count = PM_MAPPING_FIXED;
 	pm_lease_add_fixed(client, slot);
 	pm_update_retention(client, slot);
-	invalidate_copies(client, slot);
+	pm_structure_invalidate_copies(client, slot);
 	structure->bytes = entry->bytes;
 	structure->references = entry->references;
 	structure->at = (uint64_t)(uintptr_t)pm_payload_writable(client, entry);

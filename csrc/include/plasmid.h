@@ -1432,19 +1432,89 @@ PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t s
 PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t target);
 
+/* The rows that the first part of a channel's failure table covers: see object/structures/channel_failures.h. */
+#define PLASMID_CHANNEL_FAILURE_ROWS 1024u
+
+/* Like plasmid_channel_reject, and attaches the object `failure` (slot 0: none) to the message, wherever it ends up. With
+ * `is_fallback`, a failure that the message already has takes precedence. */
+PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                         uint32_t target, const plasmid_ref *failure, uint32_t is_fallback);
+
 /* Ends the channel, so that no more messages can be sent. */
 PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure);
 
 typedef struct plasmid_channel_state {
-	uint64_t dropped;   /* 0: messages dropped because the channel was full, or rejected without a target */
-	uint32_t length;    /* 8: messages not yet taken or acknowledged */
-	uint32_t receivers; /* 12: number of registered receivers */
-	uint32_t delayed;   /* 16: messages whose delay has not expired; `length` includes them */
+	uint64_t dropped;      /* 0: messages dropped because the channel was full, or rejected without a target */
+	uint32_t length;       /* 8: messages not yet taken or acknowledged */
+	uint32_t receivers;    /* 12: number of registered receivers */
+	uint32_t delayed;      /* 16: messages whose delay has not expired; `length` includes them */
+	uint32_t running;      /* 20: messages that are leased */
+	uint32_t first_sent_s; /* 24: when the message at the front was sent, in Unix seconds; 0: there is none */
 	uint32_t unused;
 } plasmid_channel_state;
 
 /* Writes a plasmid_channel_state to exchange.data. */
 PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structure);
+
+enum plasmid_queued_flag {
+	PLASMID_QUEUED_RUNNING = 1, /* it is leased */
+	PLASMID_QUEUED_LIMITED = 2, /* it is leased by a PLASMID_CHANNEL_ISOLATING_RECEIVER */
+	PLASMID_QUEUED_SUSPECT = 4, /* it is delivered alone, because its last receiver failed */
+	PLASMID_QUEUED_PART = 8     /* it shares its object with other messages */
+};
+
+/* A message in a channel. */
+typedef struct plasmid_queued {
+	uint64_t order;      /* 0: its sequence number, which changes when it is delayed and when it is due */
+	uint64_t due_ms;     /* 8: when its delay expires, on the channel's clock; 0: it is not delayed */
+	uint64_t bytes;      /* 16: its size */
+	uint32_t offset;     /* 24: where a part starts in the object */
+	uint32_t row;        /* 28: it keeps this row for as long as it is in the channel */
+	uint32_t flags;      /* 32: enum plasmid_queued_flag */
+	uint32_t attempts;   /* 36: number of deliveries */
+	uint32_t sent_s;     /* 40: when it was sent, in Unix seconds */
+	plasmid_ref ref;     /* 44: the object that holds it */
+	plasmid_ref failure; /* 64: see plasmid_channel_fail; slot 0: none */
+	uint32_t unused;
+} plasmid_queued;
+
+typedef struct plasmid_channel_query {
+	uint64_t after;     /* 0: in: select the messages with a greater `order` */
+	uint64_t order;     /* 8: out: messages that arrive from now on get a greater `order` than this */
+	uint64_t now_ms;    /* 16: out: the channel's clock */
+	uint32_t structure; /* 24: in: the channel's token */
+	uint32_t start;     /* 28: in: select the rows after this one... */
+	uint32_t end;       /* 32: in: ...up to and including this one */
+	uint32_t rows;      /* 36: out: number of rows */
+	uint32_t count;     /* 40: out: number of selected messages */
+	int32_t status;     /* 44: out: 0, or an error such as FREED */
+} plasmid_channel_query;
+
+/* Answers `count` queries atomically. Returns the number of selected messages, and writes the first `limit` of them to
+ * `messages`, ordered by query and row. */
+PLASMID_API int32_t plasmid_channel_list(plasmid_store *store, plasmid_channel_query *queries, uint32_t count,
+                                         plasmid_queued *messages, uint32_t limit);
+
+/* Moves a listed message to the end of the queue `target`, without its attempts and failure. The move is atomic, and
+ * never drops a message. Returns 1, 0 if the message is gone, running or delayed, or FULL or ENDED for the target.
+ * Errors: INVALID: the target is not another queue. */
+PLASMID_API int32_t plasmid_channel_move(plasmid_store *store, uint32_t structure, const plasmid_queued *message,
+                                         uint32_t target);
+
+/* Removes all messages that are not running, and returns their number. */
+PLASMID_API int32_t plasmid_channel_purge(plasmid_store *store, uint32_t structure);
+
+typedef struct plasmid_channel_load {
+	uint64_t snapshot; /* 0: in: identifies the snapshot; not 0 */
+	uint64_t dropped;  /* 8: in: the channel's count of dropped messages is raised to this */
+	uint32_t restored; /* 16: out: the number of the snapshot's last message that the channel has ever got */
+	uint32_t unused;
+} plasmid_channel_load;
+
+/* Appends saved messages to a queue while it has room. Their `order` is their number in the snapshot, ascending from 1.
+ * Those that were added before are skipped, even if the caller died meanwhile. Errors: FREED, LOST. */
+PLASMID_API int32_t plasmid_channel_restore(plasmid_store *store, uint32_t structure, plasmid_channel_load *load,
+                                            const plasmid_queued *messages, uint32_t count);
 
 /* Sends a state such as "READY=1" to systemd's NOTIFY_SOCKET. For "RELOADING=1", appends the timestamp that systemd
  * requires. Errors: SYSTEM. */

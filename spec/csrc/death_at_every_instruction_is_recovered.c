@@ -1072,6 +1072,53 @@ static void do_reject(void) {
 	CHECK(plasmid_channel_reject(store, token, receiver, target.slot, dead_letters) == 1);
 }
 
+static plasmid_queued listed[CAPACITY];
+
+static int32_t list_channel(uint32_t channel) {
+	plasmid_channel_query query = {.structure = channel, .end = CAPACITY};
+	return plasmid_channel_list(store, &query, 1, listed, CAPACITY);
+}
+/* Stores `number` bytes with that value. */
+static plasmid_ref put_number(uint32_t number) {
+	memset(plasmid_exchange_of(store)->data, (uint8_t)number, number);
+	WELL(plasmid_put_small(store, number));
+	return plasmid_exchange_of(store)->ref;
+}
+static plasmid_ref failure;
+
+static void begin_failure(void) {
+	static const char table_name[] = "\377Fdobs\00001024";
+	plasmid_structure table = {.bytes = 8, .references = CAPACITY, .flags = PLASMID_ITEM_PIN_NAME};
+	begin_dead_letter();
+	memcpy(plasmid_exchange_of(store)->name, table_name, sizeof table_name - 1);
+	WELL(plasmid_structure_open(store, sizeof table_name - 1, &table));
+	failure = put_number(9);
+}
+static void do_reject_with_failure(void) {
+	CHECK(plasmid_channel_fail(store, token, receiver, target.slot, dead_letters, &failure, 0) == 1);
+}
+static void begin_requeue(void) {
+	begin_failure();
+	do_reject_with_failure();
+	CHECK(list_channel(dead_letters) == 1 && listed[0].failure.slot != 0);
+}
+static void do_requeue(void) {
+	CHECK(plasmid_channel_move(store, dead_letters, listed, token) == 1);
+}
+static void do_purge(void) {
+	CHECK(plasmid_channel_purge(store, token) == 3);
+}
+static void begin_restore(void) {
+	open_store();
+	open_channel();
+	for (uint32_t i = 0; i < 2; i++)
+		listed[i] = (plasmid_queued){.order = i + 1, .attempts = 4, .due_ms = i, .ref = put_number(101 + i)};
+}
+static void do_restore_messages(void) {
+	plasmid_channel_load load = {.snapshot = 7};
+	CHECK(plasmid_channel_restore(store, token, &load, listed, 2) == 0 && load.restored == 2);
+}
+
 typedef struct delivery {
 	uint32_t count, attempts;
 } delivery;
@@ -1118,6 +1165,33 @@ static void look_in_both_channels(void) {
 	drain('j', found);
 	for (int i = 0; i < 3; i++)
 		CHECK(found[i].count == 1);
+}
+static void look_for_failure(void) {
+	plasmid_store *examiner = store;
+	open_store();
+	token = open_channel_named('d', &channel_context);
+	CHECK(list_channel(token) == 0 || listed[0].failure.slot != 0);
+	plasmid_release(NULL, (void *)(uintptr_t)channel_context);
+	WELL(plasmid_close(store));
+	store = examiner;
+	look_in_both_channels();
+}
+static void look_for_purged(void) {
+	receive_messages(103, 0, 3);
+}
+/* A receiver takes what has arrived before another loader repeats the call. */
+static void look_for_restored_messages(void) {
+	delivery found[4] = {0};
+	plasmid_store *examiner = store;
+	drain('j', found);
+	begin_restore();
+	do_restore_messages();
+	plasmid_release(NULL, (void *)(uintptr_t)channel_context);
+	WELL(plasmid_close(store));
+	store = examiner;
+	drain('j', found);
+	for (int i = 0; i < 2; i++)
+		CHECK(found[i].count == 1 && found[i].attempts == 5);
 }
 
 /* ---- operations on promised objects ----------------------------------------------------------------- */
@@ -1358,6 +1432,13 @@ static const operation OPERATIONS[] = {
 		{.what = "channel, abandon two", .prepare = begin_two_leased, .act = do_leave, .look = look_for_unattempted},
 		{.what = "channel, leases expire", .prepare = begin_expired, .act = do_look, .look = look_for_unattempted},
 		{.what = "channel, dead letter", .prepare = begin_dead_letter, .act = do_reject, .look = look_in_both_channels},
+		{.what = "channel, failure", .prepare = begin_failure, .act = do_reject_with_failure, .look = look_for_failure},
+		{.what = "channel, requeue", .prepare = begin_requeue, .act = do_requeue, .look = look_for_failure},
+		{.what = "channel, purge", .prepare = begin_channel, .act = do_purge, .look = look_for_purged},
+		{.what = "channel, restore",
+     .prepare = begin_restore,
+     .act = do_restore_messages,
+     .look = look_for_restored_messages},
 		{.what = "fan out, send", .prepare = begin_fan_out, .act = do_send, .look = look_for_none},
 		{.what = "fan out, receive", .prepare = begin_fan_out, .act = do_receive_one, .look = look_for_none},
 		{.what = "fan out, leave", .prepare = begin_fan_out, .act = do_leave, .look = look_for_none},

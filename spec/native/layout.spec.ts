@@ -12,6 +12,7 @@ import {
   ObjectState,
   OpenFlag,
   PeerPin,
+  QueuedFlag,
   ReceiveFlag,
   ScanFlag,
   ServerChange,
@@ -48,6 +49,9 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_channel: layout.ChannelHeader,
   plasmid_message: layout.Message,
   plasmid_channel_state: layout.ChannelState,
+  plasmid_queued: layout.QueuedRow,
+  plasmid_channel_query: layout.ChannelQuery,
+  plasmid_channel_load: layout.ChannelLoad,
   plasmid_remote: layout.Remote,
   plasmid_write_fault: layout.StrayRow,
   plasmid_receive: layout.Receive,
@@ -81,6 +85,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
   for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
   for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
+  for (const [name, bit] of Object.entries(QueuedFlag)) ours[`PLASMID_QUEUED_${name}`] = bit;
   for (const [name, bit] of Object.entries(ScanFlag)) ours[`PLASMID_SCAN_${name}`] = bit;
   for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;
   for (const [name, value] of Object.entries(HeldBy)) ours[`PLASMID_HELD_${name}`] = value;

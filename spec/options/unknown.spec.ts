@@ -111,6 +111,8 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Channel.sendMany": options => within(openChannel(), channel => channel.sendMany([1], options)),
   "Channel.trySend": options => within(openChannel(), channel => channel.trySend(1, options)),
   "Channel.leased": options => within(openChannel(), channel => channel.leased(options)),
+  "Channel.peek": options => within(openChannel(), channel => channel.peek(options)),
+  "Channel.requeue": options => within(openChannel(), channel => channel.requeue(options)),
   "Job.retry": options =>
     within(openChannel(), async channel => channel.trySend(1) && (await channel.leased().next()).value!.retry(options)),
   "Channel.each": options =>

@@ -5,7 +5,7 @@ import type { Segment } from "../native/segment.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
-import { type ChannelOptions, channelBytes, wordsOf } from "./options.ts";
+import { type ChannelOptions, channelBytes, rowsIn, wordsOf } from "./options.ts";
 
 /** `PLASMID_CHANNEL_ENDED`: the result of a send or receive on a channel that has ended. */
 export const ENDED = 0x7fffffff;
@@ -22,6 +22,8 @@ const MAX_RECEIVERS = 64;
 
 /** A channel this large or larger wakes blocked senders only when three quarters empty (`BATCHED_WAKE_CAPACITY`). */
 const SMALL_CAPACITY = 64;
+
+const NO_REF = new Int32Array(5);
 
 function wasHeld(code: number): boolean {
   return code === 1 || code === POSTPONED;
@@ -60,6 +62,17 @@ export class ChannelCalls {
     const initial = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
     const layout = { bytes: channelBytes(capacity), references: capacity, initial, isPersistent: true };
     return new ChannelCalls(structures, structures.open(StructureKind.channel, name, layout)!, name);
+  }
+
+  /** Opens a channel if it exists. */
+  static find(structures: SharedStructures, name: string): ChannelCalls | undefined {
+    const structure = structures.open(StructureKind.channel, name, { bytes: 0, isPersistent: true });
+    return structure && new ChannelCalls(structures, structure, name);
+  }
+
+  /** The number of messages that the channel's memory has rows for. */
+  get rows(): number {
+    return rowsIn(this.words.byteLength);
   }
 
   /** Releases this handle. The channel stays in the store. */
@@ -125,9 +138,32 @@ export class ChannelCalls {
     return wasHeld(this.#core.plasmid_channel_limit_lease(this.#at, this.token, receiver, row, ms));
   }
 
-  /** Moves a message to `target`, or drops it. Returns 1, 0 if it is not held, FULL, ENDED, POSTPONED or an error code. */
-  reject(receiver: number, row: number, target: ChannelCalls | undefined): number {
-    return this.#core.plasmid_channel_reject(this.#at, this.token, receiver, row, target?.token ?? 0);
+  /**
+   * Moves a message to `target` with a failure, or drops it: see `plasmid_channel_fail`. Returns 1, 0 if it is not held,
+   * FULL, ENDED, POSTPONED or an error code.
+   */
+  reject(receiver: number, row: number, target?: ChannelCalls, failure?: ObjectRef, isFallback = false): number {
+    const ref =
+      failure === undefined ? NO_REF : Int32Array.of(failure.slot, failure.a, failure.b, failure.c, failure.d);
+    return this.#core.plasmid_channel_fail(
+      this.#at,
+      this.token,
+      receiver,
+      row,
+      target?.token ?? 0,
+      ref,
+      Number(isFallback),
+    );
+  }
+
+  /** Moves a listed message to `target`. Returns 1, 0 if it is no longer ready, FULL, ENDED or an error code. */
+  move(queued: Uint32Array, target: ChannelCalls): number {
+    return this.#core.plasmid_channel_move(this.#at, this.token, queued, target.token);
+  }
+
+  purge(): number {
+    this.#clock.fakeTime();
+    return this.check(this.#core.plasmid_channel_purge(this.#at, this.token));
   }
 
   /** @throws LockTimeoutError if the channel will only end later, because a process that exits first never ends it. */
@@ -135,7 +171,7 @@ export class ChannelCalls {
     if (this.check(this.#core.plasmid_channel_end(this.#at, this.token)) === POSTPONED) this.state();
   }
 
-  state(): { dropped: number; length: number; receivers: number; delayed: number } {
+  state(): Record<Exclude<keyof typeof ChannelState, "size">, number> {
     this.#clock.fakeTime();
     this.check(this.#core.plasmid_channel_look(this.#at, this.token));
     const { dataWords } = this.segment;
@@ -144,6 +180,8 @@ export class ChannelCalls {
       length: dataWords[ChannelState.length / 4]!,
       receivers: dataWords[ChannelState.receivers / 4]!,
       delayed: dataWords[ChannelState.delayed / 4]!,
+      running: dataWords[ChannelState.running / 4]!,
+      firstSentS: dataWords[ChannelState.firstSentS / 4]!,
     };
   }
 
@@ -160,9 +198,13 @@ export class ChannelCalls {
     return capacity < SMALL_CAPACITY || Atomics.load(words, ChannelHeader.ready / 4) <= capacity >> 2;
   }
 
+  get hasEnded(): boolean {
+    return this.words[ChannelHeader.ended / 4] === 1;
+  }
+
   /** Calls the core only if the channel has ended. */
   get isDestroyed(): boolean {
-    return this.words[ChannelHeader.ended / 4] === 1 && !this.structures.exists(this.#structure);
+    return this.hasEnded && !this.structures.exists(this.#structure);
   }
 
   /** @throws ChannelEndedError if the channel was destroyed. */

@@ -17,7 +17,9 @@ import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
 import { type Consumer, consumerOf, type EachOptions, runEach } from "./each.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
+import { FailureTable } from "./failures.ts";
 import { Inbox, type Received } from "./inbox.ts";
+import { type ChannelInfo, infoOf } from "./info.ts";
 import { Job, type Loop } from "./job.ts";
 import {
   type ChannelOptions,
@@ -31,6 +33,8 @@ import {
   optionsOf,
 } from "./options.ts";
 import { Outbox } from "./outbox.ts";
+import type { MessageInfo, PeekOptions } from "./peek.ts";
+import type { Requeued, RequeueOptions } from "./requeue.ts";
 import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Closes a receiver whose iterator was garbage collected unfinished, as when code calls `next()` once and drops it. */
@@ -109,7 +113,11 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    */
   static destroy(store: Store, name: string): boolean {
     const { structures } = checkStore(store).internals;
-    return structures.destroy(StructureKind.channel, name, last => new ChannelCalls(structures, last, name).end());
+    return structures.destroy(StructureKind.channel, name, last => {
+      const calls = new ChannelCalls(structures, last, name);
+      calls.end();
+      new FailureTable(calls).destroy();
+    });
   }
 
   /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
@@ -242,6 +250,47 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     checkSignal(options, this.#store.name);
     const limits = limitsOf(options);
     return runEach(this.#receive(limits), work, { store: this.#store.name, concurrency, signal, onError, limits });
+  }
+
+  /**
+   * Returns the channel's options and counts, as `listChannels` does.
+   *
+   * @example `const { ready, running, oldestMs } = jobs.info();`
+   */
+  info(): ChannelInfo {
+    return infoOf(this.#open());
+  }
+
+  /**
+   * Returns messages without consuming them: those in the queue in order, and then the delayed ones.
+   *
+   * @throws (rejects) InvalidArgumentError; ChannelEndedError if the channel was destroyed.
+   * @example `for (const { value, failure } of await jobs.peek({ limit: 10 })) console.log(value, failure?.error);`
+   */
+  async peek(options?: PeekOptions): Promise<MessageInfo<T>[]> {
+    return await (require("./peek.ts") as typeof import("./peek.ts")).peek<T>(this.#store, this.#open(), options);
+  }
+
+  /**
+   * Moves the ready messages of this dead-letter channel to the end of the channels in which they failed, where their
+   * attempts start again. Each move is atomic. It does not wait for room, and never drops a message.
+   *
+   * @throws (rejects) InvalidArgumentError; ChannelEndedError if the channel was destroyed; the errors of `Channel.open`.
+   * @example `const { requeued, left } = await Channel.open(store, "failed").requeue();`
+   */
+  async requeue(options?: RequeueOptions): Promise<Requeued> {
+    return await (require("./requeue.ts") as typeof import("./requeue.ts")).requeue(this.#store, this.#open(), options);
+  }
+
+  /**
+   * Removes the ready and delayed messages, and returns their number. Running jobs and the channel itself stay.
+   *
+   * @throws ChannelEndedError if the channel was destroyed.
+   * @example `jobs.purge();`
+   */
+  purge(): number {
+    using _ = new FailureTable(this.#open()).open({ creates: false });
+    return this.#calls.purge();
   }
 
   /**

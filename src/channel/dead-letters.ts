@@ -1,33 +1,77 @@
 import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
+import { unixMs } from "../base/stopped-clocks.ts";
 import { POSTPONED } from "../native/code.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import type { Store } from "../store/store.ts";
+import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
-import { type ChannelOptions, optionsOf } from "./options.ts";
+import { encodeFailure, FailureTable } from "./failures.ts";
+import { type ChannelOptions, type LeaseLimits, optionsOf } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 
-/** Takes the messages that have used up their attempts out of a queue. */
+/** The error of a message that has used up its attempts without any being recorded. */
+const UNSETTLED = "the last attempt reported no error; its worker probably died or hung";
+
+/** Takes the messages that have used up their attempts out of a queue, and records why they failed. */
 export class DeadLetters {
+  readonly #store: Store;
   readonly #source: ChannelCalls;
-  /** Opened in advance, because a full store has no space to create it. Undefined if the messages are dropped. */
+  // A full store has no space for the next three, so they are prepared in advance.
+  /** Undefined if the messages are dropped. */
   #target: ChannelCalls | undefined;
+  #targetFailures: FailureTable | undefined;
+  /** A failure without an error. */
+  #spareFailure: ObjectRef | undefined;
+  /** For the messages that wait for room in the target. */
+  readonly #sourceFailures: FailureTable;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
-  constructor(source: ChannelCalls, name: string | undefined) {
+  constructor(store: Store, source: ChannelCalls, limits: LeaseLimits | undefined) {
+    this.#store = store;
     this.#source = source;
+    this.#sourceFailures = new FailureTable(source);
+    const name = limits?.deadLetter;
     if (name === undefined) return;
     if (optionsOf(source.words).mode === "fanout")
       throw this.#invalid("a fanout channel cannot have a deadLetter", "handle the last failure in the loop");
     if (name === source.name) throw this.#invalid("deadLetter is the channel itself", "name another channel");
     this.#target = this.#open(name, undefined);
+    this.#targetFailures = new FailureTable(this.#target);
+    this.#spareFailure = this.#prepare(encodeFailure(source.name, limits!.maxAttempts));
   }
 
   /**
-   * Moves a message to the dead-letter channel. If that has no room, the message stays in its own channel for a later
-   * try. Returns false if the receiver does not hold the message.
+   * Moves a message whose last attempt has just failed with `error` to the dead-letter channel. If that has no room, the
+   * message stays in its own channel for a later try. Returns false if the receiver does not hold the message.
    */
-  reject(receiver: number, row: number): boolean {
+  reject(receiver: number, row: number, attempts: number, error: unknown): boolean {
+    return this.#reject(receiver, row, attempts, error, false);
+  }
+
+  /** Like `reject`, for a message that arrived without attempts left: its receiver died, or the target had no room. */
+  rejectExhausted(receiver: number, row: number, attempts: number): void {
+    if (this.#target !== undefined) this.#sourceFailures.open({ creates: false });
+    this.#reject(receiver, row, attempts, UNSETTLED, true);
+  }
+
+  close(): void {
+    this.#spareFailure?.[Symbol.dispose]();
+    this.#sourceFailures[Symbol.dispose]();
+    this.#targetFailures?.[Symbol.dispose]();
+    this.#target?.close();
+  }
+
+  #reject(receiver: number, row: number, attempts: number, error: unknown, isFallback: boolean): boolean {
     this.#replaceIfDestroyed();
-    const code = this.#source.reject(receiver, row, this.#target);
+    using failure = this.#target && this.#prepare(encodeFailure(this.#source.name, attempts, error, unixMs()));
+    const move = () => this.#source.reject(receiver, row, this.#target, failure ?? this.#spareFailure, isFallback);
+    let code = move();
+    if ((code === FULL || code === ENDED) && !isFallback) {
+      // The core can keep the failure only once the table exists.
+      this.#sourceFailures.open({ creates: true });
+      code = move();
+    }
     if (code === 0 || code === 1) return code === 1;
     // After a postponed move, this takes effect only if the move fails.
     if (!this.#source.retry(receiver, row, DEAD_LETTER_RETRY_MS)) return false;
@@ -39,8 +83,18 @@ export class DeadLetters {
     return true;
   }
 
-  close(): void {
-    this.#target?.close();
+  // Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock.
+  #prepare(failure: Uint8Array): ObjectRef | undefined {
+    const { lock, writer } = this.#store.internals;
+    try {
+      return lock.briefly(() => {
+        this.#targetFailures!.open({ creates: true });
+        return writer.putTransient(bundleOf([failure]));
+      });
+    } catch (error) {
+      if (error instanceof StoreError) return undefined;
+      throw error;
+    }
   }
 
   // Destroying the dead-letter channel is a way to empty it, and must not stop the workers.
@@ -49,6 +103,8 @@ export class DeadLetters {
     try {
       if (!former?.isDestroyed) return;
       this.#target = this.#open(former.name, optionsOf(former.words));
+      this.#targetFailures![Symbol.dispose]();
+      this.#targetFailures = new FailureTable(this.#target);
       former.close();
     } catch (error) {
       // The move fails too, and `reject` reports that.

@@ -100,6 +100,7 @@ export function runEach<T>(
       if (!job.done() && isTimed) job.signal.throwIfAborted();
     } catch (error) {
       if (isAbandoned) return;
+      job.noteThrown(error);
       await onError(error, job);
       job.retry();
     }

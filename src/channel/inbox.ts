@@ -5,8 +5,10 @@ import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
+import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { DeadLetters } from "./dead-letters.ts";
+import type { Failure } from "./failures.ts";
 import { LeaseTimer } from "./lease-timer.ts";
 import type { LeaseLimits } from "./options.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
@@ -35,9 +37,6 @@ const SPIN_MS = 0.03;
  * sender for the lock.
  */
 const MIN_FETCH_INTERVAL_MS = 0.015;
-
-/** Small messages may be packed into one stored byte array. Their offsets count its encoded header, of this size. */
-const BUNDLE_HEAD_BYTES = 3;
 
 interface Part {
   readonly offset: number;
@@ -125,7 +124,7 @@ export class Inbox {
     this.#maxAttempts = limits?.maxAttempts ?? Infinity;
     this.#timeoutMs = limits?.timeoutMs ?? Infinity;
     this.#onClose = onClose;
-    this.#deadLetters = new DeadLetters(calls, limits?.deadLetter);
+    this.#deadLetters = new DeadLetters(store, calls, limits);
     this.#row = calls.join(this.#maxAttempts === Infinity ? Role.RECEIVER : Role.ISOLATING_RECEIVER);
   }
 
@@ -141,8 +140,7 @@ export class Inbox {
       if (isEmpty && !this.#fetch(false)) return this.#takeRetry();
       const message = this.#batch[this.#next++]!;
       if (message.attempts > this.#maxAttempts) {
-        // Its last receiver died, or the dead-letter channel had no room.
-        this.#deadLetters.reject(this.#row, message.row);
+        this.#deadLetters.rejectExhausted(this.#row, message.row, this.#maxAttempts);
         continue;
       }
       if (message.isSpilled) return this.#restore(message);
@@ -212,8 +210,8 @@ export class Inbox {
   }
 
   /** Requeues a leased message, unless this was its last attempt. */
-  retry(message: Received, delayMs: number): boolean {
-    return this.#maySettle(message) && this.#fail(message, delayMs);
+  retry(message: Received, delayMs: number, error: unknown): boolean {
+    return this.#maySettle(message) && this.#fail(message, delayMs, error);
   }
 
   /** Restarts the time limit of a leased message. */
@@ -232,6 +230,13 @@ export class Inbox {
       : AbortSignal.abort(this.#abandonedWith);
   }
 
+  /** Returns why a leased message is a dead letter. */
+  failureOf(message: Received): Failure | undefined {
+    if (this.#fansOut || !this.#holds(message)) return undefined;
+    const { failureAt } = require("./queued.ts") as typeof import("./queued.ts");
+    return failureAt(this.#store, this.#calls, message.row);
+  }
+
   #maySettle(message: Received): boolean {
     if (this.#isClosed) message.timer?.cancel();
     return this.#holds(message);
@@ -243,14 +248,16 @@ export class Inbox {
     return message.isOpen;
   }
 
-  #fail(message: Received, delayMs: number): boolean {
+  #fail(message: Received, delayMs: number, error: unknown): boolean {
     this.#endLease(message);
     const isLast = message.attempts >= this.#maxAttempts;
     let wasHeld = true;
     if (!this.#fansOut) {
       const { row } = message;
       this.#isEnded = false;
-      wasHeld = isLast ? this.#deadLetters.reject(this.#row, row) : this.#calls.retry(this.#row, row, delayMs);
+      wasHeld = isLast
+        ? this.#deadLetters.reject(this.#row, row, message.attempts, error)
+        : this.#calls.retry(this.#row, row, delayMs);
     } else if (isLast || this.#isStopped) {
       this.#release(message.original);
     } else {
@@ -310,7 +317,7 @@ export class Inbox {
 
   // `isHeld` is false if the channel has already taken the message back.
   #timeOut(message: Received, isHeld = !this.#isClosed): void {
-    if (isHeld) this.#fail(message, 0);
+    if (isHeld) this.#fail(message, 0, `the attempt exceeded its leaseTimeout of ${this.#timeoutMs} ms`);
     else this.#endLease(message);
     message.timer!.expire(this.#calls.name, this.#store.name);
   }

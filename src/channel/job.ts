@@ -2,10 +2,11 @@ import { checkOptions } from "../base/arguments.ts";
 import { type Backoff, backoffDelay } from "../base/backoff.ts";
 import { IDENTITY, newIdentity } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
+import type { Failure } from "./failures.ts";
 import type { Inbox, Received } from "./inbox.ts";
-import { type DelayOptions, delayOf } from "./options.ts";
+import { type DelayOptions, delayOf, type RetryOptions } from "./options.ts";
 
-const RETRY_OPTION_NAMES = new OptionNames<DelayOptions>("retry", { delay: 1 });
+const RETRY_OPTION_NAMES = new OptionNames<DelayOptions & RetryOptions>("retry", { delay: 1, error: 1 });
 
 /** The state of one receive loop. */
 export interface Loop {
@@ -33,6 +34,8 @@ export class Job<T = unknown> implements Disposable {
   readonly #loop: Loop;
   readonly #message: Received;
   #signal: AbortSignal | undefined;
+  #failure: Failure | undefined;
+  #thrown: unknown;
 
   /** @internal Created by `Channel.leased`. */
   constructor(loop: Loop, message: Received) {
@@ -58,6 +61,12 @@ export class Job<T = unknown> implements Disposable {
     return this.#message.attempts;
   }
 
+  /** In a dead-letter channel, why the message is there. Read it before you settle the job. */
+  get failure(): Failure | undefined {
+    this.#failure ??= this.#loop.inbox.failureOf(this.#message);
+    return this.#failure;
+  }
+
   /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
   get signal(): AbortSignal {
     this.#signal ??= this.#loop.inbox.signalOf(this.#message);
@@ -81,10 +90,16 @@ export class Job<T = unknown> implements Disposable {
    * @throws InvalidArgumentError
    * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry({ delay: "10ms" }) : job.done();`
    */
-  retry(options?: DelayOptions): boolean {
+  retry(options?: DelayOptions & RetryOptions): boolean {
     checkOptions(options, '{ delay: "5s" }', RETRY_OPTION_NAMES);
     const { inbox, backoff } = this.#loop;
-    return inbox.retry(this.#message, delayOf(options) ?? (backoff ? backoffDelay(backoff, this.attempts - 1) : 0));
+    const delayMs = delayOf(options) ?? (backoff ? backoffDelay(backoff, this.attempts - 1) : 0);
+    return inbox.retry(this.#message, delayMs, options?.error ?? this.#thrown);
+  }
+
+  /** @internal Sets the default `error` of `retry`. */
+  noteThrown(error: unknown): void {
+    this.#thrown = error;
   }
 
   /**

@@ -38,6 +38,12 @@ export interface DelayOptions {
   delay?: Duration;
 }
 
+/** Options for `job.retry`, besides `delay`. */
+export interface RetryOptions {
+  /** Why the attempt failed. If it was the last, the dead letter keeps this. Default: within `each`, what `work` threw. */
+  error?: unknown;
+}
+
 /** The limits that a loop applies to the messages that it leases. */
 export interface LeaseOptions {
   /**
@@ -115,6 +121,11 @@ export function optionsOf(words: Int32Array): Required<ChannelOptions> {
 /** Returns the bytes of shared memory for a channel that holds `capacity` messages. */
 export function channelBytes(capacity: number): number {
   return FIXED_BYTES + capacity * ROW_BYTES;
+}
+
+/** The inverse of `channelBytes`. */
+export function rowsIn(bytes: number): number {
+  return (bytes - FIXED_BYTES) / ROW_BYTES;
 }
 
 function indexOf(names: readonly string[], name: unknown, option: string): number {

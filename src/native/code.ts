@@ -95,3 +95,6 @@ export const ObjectState = ["absent", "created", "sealed", "freed", "gone", "spi
 
 /** `PLASMID_POSTPONED`: the result of a release that takes effect as soon as the store's lock is free. */
 export const POSTPONED = 3;
+
+/** `enum plasmid_queued_flag`. */
+export const QueuedFlag = { RUNNING: 1, LIMITED: 2, SUSPECT: 4, PART: 8 } as const;

@@ -318,4 +318,47 @@ export const Message = {
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_channel_state`, and its total `size`. */
-export const ChannelState = { dropped: 0, length: 8, receivers: 12, delayed: 16, unused: 20, size: 24 } as const;
+export const ChannelState = {
+  dropped: 0,
+  length: 8,
+  receivers: 12,
+  delayed: 16,
+  running: 20,
+  firstSentS: 24,
+  size: 32,
+} as const;
+
+/** The rows that the first part of a channel's failure table covers. */
+export const CHANNEL_FAILURE_ROWS = 1024;
+
+/** Byte offsets of the fields of the C struct `plasmid_queued`, and its total `size`. */
+export const QueuedRow = {
+  order: 0,
+  dueMs: 8,
+  bytes: 16,
+  offset: 24,
+  row: 28,
+  flags: 32,
+  attempts: 36,
+  sentS: 40,
+  ref: 44,
+  failure: 64,
+  size: 88,
+} as const;
+
+/** Byte offsets of the fields of the C struct `plasmid_channel_query`, and its total `size`. */
+export const ChannelQuery = {
+  after: 0,
+  order: 8,
+  nowMs: 16,
+  structure: 24,
+  start: 28,
+  end: 32,
+  rows: 36,
+  count: 40,
+  status: 44,
+  size: 48,
+} as const;
+
+/** Byte offsets of the fields of the C struct `plasmid_channel_load`, and its total `size`. */
+export const ChannelLoad = { snapshot: 0, dropped: 8, restored: 16, size: 24 } as const;

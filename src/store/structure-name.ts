@@ -8,6 +8,7 @@ export const StructureKind = {
   counter: "N",
   limiter: "R",
   channel: "C",
+  failures: "F",
   cache: "K",
 } as const;
 
@@ -65,6 +66,9 @@ export function namesOf(rows: Buffer, at: number, length: number): Names {
   const text = rows.toString("utf8", at + 2, at + length);
   return {
     name: undefined,
-    structure: { kind, name: kind === "limiter" ? text.slice(0, text.lastIndexOf(SETTINGS)) : text },
+    structure: {
+      kind,
+      name: kind === "limiter" || kind === "failures" ? text.slice(0, text.lastIndexOf(SETTINGS)) : text,
+    },
   };
 }

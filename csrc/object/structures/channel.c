@@ -4,9 +4,11 @@
 
 #include "base/error.h"
 #include "base/failpoint.h"
+#include "base/progress.h"
 #include "object/structures/channel_isolation.h"
 #include "object/structures/channel_prefetch.h"
 #include "object/structures/channel_timers.h"
+#include "object/table/lookup.h"
 #include "object/table/object_table.h"
 #include "object/structures/structure.h"
 #include "platform/atomic.h"
@@ -40,7 +42,7 @@ static void remove_taken(pm_channel *channel, uint32_t receiver) {
 	}
 }
 
-static void remove_all_taken(pm_channel *channel) {
+void pm_channel_remove_taken(pm_channel *channel) {
 	for (uint64_t left = channel->header->present; left != 0; left &= left - 1) {
 		uint32_t receiver = (uint32_t)__builtin_ctzll(left) + 1;
 		if (channel->memory->receivers[receiver - 1].held != 0)
@@ -81,7 +83,7 @@ static uint32_t find_space(const plasmid_store *store, pm_channel *channel, uint
 	if (channel->fans_out && header->present == 0)
 		return PM_CHANNEL_DISCARDED;
 	if (header->used == channel->capacity) {
-		remove_all_taken(channel);
+		pm_channel_remove_taken(channel);
 		if (header->used == channel->capacity)
 			pm_channel_remove_exited(channel, sender != 0 ? PM_PROBE_NONE : PM_PROBE_HOLDERS);
 		if (header->used == channel->capacity && header->shared.overflow == PLASMID_CHANNEL_DROP && !drop_oldest(channel)) {
@@ -119,7 +121,7 @@ void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_
 	if (sender != 0)
 		pm_party_at(channel, sender, true)->ticket = ++channel->header->order;
 	uint32_t index = channel->header->free;
-	pm_channel_append(channel, message, part, pm_channel_due(channel, delay_ms));
+	pm_channel_append(channel, message, part, 0, pm_channel_due(channel, delay_ms));
 	if (delay_ms == 0)
 		pm_channel_wake_receivers(channel, channel->fans_out ? PLASMID_CHANNEL_PARTIES : 1);
 	else
@@ -165,8 +167,7 @@ static uint64_t describe(const pm_channel *channel, uint32_t index, uint32_t mes
 	return taken;
 }
 
-/* Checks that the row's object is still sealed and that the message lies within it. */
-static bool is_readable(const pm_channel *channel, uint32_t index, uint32_t message) {
+bool pm_channel_is_readable(const pm_channel *channel, uint32_t index, uint32_t message) {
 	const pm_entry *entry = pm_entry_at(channel->client, message);
 	const pm_message_part part = pm_channel_row_at(channel, index)->part;
 	if (message == 0 || !pm_state_sealed(pm_state_of(entry)))
@@ -182,7 +183,7 @@ static uint32_t next_message(pm_channel *channel, uint32_t receiver, uint32_t *m
 		if (index == 0)
 			return 0;
 		*message = pm_channel_message(channel, index);
-		if (is_readable(channel, index, *message))
+		if (pm_channel_is_readable(channel, index, *message))
 			return index;
 		pm_channel_remove(channel, index);
 		channel->header->dropped++;
@@ -267,7 +268,7 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 	receiver->fetched = 0;
 	uint32_t count = fetch(channel, index, limit, to);
 	if (count == 0 && channel->header->used != 0 && !channel->fans_out) {
-		remove_all_taken(channel);
+		pm_channel_remove_taken(channel);
 		pm_channel_remove_exited(channel, was_waiting && waits ? PM_PROBE_NONE : PM_PROBE_HOLDERS);
 		pm_channel_return_others(channel, index, STOPPED_MS);
 		channel->delivery->blocked &= ~pm_receiver_bit(index);
@@ -349,32 +350,47 @@ int32_t pm_channel_renew(const plasmid_store *store, pm_channel *channel, uint32
 	return is_held;
 }
 
-/* Moves the message in row `index` to the end of `target`. Only the reference moves, so this needs no space in the
- * store. */
-static int32_t move(const plasmid_store *store, pm_channel *channel, uint32_t index, pm_channel *target) {
-	int32_t space = pm_channel_space(store, target, 0);
-	if (space == 0 || space == PLASMID_CHANNEL_ENDED)
-		return space == 0 ? PLASMID_CHANNEL_FULL : space;
+/* Moves the message in row `index` to the end of `target`, which must have room, and gives it `failure` there. Only the
+ * reference moves, so this needs no space in the store. */
+static void move(pm_channel *channel, uint32_t index, pm_channel *target, uint32_t failure) {
 	pm_channel_delivery *journal = channel->delivery;
-	if (space != PM_CHANNEL_DISCARDED) {
-		journal->move_target_slot = target->slot;
-		journal->move_target_row = target->header->free;
-		pm_store(&journal->move_row, index);
-		pm_channel_send(target, 0, pm_channel_message(channel, index), pm_channel_row_at(channel, index)->part, 0);
-	}
+	const uint32_t message = pm_channel_message(channel, index);
+	const pm_message_part part = pm_channel_row_at(channel, index)->part;
+	pm_channel_set_failure(target, target->header->free, message, part, failure);
+	journal->move_target_slot = target->slot;
+	journal->move_target_row = target->header->free;
+	pm_store(&journal->move_row, index);
+	pm_channel_send(target, 0, message, part, 0);
 	pm_channel_remove(channel, index);
 	pm_store(&journal->move_row, 0);
+}
+
+static int32_t dead_letter(const plasmid_store *store, pm_channel *channel, uint32_t index, pm_channel *target,
+                           uint32_t failure) {
+	int32_t space = pm_channel_space(store, target, 0);
+	if (space == 0 || space == PLASMID_CHANNEL_ENDED) {
+		/* Whichever receiver moves the message later needs the failure. */
+		if (failure != 0)
+			pm_channel_set_failure(channel, index, pm_channel_message(channel, index),
+			                       pm_channel_row_at(channel, index)->part, failure);
+		return space == 0 ? PLASMID_CHANNEL_FULL : space;
+	}
+	if (space == PM_CHANNEL_DISCARDED)
+		pm_channel_remove(channel, index);
+	else
+		move(channel, index, target, failure);
 	return 1;
 }
 
 int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
-                          pm_channel *target) {
+                          pm_channel *target, uint32_t failure, bool is_fallback) {
 	if (!pm_channel_has_party(store, channel, receiver, false) || index - 1 >= channel->capacity || channel->fans_out)
 		return 0;
 	pm_channel_begin(channel);
 	int32_t r = holds(channel, receiver, index);
-	if (r != 0 && target != NULL && is_readable(channel, index, pm_channel_message(channel, index))) {
-		r = move(store, channel, index, target);
+	if (r != 0 && target != NULL && pm_channel_is_readable(channel, index, pm_channel_message(channel, index))) {
+		const uint32_t known = is_fallback ? pm_channel_failure(channel, index) : 0;
+		r = dead_letter(store, channel, index, target, known != 0 ? known : failure);
 	} else if (r != 0) {
 		pm_channel_remove(channel, index);
 		channel->header->dropped++;
@@ -383,15 +399,105 @@ int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint3
 	return r;
 }
 
-void pm_channel_inspect(pm_channel *channel, plasmid_channel_state *state) {
+/* ---- repairing and restoring --------------------------------------------------------------------------- */
+
+/* Returns 1 if a queue has room for a message without dropping another, or else FULL or ENDED. */
+static int32_t find_free_row(pm_channel *channel) {
+	if (channel->header->shared.ended != 0)
+		return PLASMID_CHANNEL_ENDED;
 	pm_channel_begin(channel);
-	remove_all_taken(channel);
-	pm_channel_remove_exited(channel, PM_PROBE_ALL);
-	pm_channel_run_timers(channel);
-	pm_channel_wake_senders(channel);
-	*state = (plasmid_channel_state){.dropped = channel->header->dropped,
-	                                 .length = channel->header->used,
-	                                 .receivers = (uint32_t)__builtin_popcountll(channel->header->present),
-	                                 .delayed = channel->delivery->delayed};
+	if (channel->header->used >= channel->header->shared.capacity)
+		pm_channel_remove_taken(channel);
 	pm_channel_finish(channel);
+	return channel->header->used < channel->header->shared.capacity && channel->header->free != 0 ? 1
+	                                                                                              : PLASMID_CHANNEL_FULL;
+}
+
+/* Returns true if the message in a row is READY, after taking it back if a receiver has only fetched it. */
+static bool make_ready(pm_channel *channel, uint32_t index) {
+	return pm_load(&pm_channel_row_at(channel, index)->state) == PM_MESSAGE_READY || pm_channel_return(channel, index);
+}
+
+int32_t pm_channel_move(pm_channel *channel, const plasmid_queued *message, pm_channel *target) {
+	const uint32_t index = message->row;
+	if (index - 1 >= channel->capacity || channel->fans_out)
+		return 0;
+	pm_channel_begin(channel);
+	int32_t r = pm_channel_row_at(channel, index)->order == message->order &&
+	            pm_channel_is_readable(channel, index, pm_channel_message(channel, index));
+	if (r == 1)
+		r = find_free_row(target);
+	if (r == 1)
+		r = make_ready(channel, index);
+	if (r == 1)
+		move(channel, index, target, 0);
+	wake_and_finish(channel);
+	return r;
+}
+
+uint32_t pm_channel_purge(pm_channel *channel) {
+	pm_channel_begin(channel);
+	pm_channel_remove_exited(channel, PM_PROBE_HOLDERS);
+	pm_channel_run_timers(channel);
+	const uint32_t before = channel->header->used;
+	pm_progress_begin(&channel->client->super->progress);
+	for (uint32_t index = channel->header->first, next; index != 0; index = next) {
+		pm_progress_step();
+		next = pm_channel_row_at(channel, index)->next;
+		if (make_ready(channel, index))
+			pm_channel_remove(channel, index);
+	}
+	while (channel->delivery->first_due != 0) {
+		pm_progress_step();
+		pm_channel_remove(channel, channel->delivery->first_due);
+	}
+	const uint32_t removed = before - channel->header->used;
+	wake_and_finish(channel);
+	return removed;
+}
+
+/* Adds one message of a snapshot to a queue that has room. */
+static int32_t restore_message(pm_channel *channel, const plasmid_queued *saved) {
+	pm_client *client = channel->client;
+	pm_channel_delivery *journal = channel->delivery;
+	uint32_t message, failure = 0;
+	int32_t r = pm_locate_sealed(client, saved->ref.slot, saved->ref.id, &message);
+	if (r == 0 && saved->failure.slot != 0)
+		r = pm_locate_sealed(client, saved->failure.slot, saved->failure.id, &failure);
+	if (r != 0)
+		return r;
+	const pm_message_part part = (saved->flags & PLASMID_QUEUED_PART) != 0
+	                                 ? (pm_message_part){saved->offset, (uint32_t)saved->bytes}
+	                                 : PM_WHOLE_OBJECT;
+	const uint32_t suspect = (saved->flags & PLASMID_QUEUED_SUSPECT) != 0 ? PM_MESSAGE_SUSPECT : 0;
+	pm_entry_at(client, message)->made_s = saved->sent_s;
+	pm_channel_begin(channel);
+	const uint32_t index = channel->header->free;
+	pm_channel_set_failure(channel, index, message, part, failure);
+	journal->restoring = (uint32_t)saved->order;
+	pm_store(&journal->restore_row, index);
+	pm_channel_append(channel, message, part, (saved->attempts & ~PM_MESSAGE_SUSPECT) | suspect, saved->due_ms);
+	pm_channel_finish_restore(channel);
+	wake_if_first_due(channel, index);
+	wake_and_finish(channel);
+	return 0;
+}
+
+int32_t pm_channel_restore(pm_channel *channel, plasmid_channel_load *load, const plasmid_queued *messages,
+                           uint32_t count) {
+	pm_channel_delivery *journal = channel->delivery;
+	/* The recovery of an earlier release leaves the journal open. */
+	pm_channel_finish_restore(channel);
+	if (journal->snapshot != load->snapshot) {
+		pm_store(&journal->restored, 0);
+		pm_store(&journal->snapshot, load->snapshot);
+	}
+	if (channel->header->dropped < load->dropped)
+		channel->header->dropped = load->dropped;
+	int32_t r = 0;
+	for (uint32_t i = 0; r == 0 && i < count && !channel->fans_out && find_free_row(channel) == 1; i++)
+		if (messages[i].order > journal->restored)
+			r = restore_message(channel, &messages[i]);
+	load->restored = journal->restored;
+	return r;
 }

@@ -39,10 +39,20 @@ int32_t pm_channel_settle(const plasmid_store *store, pm_channel *channel, uint3
 int32_t pm_channel_renew(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
                          uint64_t ms);
 
-/* Implements plasmid_channel_reject. `target` is another queue, or NULL to drop the message. */
+/* Implements plasmid_channel_fail. `target` is another queue, or NULL to drop the message. `failure` is a slot, or 0. */
 int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
-                          pm_channel *target);
+                          pm_channel *target, uint32_t failure, bool is_fallback);
 
-void pm_channel_inspect(pm_channel *channel, plasmid_channel_state *state);
+/* These implement plasmid_channel_move, plasmid_channel_purge and plasmid_channel_restore. */
+int32_t pm_channel_move(pm_channel *channel, const plasmid_queued *message, pm_channel *target);
+uint32_t pm_channel_purge(pm_channel *channel);
+int32_t pm_channel_restore(pm_channel *channel, plasmid_channel_load *load, const plasmid_queued *messages,
+                           uint32_t count);
+
+/* Removes the messages that receivers have handed to the application. */
+void pm_channel_remove_taken(pm_channel *channel);
+
+/* Checks that `message`, the object of row `index`, is still sealed and that the message lies within it. */
+bool pm_channel_is_readable(const pm_channel *channel, uint32_t index, uint32_t message);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/failpoint.h"
 #include "base/unwind.h"
 #include "object/lifecycle/lifecycle.h"
+#include "object/structures/channel_failures.h"
 #include "object/structures/structure.h"
 #include "object/table/name_index.h"
 #include "platform/atomic.h"
@@ -33,6 +34,27 @@ const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t ind
 
 uint32_t pm_channel_message(const pm_channel *channel, uint32_t index) {
 	return pm_reference_slot(channel->client, pm_channel_reference(channel, index));
+}
+
+/* Identifies a message in the failure table. */
+static uint32_t tag_of(const pm_channel *channel, uint32_t message, pm_message_part part) {
+	const uint32_t *id = pm_entry_at(channel->client, message)->id;
+	return (id[0] ^ id[1]) + part.offset;
+}
+
+uint32_t pm_channel_failure(const pm_channel *channel, uint32_t index) {
+	if (!channel->delivery->has_failures)
+		return 0;
+	const uint32_t tag = tag_of(channel, pm_channel_message(channel, index), pm_channel_row_at(channel, index)->part);
+	return pm_failure_get(channel->client, channel->slot, index, tag);
+}
+
+void pm_channel_set_failure(pm_channel *channel, uint32_t index, uint32_t message, pm_message_part part,
+                            uint32_t failure) {
+	if (failure != 0)
+		pm_store(&channel->delivery->has_failures, 1);
+	if (channel->delivery->has_failures)
+		pm_failure_set(channel->client, channel->slot, index, tag_of(channel, message, part), failure);
 }
 
 static uint64_t pending_of(const pm_channel *channel, const pm_channel_row *row) {
@@ -211,7 +233,8 @@ static void link_last(pm_channel *channel, uint32_t index) {
 	}
 }
 
-void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t due_ms) {
+void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint32_t attempts,
+                       uint64_t due_ms) {
 	pm_channel_header *header = channel->header;
 	uint32_t index = header->free;
 	pm_channel_row *row = pm_channel_row_at(channel, index);
@@ -222,7 +245,7 @@ void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part pa
 	else
 		row->due_ms = due_ms;
 	row->part = part;
-	pm_store(&row->word, word_of(due_ms == 0 ? PM_MESSAGE_READY : PM_MESSAGE_DELAYED, 0));
+	pm_store(&row->word, word_of(due_ms == 0 ? PM_MESSAGE_READY : PM_MESSAGE_DELAYED, attempts));
 	PM_FAILPOINT("channel:filled");
 	pm_structure_refer(channel->client, channel->slot, index - 1, message);
 	PM_FAILPOINT("channel:sent");
@@ -283,6 +306,8 @@ void pm_channel_remove(pm_channel *channel, uint32_t index) {
 	row->next = channel->header->free;
 	channel->header->free = index;
 	channel->header->used--;
+	if (__builtin_expect(channel->delivery->has_failures, 0))
+		pm_failure_set(client, channel->slot, index, 0, 0);
 	/* The object is now unreachable, so remove it without waiting for eviction. Existing views stay valid. */
 	const pm_entry *entry = pm_entry_at(client, message);
 	if (message != 0 && entry->contained == 0 && pm_state_sealed(pm_state_of(entry)) && !pm_entry_pinned(entry))
@@ -364,11 +389,22 @@ static bool find_channel(pm_client *client, uint32_t slot, pm_channel *channel) 
 	return name[0] == PM_STRUCTURE_MARK && name[1] == 'C' && pm_channel_at(client, slot, channel);
 }
 
+void pm_channel_finish_restore(pm_channel *channel) {
+	pm_channel_delivery *journal = channel->delivery;
+	if (journal->restore_row - 1 < channel->capacity && pm_channel_message(channel, journal->restore_row) != 0)
+		pm_store(&journal->restored, journal->restoring);
+	pm_store(&journal->restore_row, 0);
+}
+
 void pm_channel_finish_move(pm_client *client, uint32_t slot) {
 	pm_channel source, target;
-	if (!find_channel(client, slot, &source) || source.header->shared.version != 0 || source.delivery->move_row == 0)
+	if (!find_channel(client, slot, &source) || source.header->shared.version != 0)
 		return;
 	pm_channel_delivery *journal = source.delivery;
+	if (journal->restore_row != 0)
+		pm_channel_finish_restore(&source);
+	if (journal->move_row == 0)
+		return;
 	if (journal->move_row <= source.capacity && find_channel(client, journal->move_target_slot, &target) &&
 	    journal->move_target_row - 1 < target.capacity && pm_channel_message(&target, journal->move_target_row) != 0) {
 		pm_reference *references = (pm_reference *)pm_trailer(client, pm_entry_at(client, slot));

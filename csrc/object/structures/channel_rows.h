@@ -106,9 +106,15 @@ typedef struct pm_channel_delivery {
 	/* The journal of a move to another channel: see pm_channel_finish_move. */
 	uint32_t move_row; /* written last; 0: no move is in progress */
 	uint32_t move_target_slot, move_target_row;
-	uint32_t delayed;   /* derived: number of DELAYED messages */
-	uint32_t first_due; /* derived: the root of their pairing heap */
-	uint32_t reserved[139];
+	uint32_t delayed;      /* derived: number of DELAYED messages */
+	uint32_t first_due;    /* derived: the root of their pairing heap */
+	uint32_t has_failures; /* set once a message has had one: see object/structures/channel_failures.h */
+	/* The progress of loading a snapshot: see pm_channel_restore. */
+	uint64_t snapshot;    /* identifies it */
+	uint32_t restored;    /* the number of its last message that has been added */
+	uint32_t restore_row; /* written last; if this row has a message, `restoring` has been added too; 0: none */
+	uint32_t restoring;
+	uint32_t reserved[133];
 } pm_channel_delivery;
 
 typedef struct pm_channel_memory {
@@ -165,6 +171,13 @@ const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t ind
 /* Returns the slot of the message in a row, or 0. */
 uint32_t pm_channel_message(const pm_channel *channel, uint32_t index);
 
+/* Returns the slot of the failure of the message in row `index`, or 0. */
+uint32_t pm_channel_failure(const pm_channel *channel, uint32_t index);
+
+/* Sets the failure of a message that is in row `index`, or is about to be. A `failure` of 0 clears the row's. */
+void pm_channel_set_failure(pm_channel *channel, uint32_t index, uint32_t message, pm_message_part part,
+                            uint32_t failure);
+
 /* Call these before and after every change to the lists. pm_channel_begin rebuilds the derived fields if an earlier
  * change was interrupted. */
 void pm_channel_begin(pm_channel *channel);
@@ -172,7 +185,7 @@ void pm_channel_finish(pm_channel *channel);
 
 /* Adds a sealed object as the last message, in row `header->free`, which must not be 0. In a queue, a `due_ms` other
  * than 0 delays the message. */
-void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t due_ms);
+void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint32_t attempts, uint64_t due_ms);
 
 /* Makes the DELAYED message that is due first READY. There must be one. */
 void pm_channel_promote(pm_channel *channel);
@@ -193,9 +206,13 @@ void pm_channel_requeue(pm_channel *channel, uint32_t index, uint32_t attempts, 
 /* Returns the first READY row, or 0. */
 uint32_t pm_channel_first_ready(pm_channel *channel);
 
+/* Counts the message that pm_channel_restore was adding, if it has arrived. */
+void pm_channel_finish_restore(pm_channel *channel);
+
 /* A move adds a message to the target and then removes it from the source. If the object in `slot` is a channel whose
  * move was interrupted between these steps, removes the message. The store's recovery calls this before it counts
- * references, so no process ever sees the message in both channels. */
+ * references, so no process ever sees the message in both channels. It also calls pm_channel_finish_restore, before a
+ * receiver can take that message. */
 void pm_channel_finish_move(pm_client *client, uint32_t slot);
 
 #endif

@@ -25,6 +25,10 @@ static uint64_t next_due(const pm_channel *channel) {
 	return first == 0 ? 0 : pm_channel_row_at(channel, first)->due_ms;
 }
 
+uint64_t pm_channel_now(pm_channel *channel) {
+	return read_clock(channel->delivery);
+}
+
 uint64_t pm_channel_due(pm_channel *channel, uint64_t ms) {
 	/* The clock is rounded down, so add 1. */
 	return ms == 0 ? 0 : read_clock(channel->delivery) + ms + 1;

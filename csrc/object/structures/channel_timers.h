@@ -7,6 +7,9 @@
 
 #include "object/structures/channel_rows.h"
 
+/* Reads the channel's clock, in milliseconds. */
+uint64_t pm_channel_now(pm_channel *channel);
+
 /* Returns the time on the channel's clock at which at least `ms` will have passed, or 0 if `ms` is 0. */
 uint64_t pm_channel_due(pm_channel *channel, uint64_t ms);
 

@@ -6,6 +6,8 @@
 #include "base/failpoint.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
+#include "object/table/payload_sum.h"
+#include "object/table/spill_location.h"
 #include "platform/atomic.h"
 
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code) {
@@ -37,4 +39,14 @@ void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32
 		pm_entry_at(client, former)->contained--;
 		pm_update_retention(client, former);
 	}
+}
+
+void pm_structure_invalidate_copies(pm_client *client, uint32_t slot) {
+	pm_entry *entry = pm_entry_at(client, slot);
+	uint64_t word = pm_load(&entry->word);
+	pm_sum_clear(client, slot);
+	if (client->locations == NULL)
+		return;
+	pm_disk_location_clear(client, slot);
+	pm_store(&entry->word, pm_word(pm_word_version(word) + 1, pm_word_creator(word), PLASMID_SEALED));
 }

@@ -20,4 +20,8 @@ uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *
  * Requires the lock. */
 void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32_t target);
 
+/* Invalidates the disk copy and the checksum of a structure that is about to be modified. Bumping the version also
+ * invalidates a copy that another process is writing right now. */
+void pm_structure_invalidate_copies(pm_client *client, uint32_t slot);
+
 #endif

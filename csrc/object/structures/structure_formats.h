@@ -93,7 +93,12 @@ PM_FROZEN_FIELD(pm_channel_delivery, move_target_slot, 68, 4);
 PM_FROZEN_FIELD(pm_channel_delivery, move_target_row, 72, 4);
 PM_FROZEN_FIELD(pm_channel_delivery, delayed, 76, 4);
 PM_FROZEN_FIELD(pm_channel_delivery, first_due, 80, 4);
-PM_FROZEN_FIELD(pm_channel_delivery, reserved, 84, 556);
+PM_FROZEN_FIELD(pm_channel_delivery, has_failures, 84, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, snapshot, 88, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, restored, 96, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, restore_row, 100, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, restoring, 104, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, reserved, 108, 532);
 
 PM_FROZEN_SIZE(pm_channel_memory, 20224);
 PM_FROZEN_FIELD(pm_channel_memory, header, 0, 128);

@@ -12,6 +12,7 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.semaphore]: 0,
   [StructureKind.limiter]: 0,
   [StructureKind.cache]: 0,
+  [StructureKind.failures]: 0,
   [StructureKind.counter]: 8,
   [StructureKind.channel]: ChannelHeader.version,
 };

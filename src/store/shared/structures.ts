@@ -28,6 +28,8 @@ export interface StructureLayout {
   settings?: string;
   /** False if the structure has no format version word, because a related structure holds it. Default: true. */
   isVersioned?: boolean;
+  /** If true, `open` returns undefined instead of waiting for space. Default: false. */
+  isOptional?: boolean;
 }
 
 /** An open structure: bytes that all processes modify in place. It is closed when its buffer is released. */
@@ -82,7 +84,7 @@ export class SharedStructures {
       this.segment.check(core.plasmid_restore(at, slot!, a!, b!, c!, d!, STRUCTURE_RESTORE_TIMEOUT_MS), name);
       code = attempt();
     }
-    if (code === Code.NOT_FOUND) return undefined;
+    if (code === Code.NOT_FOUND || (layout.isOptional && SpaceReclaimer.isOutOfSpace(code))) return undefined;
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, layout.bytes);
     const token = this.segment.check(code, name);
     const buffer = this.segment.view(u64(row, Structure.at), u64(row, Structure.bytes), u64(row, Structure.context));

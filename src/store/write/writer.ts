@@ -349,6 +349,11 @@ export class Writer {
     return this.#afterParts(object, options, put);
   }
 
+  /** Stores encoded bytes, if there is space right now, as an object that is removed as soon as nothing retains it. */
+  putTransient(inband: Uint8Array): ObjectRef | undefined {
+    return this.#putIfFits({ inband, buffers: [], references: [], flags: ItemFlag.TRANSIENT });
+  }
+
   #putIfFits(object: EncodedObject): ObjectRef | undefined {
     this.#reclaimer.reuse.collect(payloadBytes(object));
     const items = new Items([object]);

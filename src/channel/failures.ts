@@ -1,0 +1,104 @@
+import { isCount } from "../base/arguments.ts";
+import { StoreError } from "../base/errors.ts";
+import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
+import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
+import type { ChannelCalls } from "./calls.ts";
+
+/** Why a message is in a dead-letter channel. */
+export interface Failure {
+  /** The name of the channel in which it failed. */
+  source: string;
+  /** The number of times it was delivered there. */
+  attempts: number;
+  /** The last error, like `"TypeError: no address"`. Undefined if there was none, or the store had no space for it. */
+  error: string | undefined;
+  /** That error's stack trace, if it had one. */
+  stack: string | undefined;
+  /** When it failed. Undefined if the store had no space for that. */
+  at: Date | undefined;
+}
+
+/** Longer strings are truncated. Even if JSON escapes every character, a failure stays below 64 KiB. */
+const MAX_ERROR_LENGTH = 2000;
+const MAX_STACK_LENGTH = 2000;
+
+/** Encodes a failure as JSON. `error` is the thrown value, and `at` is in Unix milliseconds. */
+export function encodeFailure(source: string, attempts: number, error?: unknown, at?: number): Uint8Array {
+  return Buffer.from(JSON.stringify({ source, attempts, ...describe(error), at }));
+}
+
+function describe(error: unknown): { error?: string; stack?: string | undefined } {
+  if (error === undefined) return {};
+  try {
+    const text =
+      error instanceof Error || typeof error === "string" ? String(error) : Bun.inspect(error, { compact: true });
+    const stack = error instanceof Error ? error.stack?.slice(0, MAX_STACK_LENGTH) : undefined;
+    return { error: text.slice(0, MAX_ERROR_LENGTH), stack };
+  } catch {
+    return { error: "an error that cannot be converted to a string" };
+  }
+}
+
+/** Returns undefined if the bytes are not a failure. */
+export function decodeFailure(bytes: Uint8Array): Failure | undefined {
+  try {
+    const { source, attempts, error, stack, at } = JSON.parse(new TextDecoder().decode(bytes));
+    if (typeof source !== "string" || !isCount(attempts)) return undefined;
+    const stringOf = (value: unknown) => (typeof value === "string" ? value : undefined);
+    const date = isCount(at) ? new Date(at) : undefined;
+    return { source, attempts, error: stringOf(error), stack: stringOf(stack), at: date };
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Keeps a channel's failure table in memory, where the core can use it: see csrc/object/structures/channel_failures.h.
+ * Messages matter more than their failures, so a table that cannot be opened is no error.
+ */
+export class FailureTable implements Disposable {
+  readonly #channel: ChannelCalls;
+  /** By the last row that they cover. */
+  readonly #parts = new Map<number, SharedStructure>();
+
+  constructor(channel: ChannelCalls) {
+    this.#channel = channel;
+  }
+
+  /** Opens the parts that the channel needs now. Never waits for space. */
+  open({ creates }: { creates: boolean }): this {
+    const { structures, name, rows } = this.#channel;
+    let start = 0;
+    for (const end of rows > CHANNEL_FAILURE_ROWS ? [CHANNEL_FAILURE_ROWS, rows] : [CHANNEL_FAILURE_ROWS]) {
+      try {
+        const open = this.#parts.get(end);
+        if (open !== undefined && !structures.exists(open)) this.#close(end);
+        const settings = String(end).padStart(5, "0");
+        const layout = { bytes: creates ? 8 : 0, references: end - start, isPersistent: true, isOptional: true };
+        const part = this.#parts.get(end) ?? structures.open(StructureKind.failures, name, { ...layout, settings });
+        if (part !== undefined) this.#parts.set(end, part);
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+      }
+      start = end;
+    }
+    return this;
+  }
+
+  /** Frees the table and its failures. */
+  destroy(): void {
+    this.open({ creates: false });
+    const { core, at } = this.#channel.segment;
+    for (const { ref } of this.#parts.values()) core.plasmid_free(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!);
+    this[Symbol.dispose]();
+  }
+
+  [Symbol.dispose](): void {
+    for (const end of this.#parts.keys()) this.#close(end);
+  }
+
+  #close(end: number): void {
+    this.#channel.segment.detachAndRelease(this.#parts.get(end)!.buffer);
+    this.#parts.delete(end);
+  }
+}

@@ -1,0 +1,101 @@
+import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+import { TimeSlice } from "../base/time-slice.ts";
+import { DecodeError } from "../codec/index.ts";
+import { QueuedFlag } from "../native/code.ts";
+import { QueuedRow } from "../native/layout.ts";
+import type { Store } from "../store/store.ts";
+import { BUNDLE_HEAD_BYTES, contentsOf } from "./bundle.ts";
+import type { ChannelCalls } from "./calls.ts";
+import { type Failure, FailureTable } from "./failures.ts";
+import { ageOf } from "./info.ts";
+import { byDelivery, isGone, listInSteps, type Queued } from "./queued.ts";
+import { TIME_SLICE_MS } from "./timeouts.ts";
+
+/** A message that is still in its channel. */
+export interface MessageInfo<T = unknown> {
+  /** The message's value. Reading it throws a DecodeError if this process can't decode it. */
+  readonly value: T;
+  /** Whether it waits for a receiver, is leased, or waits for its delay. */
+  state: "ready" | "running" | "delayed";
+  /** The number of times it has been delivered from this channel. */
+  attempts: number;
+  /** Milliseconds since it was first sent, or up to a second more. */
+  ageMs: number;
+  /** Milliseconds until its delay expires, or 0. */
+  delayMs: number;
+  /** Its encoded size. */
+  bytes: number;
+  /** For a dead letter, why it is one. */
+  failure: Failure | undefined;
+}
+
+/** Options for `peek`. */
+export interface PeekOptions {
+  /** Maximum number of messages to return; may be `Infinity`. Default: 100. */
+  limit?: number;
+  /** Number of messages to skip. Default: 0. */
+  offset?: number;
+  /** Returns only the messages in this state. Default: all. */
+  state?: MessageInfo["state"];
+}
+
+const OPTION_NAMES = new OptionNames<PeekOptions>("peek", { limit: 1, offset: 1, state: 1 });
+const STATES = [undefined, "ready", "running", "delayed"];
+
+/** See `Channel.peek`. */
+export async function peek<T>(store: Store, channel: ChannelCalls, options?: PeekOptions): Promise<MessageInfo<T>[]> {
+  checkOptionsStrict(options, "{ limit: 10 }", OPTION_NAMES);
+  const { limit = 100, offset = 0, state } = options ?? {};
+  const context = { store: store.name };
+  if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, context);
+  checkInteger(offset, "offset", 0, Infinity, context);
+  if (!STATES.includes(state))
+    throw new InvalidArgumentError(`state is ${showValue(state)}`, context, "use ready, running or delayed");
+  const { messages, nowMs } = listInOrder(store, channel);
+  const slice = new TimeSlice(TIME_SLICE_MS);
+  const found: MessageInfo<T>[] = [];
+  for (const message of messages.filter(each => state === undefined || each.state === state).slice(offset)) {
+    if (found.length === limit) break;
+    if (slice.isOver()) await slice.yield();
+    const info = {
+      state: message.state,
+      attempts: message.word(QueuedRow.attempts),
+      ageMs: ageOf(message.word(QueuedRow.sentS)),
+      delayMs: Math.max(0, message.wide(QueuedRow.dueMs) - nowMs),
+      bytes: message.wide(QueuedRow.bytes),
+      failure: message.failure(store),
+    };
+    try {
+      found.push({ value: (await read(store, message)) as T, ...info });
+    } catch (error) {
+      if (isGone(error)) continue;
+      if (!(error instanceof DecodeError)) throw error;
+      const get = () => {
+        throw error;
+      };
+      found.push(Object.defineProperty(info, "value", { get }) as MessageInfo<T>);
+    }
+  }
+  return found;
+}
+
+/** Lists all messages in the order of delivery, and reads the channel's clock. @throws ChannelEndedError */
+export function listInOrder(store: Store, channel: ChannelCalls): { messages: Queued[]; nowMs: number } {
+  // This applies the expired timers, and takes back the messages of dead receivers.
+  channel.state();
+  using _ = new FailureTable(channel).open({ creates: false });
+  const answers = [...listInSteps(store, channel)];
+  for (const { status } of answers) channel.check(status);
+  return { messages: answers.flatMap(({ messages }) => messages).sort(byDelivery), nowMs: answers.at(-1)!.nowMs };
+}
+
+async function read(store: Store, message: Queued): Promise<unknown> {
+  const object = await store.get(message.refIn(store));
+  if (!message.has(QueuedFlag.PART)) return object;
+  const start = message.word(QueuedRow.offset) - BUNDLE_HEAD_BYTES;
+  const bytes = message.wide(QueuedRow.bytes);
+  store.internals.segment.data.set(contentsOf(object).subarray(start, start + bytes));
+  return store.internals.codec.copied(0, bytes, 0);
+}

@@ -1,0 +1,71 @@
+import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+import { TimeSlice } from "../base/time-slice.ts";
+import { Code } from "../native/code.ts";
+import type { Store } from "../store/store.ts";
+import { ChannelCalls } from "./calls.ts";
+import { FailureTable } from "./failures.ts";
+import { optionsOf } from "./options.ts";
+import { listInOrder } from "./peek.ts";
+import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
+
+/** Options for `requeue`. */
+export interface RequeueOptions {
+  /** The name of the channel that gets the messages. Default: the `failure.source` of each. */
+  to?: string;
+  /** Maximum number of messages to move. Default: no limit. */
+  limit?: number;
+}
+
+/** The result of `requeue`. */
+export interface Requeued {
+  /** The number of messages that were moved. */
+  requeued: number;
+  /** The number of ready messages that stayed: beyond `limit`, without a source, or with a full or ended target. */
+  left: number;
+}
+
+const OPTION_NAMES = new OptionNames<RequeueOptions>("requeue", { to: 1, limit: 1 });
+
+/** See `Channel.requeue`. */
+export async function requeue(store: Store, channel: ChannelCalls, options?: RequeueOptions): Promise<Requeued> {
+  checkOptionsStrict(options, '{ to: "jobs" }', OPTION_NAMES);
+  const { to, limit = Infinity } = options ?? {};
+  const invalid = (what: string, advice: string) => new InvalidArgumentError(what, { store: store.name }, advice);
+  if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, { store: store.name });
+  if (to !== undefined && (typeof to !== "string" || to === channel.name))
+    throw invalid(`to is ${showValue(to)}`, "pass the name of another channel");
+  if (!isQueue(channel)) throw invalid("a fanout channel has no dead letters", "call requeue on a dead-letter channel");
+  using opened = new DisposableStack();
+  /** Undefined for a channel that takes no more. Later messages must not overtake the one that it refused. */
+  const targets = new Map<string | undefined, ChannelCalls | undefined>([[undefined, undefined]]);
+  const targetOf = (name: string | undefined) => {
+    if (targets.has(name) || name === channel.name) return targets.get(name);
+    const target = opened.adopt(ChannelCalls.open(channel.structures, name!, undefined), calls => calls.close());
+    return targets.set(name, isQueue(target) ? target : undefined).get(name);
+  };
+  if (to !== undefined && targetOf(to) === undefined)
+    throw invalid(`${JSON.stringify(to)} is a fanout channel`, "requeue to a queue");
+  opened.use(new FailureTable(channel).open({ creates: false }));
+  const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
+  const result = { requeued: 0, left: 0 };
+  // Only the messages that are here now move, so the loop ends even if they fail again at once.
+  for (const message of listInOrder(store, channel).messages) {
+    if (message.state !== "ready") continue;
+    if (slice.isOver()) await slice.yield();
+    const target = result.requeued < limit ? targetOf(to ?? message.failure(store)?.source) : undefined;
+    const code = target && channel.move(message.words, target);
+    if (code === 1) result.requeued++;
+    if (code === 0 || code === 1) continue;
+    result.left++;
+    if (code === Code.FREED || code === Code.LOST) channel.checkExists();
+    else if (code !== undefined) channel.check(code);
+    if (target !== undefined) targets.set(target.name, undefined);
+  }
+  return result;
+}
+
+function isQueue(channel: ChannelCalls): boolean {
+  return optionsOf(channel.words).mode === "queue";
+}
