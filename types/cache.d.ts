@@ -196,15 +196,15 @@ export interface CacheFigures {
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
 export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
   /**
-   * The space for values, in bytes or as a string like `"256MiB"`. Default: that of the existing cache, or as for a new
-   * store.
+   * The space for values, in bytes or as a string like `"256MiB"`. The first process that states it sets it. Default:
+   * that of the existing cache, or as for a new store.
    */
   capacity?: Size;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
   /**
-   * `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until the last process closes it or exits. Fixed
-   * when the cache is created.
+   * `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until the last process closes it or exits. The
+   * first process that states it sets it.
    */
   lifetime?: "explicit" | "last-close";
   /** When the cache may force a garbage collection, as for `Store.open`. Default: `PLASMID_GC`, or `"auto"`. */

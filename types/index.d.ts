@@ -719,8 +719,9 @@ export declare class ObjectRef<T = unknown> implements Disposable {
 }
 
 /**
- * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
- * must match it.
+ * Options for `Store.open`. `capacity`, `maxObjects`, `maxClients`, `lifetime`, `eviction` and `spill` belong to the
+ * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`
+ * or `spill` after that throws. Any other of these options that does not apply causes a warning.
  */
 export interface OpenOptions {
   /**
@@ -728,11 +729,11 @@ export interface OpenOptions {
    * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
-  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
+  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. */
   maxObjects?: number;
   /**
    * Maximum number of processes with the store open, up to 1,024. Default: 4 per processor of the machine, rounded up to
-   * a multiple of 64. Fixed at creation.
+   * a multiple of 64. An existing store cannot adopt a higher limit than it was created with.
    */
   maxClients?: number;
   /**
@@ -741,12 +742,11 @@ export interface OpenOptions {
    * container volume), stores go into a per-user subdirectory.
    */
   directory?: string;
-  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. Fixed at creation. */
+  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. */
   lifetime?: "explicit" | "last-close";
   /**
    * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
-   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes. Fixed
-   * at creation.
+   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes.
    */
   eviction?: "sieve" | "lru";
   /**
@@ -773,8 +773,8 @@ export interface OpenOptions {
    */
   quota?: Size;
   /**
-   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Fixed at
-   * creation: a different setting for an existing store throws SpillOptionsError. Default: none.
+   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Throws
+   * SpillOptionsError if the store spills with other settings. Default: those of the existing store, or none.
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
@@ -974,10 +974,11 @@ export declare class Store implements Disposable {
   readonly name: string;
   private constructor();
   /**
-   * Opens the named store, creating it if necessary. Processes that create it concurrently get the same store.
+   * Opens the named store, creating it if necessary. Processes may start in any order: an existing store adopts the
+   * settings that nobody has chosen yet.
    *
-   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
-   * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
+   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (another process chose
+   * a different one), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
    * `mustExist`), PlatformError, SystemError.
    * @example `using models = Store.open("models", { capacity: "128MiB" });`
    */

@@ -216,6 +216,13 @@ export interface ConnectOptions extends OpenOptions {
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
   reconnectTimeoutMs?: Duration;
+  /**
+   * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
+   * 0, or no limit if there is a `signal`.
+   */
+  timeoutMs?: Duration;
+  /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
+  signal?: AbortSignal;
 }
 
 /**
@@ -361,12 +368,13 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   static open(name: string, options?: PoolOptions): Promise<Pool>;
   /**
-   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them.
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeoutMs`
+   * or `signal`, it waits for a server that is still starting.
    *
-   * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
+   * @throws NodeUnavailableError if no server with workers responds in time; AbortedError; the errors of `Store.open`.
    * @example
    * ```ts
-   * await using pool = await Pool.connect("features");
+   * await using pool = await Pool.connect("features", { timeoutMs: "30s" });
    * console.log(await pool.run(double, 21)); // 42
    * ```
    */

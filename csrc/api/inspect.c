@@ -27,6 +27,7 @@
 #include "spill/file_table.h"
 #include "api/store.h"
 #include "segment/write_fault.h"
+#include "segment/settings.h"
 
 #define CHECKED_AT_ONCE 16384u /* a check of this many slots takes a few milliseconds */
 #define CHECK_ATTEMPTS 4u
@@ -94,7 +95,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.objects = super->objects - super->pin_records - pm_slots_preallocated(client),
 			.evictable = super->evictable,
 			.max_objects = pm_max_objects(client),
-			.max_clients = client->plan.max_clients,
+			.max_clients = pm_client_limit(client),
 			.clients = clients_of(client),
 			.leases = leases - pm_detached_objects(client),
 			.handles = handles,

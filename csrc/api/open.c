@@ -42,6 +42,7 @@
 #include "api/store.h"
 #include "process/sweep.h"
 #include "object/holders/token.h"
+#include "api/adopt.h"
 
 #define STEPS_PER_SECTION 4096u        /* tokens and handles released before letting others take the lock */
 #define TOKENS_READ_PER_SECTION 65536u /* tokens scanned before letting others take the lock */
@@ -239,9 +240,10 @@ static void end_late(pm_client *client) {
 }
 
 /* Attaches a new client to its segment, which is already open. Requires the registry's mutex. */
-static int32_t attach_client(pm_client *client, const plasmid_options *options) {
+static int32_t attach_client(pm_client *client, const plasmid_options *options, char *unmet) {
 	client->repair = pm_repair;
 	client->settle = pm_lanes_settle;
+	client->refresh_settings = pm_segment_refresh_settings;
 	client->notifier.detach_unused = detach_unused;
 	client->notifier.end_late = end_late;
 	client->tokens.high = 1;
@@ -249,8 +251,9 @@ static int32_t attach_client(pm_client *client, const plasmid_options *options) 
 			options->quota > pm_to_bytes(client, UINT32_MAX) ? UINT32_MAX : pm_granules_for(client, options->quota);
 	int32_t r = pm_attach(client);
 	bool attached = r == 0;
+	/* Only now, because pm_attach may destroy an abandoned store, whose options need not match. */
 	if (r == 0)
-		r = pm_segment_matches(client, options);
+		r = pm_adopt_options(client, options, unmet);
 	if (r == 0)
 		r = pm_registry_add(client);
 	if (r == 0) {
@@ -281,7 +284,8 @@ static void check_file_of(const char *directory, const char *name) {
 
 /* Returns this process's client of the named segment, and attaches one if there is none. Requires the registry's
  * mutex. */
-static int32_t client_for(const char *directory, const char *name, const plasmid_options *options, pm_client **client) {
+static int32_t client_for(const char *directory, const char *name, const plasmid_options *options, pm_client **client,
+                          char *unmet) {
 	int32_t r = PLASMID_E_DESTROYED;
 	check_file_of(directory, name);
 	for (int attempt = 0; attempt < ATTEMPTS && r == PLASMID_E_DESTROYED; attempt++) {
@@ -295,12 +299,11 @@ static int32_t client_for(const char *directory, const char *name, const plasmid
 		}
 		*client = pm_registry_find(fresh->file.device, fresh->file.inode);
 		if (*client != NULL && (*client)->plan.generation == fresh->plan.generation) {
-			r = pm_segment_matches(fresh, options);
 			pm_segment_close(fresh);
 			pm_client_recycle(fresh);
-			return r;
+			return pm_adopt_options(*client, options, unmet);
 		}
-		r = attach_client(fresh, options);
+		r = attach_client(fresh, options, unmet);
 		*client = r == 0 ? fresh : NULL;
 		if (r != 0) {
 			r = pm_segment_abort_open(fresh, r);
@@ -375,10 +378,11 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
                                  plasmid_store **store) {
 	pm_call_once(&once, initialize);
 	pm_client *client = NULL;
+	char unmet[PM_UNMET_BYTES] = "";
 	pm_mutex_lock(&pm_registry_mutex);
 	pm_closed_stores_free();
 	int32_t r = pm_exiting() ? pm_fail(PLASMID_E_CLOSED, "the process is exiting and can no longer open a store")
-	                         : client_for(directory, name, options, &client);
+	                         : client_for(directory, name, options, &client, unmet);
 	if (r == 0 && (options->flags & PLASMID_OPEN_CHECKSUM) != 0)
 		r = add_sums(client);
 	if (r == 0)
@@ -402,7 +406,9 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	}
 	if (r == 0)
 		pm_sweep_if_due(directory, client);
-	return r == 0 && copied && (options->flags & PLASMID_OPEN_WARN) != 0 ? PLASMID_COPIED_IN_USE : r;
+	if (r != 0 || (options->flags & PLASMID_OPEN_WARN) == 0)
+		return r;
+	return (copied ? PLASMID_COPIED_IN_USE : 0) | (unmet[0] != 0 ? pm_fail(PLASMID_OPTIONS_UNMET, "%s", unmet) : 0);
 }
 
 /* Releases the store's handles, drafts and subscriptions. Leases are left alone, because they last as long as their

@@ -6,6 +6,8 @@
  *
  * All steps run under the lock, so concurrent resizes cannot undo each other. They are fast, because the new part of
  * the heap is not backed by memory yet. */
+#include "api/resize.h"
+
 #include "base/failpoint.h"
 #include "platform/file.h"
 #include "api/store.h"
@@ -13,6 +15,10 @@
 #include "segment/descriptors.h"
 #include "segment/table_offsets.h"
 #include "segment/waiters.h"
+#include "object/space/free_pages.h"
+#include "object/space/table_pages.h"
+#include "process/segment_plan.h"
+#include "segment/settings.h"
 
 #define MIB(bytes) ((unsigned long long)(bytes) >> 20)
 
@@ -35,7 +41,7 @@ static int32_t allowed(const pm_client *client, uint64_t capacity) {
 		return pm_fail(PLASMID_E_CAPACITY,
 		               "the store was created with %llu MiB and can grow to %llu MiB, not to %llu MiB. `plasmid save` and "
 		               "`plasmid load` move its objects to a larger store",
-		               MIB(client->plan.capacity), MIB(client->plan.capacity_limit), MIB(capacity));
+		               MIB(pm_smallest_capacity(client)), MIB(client->plan.capacity_limit), MIB(capacity));
 	const plasmid_process limited = pm_process_of(client, limited_client(client, capacity));
 	if (limited.pid != 0)
 		return pm_fail(
@@ -46,9 +52,17 @@ static int32_t allowed(const pm_client *client, uint64_t capacity) {
 	return 0;
 }
 
+int32_t pm_check_file_system(const pm_client *client, uint64_t capacity) {
+	uint64_t total, available;
+	if (pm_file_space(pm_store_fd(client), &total, &available) != 0 || total == 0 || capacity <= total)
+		return 0;
+	return pm_fail(PLASMID_E_NO_SPACE, "the file system of %s holds %llu MiB in all, a store of %llu MiB cannot fit",
+	               client->file.path, MIB(total), MIB(capacity));
+}
+
 /* Extends the file if needed; never shrinks it. */
 static int32_t extend_file(const pm_client *client, uint64_t capacity) {
-	uint64_t bytes = client->plan.heap_at + capacity, total, available;
+	uint64_t bytes = client->plan.heap_at + capacity;
 	pm_file_info info;
 	/* Use a private descriptor: other code may close the store's by mistake, and ftruncate would then truncate another
 	 * file. */
@@ -58,16 +72,23 @@ static int32_t extend_file(const pm_client *client, uint64_t capacity) {
 	int32_t r = pm_file_stat(file, &info) == 0 ? 0 : pm_fail_errno("reading the status of the store's file");
 	if (r == 0 && (info.id.device != client->file.device || info.id.inode != client->file.inode))
 		r = pm_descriptor_lost(client);
-	if (r == 0 && pm_file_space(file, &total, &available) == 0 && total != 0 && capacity > total)
-		r = pm_fail(PLASMID_E_NO_SPACE, "the file system of %s holds %llu MiB in all, a store of %llu MiB cannot fit",
-		            client->file.path, MIB(total), MIB(capacity));
+	if (r == 0)
+		r = pm_check_file_system(client, capacity);
 	if (r == 0 && pm_heap_is_last(&client->plan) && info.bytes < bytes && pm_file_resize(file, bytes) != 0)
 		r = pm_fail_errno("extending the store's file");
 	pm_fd_close(file);
 	return r;
 }
 
-static int32_t grow(pm_client *client, uint64_t capacity) {
+static void publish(pm_client *client, uint64_t capacity) {
+	pm_store(&client->super->capacity, pm_capacity_word(&client->plan, capacity));
+	PM_FAILPOINT("resize:published");
+	pm_capacity_set(client, capacity);
+	client->super->heap.maximum = pm_heap_granules(client);
+	pm_notify_all(client); /* clients may be waiting for space */
+}
+
+int32_t pm_grow(pm_client *client, uint64_t capacity) {
 	int32_t r = allowed(client, capacity);
 	if (r != 0 || capacity == pm_capacity(client))
 		return r;
@@ -75,22 +96,26 @@ static int32_t grow(pm_client *client, uint64_t capacity) {
 	if (r != 0)
 		return r;
 	PM_FAILPOINT("resize:extended");
-	pm_store(&client->super->capacity, pm_capacity_word(&client->plan, capacity));
-	PM_FAILPOINT("resize:published");
-	pm_capacity_set(client, capacity);
-	client->super->heap.maximum = pm_heap_granules(client);
-	pm_notify_all(client); /* clients may be waiting for space */
+	publish(client, capacity);
+	return 0;
+}
+
+int32_t pm_shrink(pm_client *client, uint64_t capacity) {
+	if (capacity < client->plan.capacity || client->super->queued != 0 || pm_has_live_old_clients(client) ||
+	    !pm_free_pages_limit(client, pm_to_granules(client, capacity)))
+		return PLASMID_E_CAPACITY;
+	pm_trims_count(client); /* another process may be reserving pages beyond the new end */
+	publish(client, capacity);
 	return 0;
 }
 
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity) {
-	if (capacity < PM_MIN_CAPACITY || capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 8 TiB, not %llu bytes",
-		               (unsigned long long)capacity);
-	int32_t r = pm_enter_call(store);
+	int32_t r = pm_check_capacity(capacity);
+	if (r == 0)
+		r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = grow(store->client, pm_align(capacity, PM_PAGE));
+	r = pm_grow(store->client, pm_align(capacity, PM_PAGE));
 	pm_exit_call(store);
 	return r;
 }

@@ -6,6 +6,7 @@
 #include "spill/io_thread.h"
 #include "spill/compaction.h"
 #include "api/store.h"
+#include "segment/settings.h"
 
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes) {
 	int32_t r = pm_usable(store);
@@ -15,6 +16,9 @@ PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes) {
 
 static int32_t may_restore(const plasmid_store *store) {
 	int32_t r = pm_usable(store);
+	/* A read without the lock may have found a spilled object before this process has learned that the store spills. */
+	if (r == 0 && pm_settings_are_stale(store->client) && (r = pm_lock(store->client)) == 0)
+		pm_unlock(store->client);
 	return r != 0 || store->client->spill != NULL ? r : pm_fail(PLASMID_E_INVALID, "the store does not spill");
 }
 
@@ -53,4 +57,14 @@ PLASMID_API int32_t plasmid_restore_end(plasmid_store *store, uint32_t order) {
 PLASMID_API int32_t plasmid_compact(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	return r != 0 ? r : pm_spill_compact(store->client, true);
+}
+
+PLASMID_API int32_t plasmid_spills(plasmid_store *store) {
+	pm_settings settings;
+	if (pm_usable(store) != 0)
+		return 0;
+	if (pm_load_relaxed(&store->client->spill) != NULL)
+		return 1;
+	return pm_settings_are_stale(store->client) && pm_settings_read(store->client->super, &settings) &&
+	       settings.spill_directories != 0;
 }

@@ -129,23 +129,33 @@ typedef struct plasmid_options {
 
 enum plasmid_open_flag {
 	PLASMID_OPEN_EXISTING = 1,   /* fail with NO_STORE instead of creating the store */
-	PLASMID_OPEN_LAST_CLOSE = 2, /* a new store is destroyed when its last client closes it */
+	PLASMID_OPEN_LAST_CLOSE = 2, /* the store is destroyed when its last client closes it */
 	PLASMID_OPEN_TRAP = 4,       /* a write through a view kills the process; applies to all its threads */
 	PLASMID_OPEN_AS_IS = 8,      /* fail with VERSION instead of migrating an older layout */
-	PLASMID_OPEN_LRU = 16,       /* a new store uses exact LRU eviction; every access takes the lock */
+	PLASMID_OPEN_LRU = 16,       /* the store uses exact LRU eviction; every access takes the lock */
 	PLASMID_OPEN_CHECKSUM = 32,  /* enable payload checksums for all processes; may fail with NO_SPACE */
-	PLASMID_OPEN_WARN = 64       /* plasmid_open may return PLASMID_COPIED_IN_USE instead of 0 */
+	PLASMID_OPEN_WARN = 64,      /* plasmid_open may return the warnings below instead of 0 */
+	PLASMID_OPEN_EXPLICIT = 128, /* chooses the default lifetime, so that LAST_CLOSE cannot be adopted later */
+	PLASMID_OPEN_SIEVE = 256,    /* likewise for the default eviction policy */
+	/* Nobody chose this option: it is only used to create the store, and yields to an open that states another value. */
+	PLASMID_OPEN_DEFAULT_CAPACITY = 512,
+	PLASMID_OPEN_DEFAULT_OBJECTS = 1024,
+	PLASMID_OPEN_DEFAULT_CLIENTS = 2048
 };
 
 /* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
  * use, so objects may be corrupt. The store is open. Only the first open of the copy returns this. */
 #define PLASMID_COPIED_IN_USE 1
 
+/* Another warning, which may be combined with the first: some options do not apply. plasmid_detail lists them. */
+#define PLASMID_OPTIONS_UNMET 2
+
 /* ---- opening ------------------------------------------------------------------------------------ */
 
 /* Opens the store `name` in `directory`, creating the store and the directory (mode 0700) if needed. Creates nothing
- * if the capacity is 0 or PLASMID_OPEN_EXISTING is set. Errors: BAD_NAME, BAD_SEGMENT, VERSION, CAPACITY,
- * SPILL_OPTIONS, CLIENTS_FULL, NO_SPACE, NO_STORE, SYSTEM, LOCK_TIMEOUT, INVALID. */
+ * if the capacity is 0 or PLASMID_OPEN_EXISTING is set. An existing store adopts the options that nobody has chosen yet.
+ * Errors: BAD_NAME, BAD_SEGMENT, VERSION, CAPACITY, SPILL_OPTIONS, SPILL,
+ * CLIENTS_FULL, NO_SPACE, NO_STORE, SYSTEM, LOCK_TIMEOUT, INVALID. */
 PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const plasmid_options *options,
                                  plasmid_store **store);
 
@@ -578,6 +588,9 @@ PLASMID_API int32_t plasmid_disk_verify(plasmid_disk_place *place, const void *b
 /* Removes unused spill files, and compacts those in which live objects take up less than half of the space. Returns the
  * number of files removed. The core also does this automatically. */
 PLASMID_API int32_t plasmid_compact(plasmid_store *store);
+
+/* Returns 1 if the store spills, which it may start to do while it is open, or else 0. Lock-free. */
+PLASMID_API int32_t plasmid_spills(plasmid_store *store);
 
 /* ---- receiving from other nodes ----------------------------------------------------------------- */
 

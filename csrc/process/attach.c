@@ -18,6 +18,7 @@
 #include "process/clean_mark.h"
 #include "process/housekeeping.h"
 #include "process/segment.h"
+#include "segment/settings.h"
 
 #define REMOVAL_ATTEMPTS 20u
 #define REMOVAL_PAUSE_NS 1000000u
@@ -56,10 +57,15 @@ static int32_t try_slots(pm_client *client) {
 	return 0;
 }
 
+static int32_t clients_full(const pm_client *client) {
+	return pm_fail(PLASMID_E_CLIENTS_FULL, "%u processes have the store open, which is its maxClients",
+	               pm_client_limit(client));
+}
+
 /* Acquires a client slot. Some stores are destroyed when their last client closes them (PLASMID_OPEN_LAST_CLOSE). For
  * those, this retries if all slots are taken, because pm_segment_destroy_if_unused briefly locks them all. */
 static int32_t acquire_slot(pm_client *client) {
-	uint32_t attempts = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? REMOVAL_ATTEMPTS : 1;
+	uint32_t attempts = pm_is_last_close(&client->plan, client->super) ? REMOVAL_ATTEMPTS : 1;
 	for (uint32_t attempt = 0; attempt < attempts; attempt++) {
 		int32_t r = try_slots(client);
 		if (r != 0)
@@ -69,8 +75,18 @@ static int32_t acquire_slot(pm_client *client) {
 		if (attempts > 1)
 			pm_sleep_ns(REMOVAL_PAUSE_NS);
 	}
-	return pm_fail(PLASMID_E_CLIENTS_FULL, "%u processes have the store open, which is its maxClients",
-	               client->plan.max_clients);
+	return clients_full(client);
+}
+
+/* Returns whether the store has adopted a limit below the number of its client slots, and has reached it. */
+static bool is_at_client_limit(const pm_client *client) {
+	uint32_t count = 0;
+	if (pm_client_limit(client) == client->plan.max_clients)
+		return false;
+	for (uint32_t i = 0; i < client->plan.max_clients; i++)
+		count += i != client->slot && pm_load(&client->records[i].state) != PM_CLIENT_FREE &&
+		         pm_client_alive(client, i, pm_load(&client->records[i].epoch));
+	return count >= pm_client_limit(client);
 }
 
 static bool others_active(const pm_client *client) {
@@ -89,7 +105,7 @@ static bool ever_had_clients(const pm_client *client) {
 }
 
 bool pm_last_close_due(const pm_client *client) {
-	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && !others_active(client);
+	return pm_is_last_close(&client->plan, client->super) && !others_active(client);
 }
 
 /* Returns whether the store should have been destroyed when its last client closed it, but that client was killed
@@ -111,6 +127,8 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		pm_segment_destroy(client);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
 		r = pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
+	} else if (is_at_client_limit(client)) {
+		r = clients_full(client);
 	} else {
 		/* Other processes read these fields without the lock when they wake this client. The release store to `state` below
 		 * makes the new values visible to them. */
@@ -250,7 +268,7 @@ void pm_detach(pm_client *client) {
 }
 
 static void destroy_if_last(pm_client *client, uint64_t timeout_ns) {
-	if ((client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 || pm_lock_within(client, timeout_ns) != 0)
+	if (!pm_is_last_close(&client->plan, client->super) || pm_lock_within(client, timeout_ns) != 0)
 		return;
 	if (!others_active(client))
 		pm_segment_destroy(client);

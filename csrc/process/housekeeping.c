@@ -9,6 +9,7 @@
 #include "segment/descriptors.h"
 #include "segment/lock.h"
 #include "segment/registry.h"
+#include "segment/settings.h"
 
 #define CHILDREN_PER_SECTION 1024u
 #define LOCK_WAIT_NS 10000000u
@@ -63,7 +64,7 @@ static bool is_oversized(pm_client *client, uint64_t allocated) {
 
 void pm_housekeeping_on_leaving(pm_client *client, bool is_last) {
 	if (pm_load(&client->refused) != 0 || pm_load(&client->super->destroyed) == PM_DESTROYED ||
-	    (is_last && (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0))
+	    (is_last && pm_is_last_close(&client->plan, client->super)))
 		return;
 	const uint32_t never = 0;
 	const uint64_t allocated = pm_allocated_bytes(client);

@@ -29,11 +29,24 @@
 #include "spill/directories.h"
 #include "spill/directory_identity.h"
 #include "spill/orphan_directories.h"
+#include "segment/settings.h"
+#include "segment/lane_lock.h"
+#include "platform/barrier.h"
 
 #define LOCK_TIMEOUT_MS 5000u
 #define MAX_ATTEMPTS 64 /* bounds retries when open races with another process's create or destroy */
 
 /* ---- mapping ---------------------------------------------------------------------------------- */
+
+static void *table_at(const pm_client *client, uint64_t at) {
+	return at == 0 ? NULL : client->base + at;
+}
+
+static void bind_spill(pm_client *client) {
+	client->spill = table_at(client, client->plan.spill_at);
+	client->spill_files = table_at(client, client->plan.files_at);
+	client->locations = table_at(client, client->plan.locations_at);
+}
 
 static void bind_pointers(pm_client *client) {
 	const pm_plan *plan = &client->plan;
@@ -49,9 +62,7 @@ static void bind_pointers(pm_client *client) {
 	client->promises = (pm_promise *)(client->base + plan->promises_at);
 	client->promise_heads = (uint32_t *)(client->base + plan->promise_heads_at);
 	client->sums = (uint64_t *)(client->base + plan->sums_at);
-	client->spill = plan->spill_at == 0 ? NULL : (pm_spill *)(client->base + plan->spill_at);
-	client->spill_files = plan->files_at == 0 ? NULL : (pm_spill_file *)(client->base + plan->files_at);
-	client->locations = plan->locations_at == 0 ? NULL : (pm_disk_location *)(client->base + plan->locations_at);
+	bind_spill(client);
 	client->heap_writable = client->base + plan->heap_at;
 	client->truncation.last_table_byte = client->base + pm_plan_tables_end(plan) - 1;
 }
@@ -84,6 +95,7 @@ static int32_t map_for(pm_client *client, uint64_t capacity) {
  * before this client attaches. */
 static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	client->plan = *plan;
+	client->settings = (pm_settings){0};
 	client->records = NULL; /* stays NULL until everything is mapped */
 	pm_capacity_set(client, capacity);
 	int32_t r = pm_memory_limited() ? PLASMID_E_NO_MEMORY : map_for(client, plan->capacity_limit);
@@ -101,18 +113,22 @@ static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	return pm_mappings_open(client);
 }
 
-void pm_segment_close(pm_client *client) {
+void pm_segment_leave_spill(pm_client *client) {
 	pm_identity_close(client);
+	pm_directories_detach(client);
+}
+
+void pm_segment_close(pm_client *client) {
+	pm_segment_leave_spill(client);
 	pm_mappings_close(client);
 	pm_map_for_write_close(client);
 	unmap(client);
-	pm_directories_detach(client);
 	pm_descriptors_close(client);
 }
 
 bool pm_segment_destroy_if_unused(pm_client *client) {
 	uint32_t count = client->plan.max_clients;
-	if (client->base == NULL || client->records == NULL || (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 ||
+	if (client->base == NULL || client->records == NULL || !pm_is_last_close(&client->plan, client->super) ||
 	    pm_bytelock_take_all(client->file.fd, PM_LOCK_BYTES_AT, count) != 0)
 		return false;
 	/* We hold the locks of all client slots, so no process has the store open. A process that is opening it right now
@@ -141,18 +157,81 @@ static int32_t identify(pm_client *client) {
 	return 0;
 }
 
+/* ---- settings -------------------------------------------------------------------------------- */
+
+static int32_t copy_spill_settings(pm_client *client, uint64_t at, uint32_t checksum) {
+	client->spill_settings = *(const pm_spill *)table_at(client, at);
+	if (pm_directories_checksum(&client->spill_settings) == checksum)
+		return 0;
+	return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings is wrong");
+}
+
+/* Starts to use the tables of a store that has adopted spilling. */
+static int32_t add_spill(pm_client *client, const pm_settings *settings) {
+	pm_plan plan = client->plan;
+	pm_plan_add_spill(&plan, settings->spill_directories);
+	if (plan.max_objects < PM_MIN_OBJECTS)
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the store has no room for the tables of its spill settings");
+	int32_t r = copy_spill_settings(client, plan.spill_at, settings->spill_sum);
+	if (r != 0)
+		return r;
+	/* Every client does this, because the one that published the settings may have died. */
+	pm_store(&client->super->plan.version, PM_VERSION_LATE_SPILL);
+	client->plan.max_objects = plan.max_objects;
+	client->plan.spill_directories = plan.spill_directories;
+	client->plan.spill_at = plan.spill_at;
+	client->plan.files_at = plan.files_at;
+	client->plan.locations_at = plan.locations_at;
+	client->spill_files = table_at(client, plan.files_at);
+	/* Other threads test these pointers without the lock, and then rely on everything that was written before. */
+	if (client->enlisted)
+		pm_barrier_everywhere();
+	pm_store(&client->spill, (pm_spill *)table_at(client, plan.spill_at));
+	if (client->enlisted)
+		pm_barrier_everywhere();
+	pm_store(&client->locations, (pm_disk_location *)table_at(client, plan.locations_at));
+	pm_directories_attach(client, false);
+	return 0;
+}
+
+static int32_t load_settings(pm_client *client) {
+	const uint64_t word = pm_load(&client->super->settings);
+	pm_settings settings;
+	pm_settings_read(client->super, &settings);
+	int32_t r = settings.spill_directories != 0 && client->spill == NULL ? add_spill(client, &settings) : 0;
+	if (r != 0)
+		return r;
+	client->settings = settings;
+	pm_store_relaxed(&client->plan.flags, client->plan.flags | (settings.flags & PLASMID_OPEN_LRU));
+	pm_capacity_set(client, pm_capacity(client));
+	if (!pm_lanes_allowed(client))
+		pm_store_relaxed(&client->contention, PM_UNCONTENDED);
+	pm_store_relaxed(&client->lane_settings, pm_lanes_allowed(client) ? word : ~word);
+	pm_store(&client->settings_word, word);
+	return 0;
+}
+
+int32_t pm_segment_refresh_settings(pm_client *client) {
+	pm_settings shared;
+	if (!pm_settings_read(client->super, &shared))
+		pm_settings_write(client->super, &client->settings);
+	return load_settings(client);
+}
+
 /* ---- creating -------------------------------------------------------------------------------- */
 
-static int32_t too_large(const pm_plan *plan, uint64_t total, const char *directory) {
+static int32_t too_large(uint64_t capacity, uint64_t total, const char *directory) {
 	return pm_fail(PLASMID_E_NO_SPACE, "%s holds %llu MiB in all, a store of %llu MiB cannot fit", directory,
-	               (unsigned long long)(total >> 20), (unsigned long long)(plan->capacity >> 20));
+	               (unsigned long long)(total >> 20), (unsigned long long)(capacity >> 20));
 }
 
 /* Initializes a new, empty store. Other processes cannot open the file yet, because it does not have its final name. */
-static int32_t initialize(pm_client *client, const plasmid_options *options, const pm_plan *plan) {
-	if (pm_file_resize(client->file.fd, plan->file_bytes) != 0)
+static int32_t initialize(pm_client *client, const plasmid_options *options, const pm_plan *plan,
+                          const pm_settings *settings) {
+	const uint64_t capacity = settings->first_capacity;
+	if (pm_file_resize(client->file.fd, plan->heap_at + capacity) != 0)
 		return pm_fail_errno("sizing the store's file");
-	uint32_t entries = plan->first_objects < PM_FIRST_SLOTS ? plan->first_objects : PM_FIRST_SLOTS;
+	uint32_t entries = settings->first_objects < PM_FIRST_SLOTS ? settings->first_objects : PM_FIRST_SLOTS;
 	uint32_t nodes = pm_max_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_max_nodes(plan->max_objects) : PM_FIRST_SLOTS;
 	uint64_t end = pm_plan_tables_end(plan);
 	if (pm_file_reserve(client->file.fd, 0, plan->names_at) != 0 ||
@@ -161,7 +240,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 		return pm_fail_errno("reserving space for the store");
 	if (plan->spill_at != 0 && pm_file_reserve(client->file.fd, plan->spill_at, plan->locations_at) != 0)
 		return pm_fail_errno("reserving space for the store");
-	int32_t r = map(client, plan, plan->capacity);
+	int32_t r = map(client, plan, capacity);
 	if (r == 0 && client->spill != NULL)
 		r = pm_directories_parse(options, client->spill);
 	if (r == 0 && client->spill != NULL)
@@ -175,10 +254,11 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	super->nodes_reserved = nodes;
 	super->event_next = 1;
 	super->chunks.swept_ms = (uint32_t)pm_monotonic_ms();
-	super->capacity = pm_capacity_word(plan, plan->capacity);
-	pm_heap_init(&super->heap, client->nodes, nodes, 0, pm_to_granules(client, plan->capacity));
+	super->capacity = pm_capacity_word(plan, capacity);
+	pm_heap_init(&super->heap, client->nodes, nodes, 0, pm_to_granules(client, capacity));
 	pm_index_clear(client);
-	return 0;
+	pm_settings_write(super, settings);
+	return load_settings(client);
 }
 
 /* Creates an unnamed file, which disappears if this process dies. If the file system does not support unnamed files,
@@ -220,9 +300,9 @@ void pm_segment_clean_spill(pm_client *client, bool recreate) {
 		pm_store_directory_unlock(&at);
 }
 
-/* Creates a new store's spill directories. Locks the directory of the store's file meanwhile, because another process
+/* Creates the spill directories, and removes a new store if that fails. Locks the directory of the store's file meanwhile, because another process
  * could concurrently destroy the store or create a new one with the same name. */
-static int32_t create_spill_directories(pm_client *client) {
+static int32_t create_spill_directories(pm_client *client, bool is_new) {
 	if (client->spill == NULL)
 		return 0;
 	pm_store_directory at;
@@ -235,7 +315,7 @@ static int32_t create_spill_directories(pm_client *client) {
 		if (r == 0) {
 			pm_directories_attach(client, true);
 			pm_identity_record(client);
-		} else {
+		} else if (is_new) {
 			pm_file_remove(at.dir_fd, pm_store_file_name(client));
 		}
 	}
@@ -243,22 +323,40 @@ static int32_t create_spill_directories(pm_client *client) {
 	return r;
 }
 
+int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *options) {
+	const pm_plan *plan = &draft->plan;
+	int32_t r = pm_directories_parse(options, &draft->spill_settings);
+	if (r != 0)
+		return r;
+	pm_plan_add_spill(&draft->plan, options->spill_count);
+	const uint64_t end = plan->locations_at + ((uint64_t)draft->super->entries_reserved + 1) * sizeof(pm_disk_location);
+	if (pm_file_reserve(pm_store_fd(draft), plan->spill_at, pm_align(end, PM_PAGE)) != 0)
+		return pm_fail_errno("reserving space for the store");
+	bind_spill(draft);
+	memset(draft->spill, 0, end - plan->spill_at);
+	*draft->spill = draft->spill_settings;
+	return create_spill_directories(draft, false);
+}
+
 /* Creates the store. The file gets its name only once it is fully initialized, so no process sees a partial store. Sets
  * *lost_race if another process created the store first. */
 static int32_t create(const char *directory, int dir_fd, const plasmid_options *options, pm_client *client,
                       bool *lost_race) {
 	pm_plan plan;
+	pm_settings settings;
 	uint64_t total, available;
 	char temporary[32];
-	int32_t r = pm_plan_describe(options, &plan);
+	/* A sandbox may hide the file system's size. In that case, lack of space is detected when the store grows. */
+	if (pm_file_space(dir_fd, &total, &available) != 0)
+		total = 0;
+	int32_t r = pm_plan_describe(options, total, &plan, &settings);
 	if (r != 0)
 		return r;
-	/* A sandbox may hide the file system's size. In that case, lack of space is detected when the store grows. */
-	if (pm_file_space(dir_fd, &total, &available) == 0 && total != 0 && plan.capacity > total)
-		return too_large(&plan, total, directory);
+	if (total != 0 && settings.first_capacity > total)
+		return too_large(settings.first_capacity, total, directory);
 	r = create_file(dir_fd, client, temporary, sizeof temporary);
 	if (r == 0)
-		r = initialize(client, options, &plan);
+		r = initialize(client, options, &plan, &settings);
 	PM_FAILPOINT("segment:initialized");
 	if (r == 0 && link_file(dir_fd, client, temporary) != 0) {
 		*lost_race = errno == EEXIST;
@@ -267,7 +365,7 @@ static int32_t create(const char *directory, int dir_fd, const plasmid_options *
 	if (temporary[0] != 0)
 		pm_file_remove(dir_fd, temporary);
 	if (r == 0)
-		r = create_spill_directories(client);
+		r = create_spill_directories(client, true);
 	return r;
 }
 
@@ -309,12 +407,16 @@ static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *re
 	uint64_t capacity = r == 0 ? pm_capacity_of(&super.plan, super.capacity) : 0;
 	if (r == 0)
 		r = map(client, &super.plan, capacity != 0 ? capacity : super.plan.capacity);
+	if (r == 0 && client->spill != NULL)
+		r = copy_spill_settings(client, client->plan.spill_at, client->plan.spill_sum);
+	/* Read before the record, because it is written after it. */
+	const bool has_late_spill = r == 0 && pm_load(&client->super->plan.version) == PM_VERSION_LATE_SPILL;
+	if (r == 0)
+		r = load_settings(client);
+	if (r == 0 && has_late_spill && client->spill == NULL)
+		r = pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the store's settings is wrong");
 	if (r != 0)
 		return r;
-	if (client->spill != NULL)
-		client->spill_settings = *client->spill;
-	if (client->spill != NULL && pm_directories_checksum(&client->spill_settings) != client->plan.spill_sum)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings is wrong");
 	if (client->spill != NULL)
 		pm_directories_repair_hash(client);
 	pm_directories_attach(client, false);
@@ -418,15 +520,6 @@ int32_t pm_segment_open(const char *directory, const char *name, const plasmid_o
 	}
 	pm_fd_close(dir_fd);
 	return r == 0 ? 0 : pm_segment_abort_open(client, r);
-}
-
-int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options) {
-	uint64_t capacity = pm_capacity(client), requested = pm_align(options->capacity, PM_PAGE);
-	/* The requested capacity may match either the current capacity or, if the store has grown, its initial one. */
-	if (options->capacity == 0 || requested == capacity || requested == client->plan.capacity)
-		return pm_directories_match(client, options);
-	return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu", (unsigned long long)capacity,
-	               (unsigned long long)options->capacity);
 }
 
 /* Marks a store with an older layout as destroyed and removes its spill directories. */

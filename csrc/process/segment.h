@@ -15,9 +15,16 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path);
  * client. Errors: BAD_NAME, BAD_SEGMENT, VERSION, NO_SPACE, NO_STORE, LOCK_TIMEOUT, SYSTEM, INVALID. */
 int32_t pm_segment_open(const char *directory, const char *name, const plasmid_options *options, pm_client *client);
 
-/* Checks that the store was created with these options. Returns 0, CAPACITY or SPILL_OPTIONS. Call this only after
- * pm_attach, which may destroy an abandoned store; the options of such a store need not match. */
-int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options);
+/* Brings this process up to date with the settings that the store has adopted, or restores their record if it is
+ * corrupt. Requires the lock. Errors: BAD_SEGMENT. */
+int32_t pm_segment_refresh_settings(pm_client *client);
+
+/* Initializes the tables and directories with which a store can adopt spilling. `draft` is a private copy of the client,
+ * whose lock is held. Afterwards, call pm_segment_leave_spill. Errors: INVALID, NO_SPACE, SPILL, LOCK_TIMEOUT, SYSTEM. */
+int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *options);
+
+/* Closes the client's spill directories. */
+void pm_segment_leave_spill(pm_client *client);
 
 /* Destroys the store if it was created with PLASMID_OPEN_LAST_CLOSE and no process has it open. Returns whether it did.
  * `client` must not be attached. */

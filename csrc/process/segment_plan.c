@@ -13,6 +13,7 @@
 #include "segment/fingerprint.h"
 #include "segment/table_offsets.h"
 #include "spill/directories.h"
+#include "segment/settings.h"
 
 #define MAX_OBJECTS (1u << 30)
 #define CLIENTS_PER_PROCESSOR 4u
@@ -51,10 +52,12 @@ static uint32_t granule_shift(uint64_t capacity) {
 	return shift;
 }
 
-static uint64_t capacity_limit(const pm_plan *plan) {
+/* `reach` is a capacity that should be possible too. */
+static uint64_t capacity_limit(const pm_plan *plan, uint64_t reach) {
 	if (sizeof(void *) < 8)
 		return plan->capacity; /* too little address space to reserve any for growth */
 	uint64_t limit = plan->capacity * GROWTH < MIN_CAPACITY_LIMIT ? MIN_CAPACITY_LIMIT : plan->capacity * GROWTH;
+	limit = limit < reach ? reach : limit;
 	return limit < largest_heap(plan->granule_shift) ? limit : largest_heap(plan->granule_shift);
 }
 
@@ -82,17 +85,40 @@ static void fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
 }
 
-int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
+/* Loosens the plan for the settings that nobody chose. Its capacity is the lowest that the store can get. Its object
+ * limit is the one that clients of 0.3 apply, which must not be below any that the store adopts. */
+static void leave_room(pm_plan *plan, const pm_settings *settings) {
+	pm_plan loose = *plan;
+	if (settings->capacity == 0)
+		loose.capacity = PM_MIN_CAPACITY;
+	if (settings->capacity == 0 || settings->objects == 0)
+		loose.first_objects = loose.max_objects;
+	pm_plan_compute_offsets(&loose);
+	if (loose.heap_at + plan->capacity <= pm_file_max_bytes())
+		*plan = loose;
+}
+
+int32_t pm_check_capacity(uint64_t capacity) {
+	if (capacity >= PM_MIN_CAPACITY && capacity <= PM_MAX_CAPACITY)
+		return 0;
+	return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 8 TiB, not %llu bytes",
+	               (unsigned long long)capacity);
+}
+
+int32_t pm_plan_describe(const plasmid_options *options, uint64_t file_system_bytes, pm_plan *plan,
+                         pm_settings *settings) {
 	memset(plan, 0, sizeof *plan);
 	uint64_t capacity = pm_align(options->capacity, PM_PAGE);
-	if (options->capacity < PM_MIN_CAPACITY || options->capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 8 TiB, not %llu bytes",
-		               (unsigned long long)options->capacity);
-	uint64_t objects = options->max_objects != 0 ? options->max_objects : capacity / 256 < 4096 ? 4096 : capacity / 256;
-	if (options->max_objects == 0 && objects > (1u << 26))
-		objects = 1u << 26;
-	if (objects > MAX_OBJECTS || objects < 16)
-		return pm_fail(PLASMID_E_INVALID, "maxObjects must be between 16 and 2^30, not %llu", (unsigned long long)objects);
+	int32_t r = pm_check_capacity(options->capacity);
+	if (r != 0)
+		return r;
+	uint32_t objects = options->max_objects != 0 ? options->max_objects : pm_default_objects(capacity);
+	if (objects > MAX_OBJECTS || objects < PM_MIN_OBJECTS)
+		return pm_fail(PLASMID_E_INVALID, "maxObjects must be between 16 and 2^30, not %u", objects);
+	*settings = pm_settings_stated(options);
+	settings->flags |= PM_SETTINGS_RECORDED;
+	settings->first_capacity = capacity;
+	settings->first_objects = objects;
 	uint32_t clients = options->max_clients != 0 ? options->max_clients : default_clients();
 	if (clients > PM_MAX_CLIENTS)
 		return pm_fail(PLASMID_E_INVALID, "maxClients must be at most %u, not %u", PM_MAX_CLIENTS, clients);
@@ -104,19 +130,20 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	plan->fingerprint = pm_fingerprint();
 	plan->capacity = capacity;
 	plan->granule_shift = granule_shift(capacity);
-	plan->capacity_limit = capacity_limit(plan);
-	plan->first_objects = (uint32_t)objects;
+	plan->capacity_limit = capacity_limit(plan, settings->capacity == 0 ? file_system_bytes / PM_PAGE * PM_PAGE : 0);
+	plan->first_objects = objects;
 	plan->max_objects = pm_plan_slots(plan, objects);
 	plan->max_clients = clients;
 	plan->holder_words = (clients + 63) / 64;
 	plan->flags = options->flags & (PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_LRU);
 	pm_spill spill;
-	int32_t r = pm_directories_parse(options, &spill);
+	r = pm_directories_parse(options, &spill);
 	if (r != 0)
 		return r;
 	plan->spill_directories = options->spill_count;
 	plan->spill_sum = options->spill_count > 0 ? pm_directories_checksum(&spill) : 0;
 	fit_limit(plan);
+	leave_room(plan, settings);
 	if (pm_random(&plan->generation, sizeof plan->generation) != 0)
 		return pm_fail_errno("reading random bytes");
 	plan->seal = pm_plan_checksum(plan);
@@ -130,13 +157,13 @@ static bool counts_in_bounds(const pm_superblock *super) {
 	return (plan->page & (plan->page - 1)) == 0 && plan->page <= PM_HEAP_ALIGNMENT &&
 	       plan->spill_directories <= PM_SPILL_DIRECTORIES && plan->max_clients >= 1 &&
 	       plan->max_clients <= PM_MAX_CLIENTS && plan->holder_words == (plan->max_clients + 63) / 64 &&
-	       plan->max_objects >= 16 && plan->max_objects <= MAX_OBJECTS && plan->first_objects >= 16 &&
-	       plan->first_objects <= plan->max_objects && plan->capacity >= PM_PAGE &&
-	       plan->capacity <= plan->capacity_limit && plan->granule_shift >= PM_MIN_GRANULE_SHIFT &&
-	       plan->granule_shift <= PM_MAX_GRANULE_SHIFT && plan->capacity_limit <= largest_heap(plan->granule_shift) &&
-	       super->entries_reserved <= plan->max_objects && super->entries_used <= plan->max_objects &&
-	       super->name_buckets >= 1 && super->name_buckets <= plan->max_objects &&
-	       super->nodes_reserved <= pm_max_nodes(plan->max_objects) &&
+	       plan->max_objects >= PM_MIN_OBJECTS && plan->max_objects <= MAX_OBJECTS &&
+	       plan->first_objects >= PM_MIN_OBJECTS && plan->first_objects <= plan->max_objects &&
+	       plan->capacity >= PM_PAGE && plan->capacity <= plan->capacity_limit &&
+	       plan->granule_shift >= PM_MIN_GRANULE_SHIFT && plan->granule_shift <= PM_MAX_GRANULE_SHIFT &&
+	       plan->capacity_limit <= largest_heap(plan->granule_shift) && super->entries_reserved <= plan->max_objects &&
+	       super->entries_used <= plan->max_objects && super->name_buckets >= 1 &&
+	       super->name_buckets <= plan->max_objects && super->nodes_reserved <= pm_max_nodes(plan->max_objects) &&
 	       (uint64_t)super->committed << plan->granule_shift <= plan->capacity_limit;
 }
 
@@ -166,6 +193,8 @@ int32_t pm_superblock_read(int fd, pm_superblock *super) {
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store: %lld bytes", (long long)info.bytes);
 	if (plan->magic != PM_MAGIC)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a store (wrong magic number)");
+	if (plan->version == PM_VERSION_LATE_SPILL)
+		super->plan.version = PM_LAYOUT_VERSION;
 	if (plan->version > PM_LAYOUT_VERSION)
 		return pm_fail(PLASMID_E_VERSION, "the store has layout %u of a newer version; this one knows layouts up to %u",
 		               plan->version, PM_LAYOUT_VERSION);

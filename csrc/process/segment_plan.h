@@ -3,11 +3,15 @@
 #ifndef PM_PROCESS_SEGMENT_PLAN_H
 #define PM_PROCESS_SEGMENT_PLAN_H
 
-#include "segment/layout.h"
+#include "segment/client.h"
 
-/* Computes the sizes and offsets (the plan) of a new store's file from the options. Errors: INVALID, PLATFORM,
- * SYSTEM. */
-int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan);
+/* Returns INVALID if no store can have this capacity in bytes. */
+int32_t pm_check_capacity(uint64_t capacity);
+
+/* Computes the sizes and offsets (the plan) of a new store's file from the options, and its record of settings.
+ * `file_system_bytes` is 0 if unknown. Errors: INVALID, PLATFORM, SYSTEM. */
+int32_t pm_plan_describe(const plasmid_options *options, uint64_t file_system_bytes, pm_plan *plan,
+                         pm_settings *settings);
 
 /* Returns the number of table slots for a store whose initial object limit is `objects`. The result includes slots for
  * growth, which use no memory until they are needed. */

@@ -13,6 +13,7 @@
 #include "platform/file.h"
 #include "process/segment.h"
 #include "spill/orphan_directories.h"
+#include "segment/settings.h"
 
 #define SUFFIX ".plasmid"
 #define INTERVAL_NS 60000000000ull
@@ -39,8 +40,9 @@ static enum condition check_store(int dir_fd, const char *file) {
 	const pm_plan *plan = &super.plan;
 	bool ours = pm_file_stat(fd, &info) == 0 && info.type == PM_TYPE_FILE && info.user == pm_user_id() &&
 	            pm_file_read(fd, &super, offsetof(pm_superblock, tombstones), 0) == 0 && plan->magic == PM_MAGIC;
-	bool current = ours && plan->version == PM_LAYOUT_VERSION, older = ours && pm_migrate_supports(plan);
-	bool unused = (current || older) && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0 &&
+	bool current = ours && (plan->version == PM_LAYOUT_VERSION || plan->version == PM_VERSION_LATE_SPILL);
+	bool older = ours && pm_migrate_supports(plan);
+	bool unused = (current ? pm_is_last_close(plan, &super) : older && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0) &&
 	              pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0;
 	pm_fd_close(fd);
 	if (older && unused)

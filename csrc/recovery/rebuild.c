@@ -25,6 +25,7 @@
 #include "object/structures/channel_rows.h"
 #include "object/table/object_table.h"
 #include "segment/waiters.h"
+#include "segment/capacity.h"
 
 /* The new state of each slot:
  *
@@ -568,7 +569,7 @@ static void repair_magic(uint32_t *word, uint32_t magic) {
 
 void pm_clamp_counts(pm_client *client) {
 	pm_superblock *super = client->super;
-	uint32_t objects = pm_max_objects(client), nodes = pm_max_nodes(client->plan.max_objects);
+	uint32_t objects = pm_max_slots(client), nodes = pm_max_nodes(client->plan.max_objects);
 	uint32_t granules = pm_heap_granules(client);
 	if (super->entries_reserved > objects)
 		super->entries_reserved = valid_count(super->entries_used, objects);

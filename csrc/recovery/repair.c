@@ -7,6 +7,7 @@
 #include "platform/atomic.h"
 #include "recovery/rebuild.h"
 #include "object/space/space.h"
+#include "segment/capacity.h"
 
 /* Raises the reserved table sizes to cover the slots in use. A size that is too low would hide entries; one that is too
  * high only wastes pages. */
@@ -14,7 +15,7 @@ static int32_t raise_tables(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t entries = super->entries_reserved, nodes = super->nodes_reserved;
 	uint32_t max_nodes = pm_max_nodes(client->plan.max_objects);
-	if (super->entries_used > entries && super->entries_used <= pm_max_objects(client))
+	if (super->entries_used > entries && super->entries_used <= pm_max_slots(client))
 		entries = super->entries_used;
 	if (super->heap.node_high > nodes && super->heap.node_high <= max_nodes)
 		nodes = super->heap.node_high;

@@ -18,6 +18,7 @@
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
 #include "segment/lock.h"
+#include "segment/capacity.h"
 
 #define FAULT(...) return pm_fail(PLASMID_E_CORRUPT, __VA_ARGS__)
 
@@ -380,8 +381,8 @@ static int32_t check_records(const pm_client *client) {
 
 static int32_t check_superblock(const pm_client *client) {
 	const pm_superblock *super = client->super;
-	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_max_objects(client))
-		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_max_objects(client));
+	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_max_slots(client))
+		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_max_slots(client));
 	if ((super->promises != 0 && super->promises != PM_PROMISES) || (super->node != 0 && super->node != PM_NODE))
 		FAULT("invalid magic words for promises and nodes: %x and %x", super->promises, super->node);
 	if (super->sums != 0 && super->sums != PM_SUMS)

@@ -6,6 +6,7 @@
 #include "platform/memory.h"
 #include "segment/descriptors.h"
 #include "segment/table_offsets.h"
+#include "segment/settings.h"
 
 #define HANDLER_PAUSE_NS 50000u
 
@@ -16,7 +17,7 @@ uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word) {
 }
 
 void pm_capacity_set(pm_client *client, uint64_t bytes) {
-	pm_store_relaxed(&client->size.max_objects, pm_plan_objects(&client->plan, bytes));
+	pm_store_relaxed(&client->size.max_objects, pm_object_limit(client, bytes));
 	pm_store_relaxed(&client->size.capacity, bytes);
 	pm_store_relaxed(&client->size.capacity_word, pm_capacity_word(&client->plan, bytes));
 	pm_fence();
@@ -46,7 +47,7 @@ static int32_t clear_table_holes(pm_client *client) {
 int32_t pm_capacity_update(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint64_t known = pm_capacity(client), bytes = pm_capacity_of(&client->plan, pm_load_relaxed(&super->capacity));
-	if (bytes < known) {
+	if (bytes == 0) {
 		bytes = pm_capacity_of(&client->plan, pm_capacity_word(&client->plan, pm_to_bytes(client, super->heap.maximum)));
 		bytes = bytes > known ? bytes : known;
 		pm_store(&super->capacity, pm_capacity_word(&client->plan, bytes));
@@ -56,6 +57,10 @@ int32_t pm_capacity_update(pm_client *client) {
 	int32_t r = clear_table_holes(client);
 	pm_capacity_set(client, bytes);
 	return r;
+}
+
+uint32_t pm_max_slots(const pm_client *client) {
+	return pm_plan_objects(&client->plan, pm_capacity(client));
 }
 
 uint64_t pm_file_length(const pm_client *client) {

@@ -1,4 +1,5 @@
-/* capacity.h - the heap's size, which plasmid_resize can increase while the store is in use.
+/* capacity.h - the heap's size, which plasmid_resize can increase while the store is in use. A capacity that
+ * nobody chose can also be lowered, once (segment/settings.h). The file never shrinks.
  *
  *   file      superblock | tables | heap |
  *   mapping   superblock | tables | heap | address space beyond the file |
@@ -38,7 +39,11 @@ void pm_table_holes_note(pm_client *client);
  * was being opened; the caller must then reopen it. */
 int32_t pm_capacity_update(pm_client *client);
 
-/* Returns the current length of the file. */
+/* Returns how many slots may be in use. That can exceed pm_max_objects, which a client of 0.3 does not know, and which
+ * may have been lowered. */
+uint32_t pm_max_slots(const pm_client *client);
+
+/* Returns the length that the file must have. */
 uint64_t pm_file_length(const pm_client *client);
 
 /* Returns the length of this process's mapping of the file, which may extend past the file's end. */

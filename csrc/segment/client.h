@@ -115,6 +115,16 @@ typedef struct pm_client_size {
 	uint64_t heap_mapped;   /* length of the `heap`, `heap_peek` and `heap_writable` mappings; may exceed the heap */
 } pm_client_size;
 
+/* A copy of the store's record of settings; see segment/settings.h. All zero if it has none. */
+typedef struct pm_settings {
+	uint32_t flags;
+	uint32_t first_objects; /* the object limit and the capacity in bytes that the store was created with */
+	uint64_t first_capacity;
+	uint64_t capacity; /* this and the following are the chosen values, or 0 */
+	uint32_t objects, clients;
+	uint32_t spill_directories, spill_sum; /* only if spilling was adopted; otherwise the plan has them */
+} pm_settings;
+
 /* Several objects that are needed at the same time. */
 typedef struct pm_demand {
 	uint64_t granules; /* in all */
@@ -257,8 +267,10 @@ typedef struct pm_client {
 	uint8_t *heap_writable;
 	uint8_t *mapped_windows; /* marks the prefaulted 64 KiB windows of heap_writable; see segment/map_for_write.h */
 	pm_superblock *super;
-	pm_plan plan; /* the store's fixed layout, copied from the file at open */
+	pm_plan plan; /* the store's layout, copied from the file at open, plus the flags and tables that it adopted */
 	pm_client_size size;
+	uint64_t settings_word; /* superblock.settings when `settings` was copied */
+	uint64_t lane_settings; /* the same, or another value if those settings rule out lanes */
 
 	/* the tables, at their offsets from `base` */
 	pm_client_record *records;
@@ -306,6 +318,8 @@ typedef struct pm_client {
 	 * because segment/lock.c is in a lower layer than recovery/rebuild.c. */
 	int32_t (*repair)(struct pm_client *client);
 	void (*settle)(struct pm_client *client, uint64_t lanes); /* pm_lanes_settle, for the same reason */
+	int32_t (*refresh_settings)(struct pm_client *client);    /* pm_segment_refresh_settings, likewise */
+	pm_settings settings;
 
 	pm_client_held held;
 	pm_client_views views;

@@ -29,8 +29,9 @@ static const fact of_superblock[] = {
 	ALL, F(plan), F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches) ADDED(progress)
 	ADDED(checked_by) ADDED(clean_sum) ADDED(clean_ns)
 	F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
-	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
+	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity), ADDED(settings)
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(collect_hints)
+	ADDED(first_pages) ADDED(first_objects) ADDED(chosen_pages) ADDED(chosen_objects) ADDED(chosen_spill_sum)
 	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
 	F(name_buckets), ADDED(returned_version) ADDED(returned_slot) ADDED(has_events)
 	F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),

@@ -25,10 +25,16 @@ static inline uint32_t pm_lane_index(const pm_client *client) {
 	return client->slot % PM_LANES;
 }
 
-/* Records that another process had the lock when this one needed it. From then on this client uses its lane, unless every
- * put has to update something that the lock guards: the exact order of use, a quota, or the state of spilling. */
+/* Returns false if every put has to update something that the lock guards: the exact order of use, a quota, or the state
+ * of spilling. */
+static inline bool pm_lanes_allowed(const pm_client *client) {
+	return (pm_load_relaxed(&client->plan.flags) & PLASMID_OPEN_LRU) == 0 && client->quota == 0 &&
+	       pm_load_relaxed(&client->spill) == NULL;
+}
+
+/* Records that another process had the lock when this one needed it. From then on this client uses its lane, if it may. */
 static inline void pm_note_contention(pm_client *client) {
-	if ((client->plan.flags & PLASMID_OPEN_LRU) == 0 && client->quota == 0 && client->spill == NULL)
+	if (pm_lanes_allowed(client))
 		pm_store_relaxed(&client->contention, PM_CONTENDED);
 }
 

@@ -49,6 +49,9 @@
 
 #define PM_MAGIC 0x31644d534c50ull /* "PLSMd1" */
 #define PM_LAYOUT_VERSION 7u
+/* Replaces plan.version once the store has adopted spilling, to keep out 0.3, which would not find the tables for it.
+ * The seal is not updated. */
+#define PM_VERSION_LATE_SPILL (PM_LAYOUT_VERSION | 0x100u)
 /* Increment this when a field changes meaning but keeps its offset, because the layout fingerprint cannot detect
  * that. */
 #define PM_LAYOUT_MEANING 1u
@@ -62,6 +65,7 @@
 #define PM_MAX_CLIENTS 1024u
 #define PM_FIRST_SLOTS 1024u /* initial number of object entries and heap nodes, unless the store's limit is lower */
 #define PM_MIN_CAPACITY (1u << 20)
+#define PM_MIN_OBJECTS 16u
 /* The granule is the unit of the heap. Offsets and sizes in granules have 32 bits, which keeps the tables small and lets
  * one atomic write change an extent. A store that would have too many granules gets larger ones, up to a page. */
 #define PM_MIN_GRANULE_SHIFT 6u
@@ -395,7 +399,7 @@ typedef struct pm_plan {
 	uint32_t version;     /* magic and version have the same offset in every layout */
 	uint32_t page;        /* page size in bytes, at least the system's; large objects occupy whole pages */
 	uint64_t fingerprint; /* hash of all struct sizes and offsets; an incompatible build rejects the file */
-	uint64_t capacity;    /* bytes of the heap when the store was created; see segment/capacity.h */
+	uint64_t capacity;    /* the least bytes that the heap can have; see segment/capacity.h */
 	uint32_t max_objects; /* number of slots in the object table */
 	uint32_t max_clients;
 	uint32_t holder_words; /* 64-bit words in a bitmap that has one bit per client */
@@ -408,7 +412,7 @@ typedef struct pm_plan {
 	uint64_t tables_at;  /* offset of the first table; it follows the heap in a store migrated from an older layout */
 	uint64_t promises_at, promise_heads_at;
 	uint64_t capacity_limit; /* maximum size that the heap can grow to, in bytes */
-	uint32_t first_objects;  /* object limit when the store was created */
+	uint32_t first_objects;  /* slots that may be used at `capacity`; segment/settings.h may set a lower limit */
 	uint32_t granule_shift;  /* log2 of the granule's size in bytes */
 	uint64_t sums_at;
 	uint64_t lanes_at;
@@ -460,7 +464,7 @@ typedef struct pm_chunk_map {
 } pm_chunk_map;
 
 /* ---- the superblock ------------------------------------------------------------------------------
- * entries_used <= entries_reserved <= client.size.max_objects <= max_objects; heap.limit == committed granules */
+ * entries_used <= entries_reserved <= pm_max_slots() <= max_objects; heap.limit == committed granules */
 typedef struct pm_superblock {
 	pm_plan plan; /* immutable after creation */
 
@@ -492,6 +496,7 @@ typedef struct pm_superblock {
 	uint32_t awaited_groups_any; /* union of all clients' awaited_groups; see segment/awaited_names.h */
 	uint32_t sums;               /* PM_SUMS if payloads are checksummed, else 0 */
 	uint64_t capacity;           /* heap size in granules, with its complement in the high half as a check */
+	uint64_t settings;           /* which settings were chosen; see segment/settings.h */
 
 	uint32_t collect __attribute__((aligned(64))); /* incremented by each request for a garbage collection */
 	uint32_t space_watchers; /* some client waits for space: a process that frees space wakes all clients */
@@ -499,6 +504,8 @@ typedef struct pm_superblock {
 	uint32_t collect_ms;       /* monotonic time of the last garbage collection request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* delay before the next garbage collection request */
 	uint32_t collect_hints;    /* how many of the requests were hints; see plasmid_hint_collection */
+	/* The values that belong to `settings`. Capacities are in units of PM_PAGE. */
+	uint32_t first_pages, first_objects, chosen_pages, chosen_objects, chosen_spill_sum;
 
 	/* How much of the file is allocated. A rebuild trusts these values; they shrink only in a trim. */
 	uint32_t entries_reserved __attribute__((aligned(64)));

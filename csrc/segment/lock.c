@@ -15,6 +15,7 @@
 #include "segment/lock_queue.h"
 #include "segment/release_queue.h"
 #include "segment/waiters.h"
+#include "segment/settings.h"
 
 #define CHECK_OWNER_NS 4000000u /* how often a waiter checks that the lock's owner is still alive */
 
@@ -134,7 +135,7 @@ int32_t pm_unwound(pm_client *client) {
 static __attribute__((noinline, cold)) bool is_batch_abandoned(const pm_client *client) {
 	uint32_t slot = pm_load(&client->super->batch_paused);
 	if (pm_load(&client->super->batch_sealing) != 0 || slot > client->super->entries_reserved ||
-	    slot > pm_max_objects(client))
+	    slot > pm_max_slots(client))
 		return true;
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
@@ -148,9 +149,11 @@ static inline int32_t repair_if_damaged(pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->damaged) != 0, 0) ? repair(client) : 0;
 }
 
-/* Called when the store has grown or its capacity word is corrupt, and after pm_table_holes_note. */
-static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client) {
+/* Called when the store's capacity or settings have changed or are corrupt, and after pm_table_holes_note. */
+static __attribute__((noinline, cold)) int32_t refresh(pm_client *client) {
 	int32_t r = pm_capacity_update(client);
+	if (r == 0 && pm_settings_are_stale(client))
+		r = client->refresh_settings(client);
 	if (r == 0)
 		return repair_if_damaged(client);
 	pm_lock_release(client);
@@ -167,8 +170,10 @@ static inline int32_t become_holder(pm_client *client) {
 		pm_lock_release(client);
 		return pm_refusal(client);
 	}
-	if (__builtin_expect(pm_load_relaxed(&client->super->capacity) != pm_load_relaxed(&client->size.capacity_word), 0))
-		return update_capacity(client);
+	if (__builtin_expect(pm_load_relaxed(&client->super->capacity) != pm_load_relaxed(&client->size.capacity_word) ||
+	                         pm_settings_are_stale(client),
+	                     0))
+		return refresh(client);
 	return repair_if_damaged(client);
 }
 

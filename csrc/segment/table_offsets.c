@@ -63,6 +63,30 @@ bool pm_heap_is_last(const pm_plan *plan) {
 	return plan->heap_at == 0 || plan->heap_at >= plan->tables_at;
 }
 
+/* Places the tables for spilling at offset `at`, and returns their end. */
+static uint64_t place_spill(pm_plan *plan, uint64_t at) {
+	plan->spill_at = at;
+	plan->files_at = pm_align(at + sizeof(pm_spill), PM_PAGE);
+	plan->locations_at = pm_align(plan->files_at + PM_SPILL_FILES * sizeof(pm_spill_file), PM_PAGE);
+	return pm_align(plan->locations_at + ((uint64_t)plan->max_objects + 1) * sizeof(pm_disk_location), PM_PAGE);
+}
+
+/* The two heap nodes of a slot are as large as a disk location. This many of them hold the other tables for spilling. */
+#define SPILL_FIXED_SLOTS 2816u
+_Static_assert(2 * sizeof(pm_extent) == sizeof(pm_disk_location) &&
+                   SPILL_FIXED_SLOTS * sizeof(pm_disk_location) >= PM_SPILL_FILES * sizeof(pm_spill_file) + 4 * PM_PAGE,
+               "room for spilling");
+
+uint32_t pm_plan_slots_with_spill(const pm_plan *plan) {
+	return plan->max_objects > SPILL_FIXED_SLOTS ? (plan->max_objects - SPILL_FIXED_SLOTS) / 2 : 0;
+}
+
+void pm_plan_add_spill(pm_plan *plan, uint32_t directories) {
+	plan->max_objects = pm_plan_slots_with_spill(plan);
+	plan->spill_directories = directories;
+	place_spill(plan, pm_align(plan->nodes_at + (uint64_t)pm_max_nodes(plan->max_objects) * sizeof(pm_extent), PM_PAGE));
+}
+
 void pm_plan_compute_offsets(pm_plan *plan) {
 	bool converted = !pm_heap_is_last(plan);
 	uint64_t at = converted ? plan->tables_at : pm_align(sizeof(pm_superblock), PM_PAGE);
@@ -92,12 +116,8 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 	plan->tombstones_at = at;
 	at += pm_lane_count(plan) * sizeof(pm_lane_tombstones);
 	plan->spill_at = plan->locations_at = plan->files_at = 0;
-	if (plan->spill_directories > 0) {
-		plan->spill_at = at;
-		plan->files_at = at = pm_align(at + sizeof(pm_spill), PM_PAGE);
-		plan->locations_at = at = pm_align(at + PM_SPILL_FILES * sizeof(pm_spill_file), PM_PAGE);
-		at = pm_align(at + (objects + 1) * sizeof(pm_disk_location), PM_PAGE);
-	}
+	if (plan->spill_directories > 0)
+		at = place_spill(plan, at);
 	/* A store converted from an older layout ends with room for staging its new superblock. The last page of that room
 	 * must stay allocated, because pm_lock reads it. */
 	if (converted)

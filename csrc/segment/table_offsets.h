@@ -43,4 +43,9 @@ bool pm_heap_is_last(const pm_plan *plan);
 /* Returns the offset after the last table. */
 uint64_t pm_plan_tables_end(const pm_plan *plan);
 
+/* A store that adopts spilling gives up about half of its slots, and has the tables for it where their heap nodes would
+ * be. These return the number of slots that remain, and change a process's copy of the plan accordingly. */
+uint32_t pm_plan_slots_with_spill(const pm_plan *plan);
+void pm_plan_add_spill(pm_plan *plan, uint32_t directories);
+
 #endif

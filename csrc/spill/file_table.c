@@ -12,6 +12,7 @@
 #include "platform/file.h"
 #include "spill/directories.h"
 #include "spill/directory_identity.h"
+#include "segment/settings.h"
 
 #define SWEEP_BATCH 64u     /* files handled before the lock is released and reacquired */
 #define RESERVE_DIVISOR 16u /* 1/16 of the disk limit is reserved for compaction */
@@ -26,7 +27,7 @@ static bool is_dead(const pm_client *client, const pm_spill_file *file) {
 }
 
 bool pm_file_table_is_mapped(const pm_client *client, const pm_spill_file *file) {
-	return file->bytes > client->plan.capacity;
+	return file->bytes > pm_smallest_capacity(client);
 }
 
 static bool is_reusable(const pm_client *client, const pm_spill_file *file) {
@@ -52,7 +53,8 @@ static uint64_t reserved_bytes(const pm_client *client) {
 }
 
 uint64_t pm_file_table_max_bytes(const pm_client *client) {
-	uint64_t bytes = client->spill_settings.file_bytes, reserved = reserved_bytes(client), heap = client->plan.capacity;
+	uint64_t bytes = client->spill_settings.file_bytes, reserved = reserved_bytes(client),
+					 heap = pm_smallest_capacity(client);
 	if (client->spill_settings.limit != 0 && reserved < bytes)
 		bytes = reserved;
 	return heap < bytes ? heap : bytes;

@@ -22,7 +22,7 @@
 uint64_t pm_file_table_max_bytes(const pm_client *client);
 
 /* Returns whether a process might still have the file mapped. Only objects larger than the heap are mapped from their
- * files, and the heap never shrinks, so this is true for any file larger than the initial capacity. */
+ * files, so this is true for any file larger than the smallest capacity that the store has had. */
 bool pm_file_table_is_mapped(const pm_client *client, const pm_spill_file *file);
 
 /* Allocates a table row for a new file of `bytes`, reusing the row of a file that is no longer needed if possible.

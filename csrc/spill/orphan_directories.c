@@ -11,18 +11,22 @@
 #include "platform/file.h"
 #include "spill/directories.h"
 #include "spill/directory_owners.h"
+#include "segment/settings.h"
 
 #define LAST_CLOSE "last-close "
 #define SUFFIX_BYTES 26u /* length of the ".HASH-GENERATION" suffix */
 
-void pm_directories_attach(pm_client *client, bool created) {
+void pm_directories_attach(pm_client *client, bool is_writer) {
 	char path[PM_SPILL_PATH_MAX], text[PATH_MAX];
-	bool last_close = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0;
+	bool last_close = pm_is_last_close(&client->plan, client->super);
 	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->file.path);
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++) {
 		pm_directories_store_path(client, i, path);
-		if (client->spill_attached[i] == NULL)
-			client->spill_attached[i] = pm_directory_attach(path, created ? text : NULL);
+		void *former = client->spill_attached[i];
+		if (former != NULL && !is_writer)
+			continue;
+		client->spill_attached[i] = pm_directory_attach(path, is_writer ? text : NULL);
+		pm_directory_detach(former);
 	}
 }
 

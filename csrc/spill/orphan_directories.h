@@ -8,9 +8,9 @@
 
 #include "segment/client.h"
 
-/* Marks the store's spill subdirectories as in use until pm_directories_detach. Pass `created` = true if the caller has
- * just created them. */
-void pm_directories_attach(pm_client *client, bool created);
+/* Marks the store's spill subdirectories as in use until pm_directories_detach. Pass `is_writer` = true if the caller has
+ * just created them, or has changed the lifetime that they record. */
+void pm_directories_attach(pm_client *client, bool is_writer);
 void pm_directories_detach(pm_client *client);
 
 /* Scans up to `max_entries` entries of a spill directory, and removes the subdirectories whose store is gone. Returns

@@ -84,10 +84,11 @@ class Stats(ctypes.Structure):
 
 # Constants of plasmid.h, without the PLASMID_ prefix. spec/python/bindings.spec.ts checks them.
 OPEN_EXISTING, OPEN_LAST_CLOSE, OPEN_WARN = 1, 2, 64
+OPEN_EXPLICIT, OPEN_DEFAULT_CAPACITY = 128, 512
 ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW = 1, 2, 8, 32
 IF_BOUND, IF_UPDATE = 1, 2
 EVENT_COLLECT = 2
-COPIED_IN_USE = 1
+COPIED_IN_USE, OPTIONS_UNMET = 1, 2
 
 # `struct` formats of plasmid_buffer_row and plasmid_reference_row.
 BUFFER_ROW = "<3Q"

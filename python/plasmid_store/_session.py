@@ -25,6 +25,7 @@ from ._library import (
     EXCHANGE_HEADER,
     EXCHANGE_NAME,
     NAME_BYTES,
+    OPTIONS_UNMET,
     Options,
     Stats,
     core,
@@ -118,7 +119,15 @@ class Session:
         code, detail, at, self._dropper = opening
         if code < 0:
             raise failure(code, name, cause=_cause(code, detail))
-        if code == COPIED_IN_USE:
+        if code & OPTIONS_UNMET:
+            warnings.warn(
+                f'the store "{name}" already exists, and cannot adopt all options: '
+                f"{detail.decode(errors='replace')}. State the same options in every process that "
+                "may be the first to open it",
+                RuntimeWarning,
+                stacklevel=4,
+            )
+        if code & COPIED_IN_USE:
             warnings.warn(
                 f'the store "{name}" is a copy, made while a process had the store open or after '
                 "one was killed. If other processes changed it at that time, its objects may have "

@@ -16,7 +16,9 @@ from ._library import (
     ITEM_PIN,
     ITEM_PIN_NAME,
     ITEM_REPLACE,
+    OPEN_DEFAULT_CAPACITY,
     OPEN_EXISTING,
+    OPEN_EXPLICIT,
     OPEN_LAST_CLOSE,
     OPEN_WARN,
     Options,
@@ -43,7 +45,6 @@ from ._waiter import Waiter
 from ._write import put
 from .errors import (
     BadNameError,
-    CapacityError,
     InvalidArgumentError,
     StoreNotFoundError,
     TimedOutError,
@@ -81,23 +82,25 @@ class Store:
         capacity: int | str | None = None,
         directory: str | os.PathLike[str] | None = None,
         must_exist: bool = False,
-        lifetime: Literal["explicit", "last-close"] = "explicit",
+        lifetime: Literal["explicit", "last-close"] | None = None,
         max_objects: int = 0,
         max_clients: int = 0,
         full_timeout: float = 0.1,
     ) -> Store:
         """Opens the named store, creating it if it does not exist.
 
+        An existing store adopts the capacity, lifetime and limits that nobody has chosen yet.
+
         capacity: bytes, or a string like "2GiB". Defaults to the existing store's capacity, or for
             a new store to the smallest of 1 GiB, half the file system, and half the memory.
         directory: defaults to PLASMID_DIRECTORY, or this user's directory in /dev/shm.
         must_exist: raise StoreNotFoundError instead of creating the store.
-        lifetime: with "last-close", a new store is destroyed when the last process closes it.
-        max_objects, max_clients: limits for a new store; 0 selects the defaults.
+        lifetime: with "last-close", the store is destroyed when the last process closes it.
+        max_objects, max_clients: limits of the store; 0 selects the defaults.
         full_timeout: seconds that a put may wait for space.
         """
         _check_store_name(name)
-        if lifetime not in ("explicit", "last-close"):
+        if lifetime not in (None, "explicit", "last-close"):
             raise InvalidArgumentError(f'lifetime is {lifetime!r}, not "explicit" or "last-close"')
         size = 0 if capacity is None else parse_size(capacity)
         # Check the ranges here, because ctypes would silently truncate values that are too large.
@@ -116,7 +119,9 @@ class Store:
             max_clients=max_clients,
             flags=OPEN_WARN
             | (OPEN_EXISTING if must_exist else 0)
-            | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0),
+            | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0)
+            | (OPEN_EXPLICIT if lifetime == "explicit" else 0)
+            | (OPEN_DEFAULT_CAPACITY if capacity is None else 0),
         )
         accepts_any_capacity = capacity is None and not must_exist
         session = in_persistent_thread(
@@ -419,20 +424,12 @@ def _deadline(timeout: float | None, begin: float) -> float:
 
 
 def _open_any(directory: str, name: str, options: Options) -> Session:
-    """Opens the existing store whatever its capacity, or creates one with the default capacity.
-
-    Retries if another process creates the store in between.
-    """
-    existing = Options(flags=options.flags | OPEN_EXISTING)
-    while True:
-        try:
-            return open_session(directory, name, existing)
-        except StoreNotFoundError:
-            options.capacity = default_capacity(directory)
-        try:
-            return open_session(directory, name, options)
-        except CapacityError:
-            pass
+    """Opens the existing store whatever its capacity, or creates one with the default capacity."""
+    try:
+        return open_session(directory, name, options)  # creates nothing without a capacity
+    except StoreNotFoundError:
+        options.capacity = default_capacity(directory)
+    return open_session(directory, name, options)
 
 
 def _state(session: Session, target: Target) -> int:

@@ -50,6 +50,11 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** Individual tests that do not apply to in-process stores, by file and reason. */
 const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...names: string[]])[]>> = {
+  "spec/store/start-order.spec.ts": [
+    [OTHERS, "a process that opened the store first", "a process is refused", "two processes that race"],
+    [DISK, "an open that fails chooses nothing"],
+    ["an in-process store cannot grow", "a larger capacity", "and so does a resize", "a higher object limit"],
+  ],
   "spec/store/advanced-timers.spec.ts": [
     [OTHERS, "the later uses of other processes", "a pool works under fake timers"],
   ],

@@ -347,6 +347,15 @@ say([reason(SpillError, lambda: store.get("n0")), reason(StoreFullError, lambda:
   expect(store.peek<Uint8Array>("n0")).toHaveLength(500_000);
 });
 
+pythonTest("Python's defaults yield, and a store adopts what Python states", async () => {
+  const name = freshName();
+  await runPython("Store.open(name)", name);
+  const store = freshStore({ capacity: "2MiB" }, name);
+  const { stderr } = await endPython("Store.open(name, max_objects=100); Store.open(name, max_objects=200)", name);
+  expect(stderr).toMatch(/RuntimeWarning.*maxObjects is 100, not 200/);
+  expect(store.stats()).toMatchObject({ capacity: 2 ** 21, maxObjects: 100 });
+});
+
 pythonTest("Python creates stores where Bun finds them, and creates no directory for a missing store", async () => {
   const name = freshName();
   const none = join(directory, "none");

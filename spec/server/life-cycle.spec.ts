@@ -159,7 +159,7 @@ test("the log names the options that do not apply to an adopted store", async ()
   using folder = new TestFolder();
   using spill = new TestFolder();
   const args = (size: number) => ["--capacity", `${size}`, "--spill", spill.path];
-  Store.open("main", { directory: folder.path, capacity: "2MiB" }).close();
+  Store.open("main", { directory: folder.path, capacity: "2MiB", maxObjects: 16 }).close(); // no room for spill tables
   await using adopting = await ServeProcess.start(folder.path, args(5_000_001));
   expect(adopting.log).toMatch(/option="capacity" advice="the store exists with 2.0 MiB.*\n.*option="spill"/);
   using other = new TestFolder();

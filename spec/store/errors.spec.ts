@@ -169,7 +169,8 @@ const provoke: Partial<Record<string, () => unknown>> = {
     store.check();
   },
   SPILL: () => freshStore({ spill: "/dev/null/no/folder" }),
-  SPILL_OPTIONS: () => freshStore({ capacity: undefined, spill: "/tmp" }, freshStore().name),
+  SPILL_OPTIONS: () =>
+    freshStore({ spill: { directories: "/tmp", limit: "1GiB" } }, freshStore({ spill: "/tmp" }).name),
   SUBSCRIPTIONS_FULL: () => {
     const store = freshStore();
     const open = Array.from({ length: 1024 }, () => store.subscribe());

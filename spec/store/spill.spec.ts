@@ -306,7 +306,6 @@ test("an open refuses spill options that differ from those of the store, but may
   sameStore(store, { spill: { folders: [root] } }); // the old name
   expect(() => sameStore(store, { spill: { directories: root, folders: root } })).toThrow(InvalidArgumentError);
   sameStore(store);
-  expect(() => sameStore(freshStore(), { spill: root })).toThrow(SpillOptionsError);
   const folders = ["relative", [], Array(9).fill(root), [1], [undefined], `/${"x".repeat(255)}`, "/a\0b", 5, {}];
   const numbers = [{ limit: 0 }, { limit: -1 }, { limit: null }, { fileBytes: 0 }].map(bad => ({
     directories: root,

@@ -51,10 +51,18 @@ const MAX_SUBJECTS = 4096;
 const warned = new Set<string>();
 
 /** Emits a warning once per `subject`. Used for bad arguments that earlier releases accepted and so must not throw. */
-export function warnOnce(subject: string, text: () => string): void {
+export function warnOnce(subject: string, text: () => string, code?: string): void {
   if (warned.has(subject) || warned.size >= MAX_SUBJECTS) return;
   warned.add(subject);
-  process.emitWarning(text(), "PlasmidWarning");
+  process.emitWarning(text(), "PlasmidWarning", code);
+}
+
+/** Warns once that a store or channel that already existed has not adopted some options. `unmet` lists them. */
+export function warnNotAdopted(what: string, unmet: string): void {
+  const text =
+    `${what} already exists, and cannot adopt all options: ${unmet}. ` +
+    "State the same options in every process that may be the first to open it.";
+  warnOnce(text, () => text, "PLASMID_NOT_ADOPTED");
 }
 
 /**

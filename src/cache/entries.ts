@@ -36,6 +36,9 @@ const STORE_PREFIX = "cache/";
 const BYTES_PER_GROUP = 2 ** 18;
 const MAX_GROUPS = 1024;
 
+/** The limit while nobody has chosen a capacity. The table must also fit a small one, if the cache adopts that later. */
+const DEFAULT_GROUPS = 128;
+
 /** Upper bound on the skew between two threads' clocks. */
 const CLOCK_SKEW_MS = 1000;
 
@@ -71,7 +74,7 @@ export class Entries {
     this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, gc, fullTimeoutMs: 0 });
     try {
       const bytes = this.store.stats().capacity;
-      const groups = Math.min(MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
+      const groups = Math.min(capacity === undefined ? DEFAULT_GROUPS : MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
       this.objects = this.store.internals.cachedObjects();
       // Open the statistics table first, because it also holds the format version of the whole cache.
       const counters = this.#structure(STATS_NAME, { bytes: STATS_BYTES });

@@ -58,7 +58,20 @@ export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
 export const HeldBy = { ELSEWHERE: 0, HERE: 1, RUNNING: 2 } as const;
 
 /** The values of the C enum `plasmid_open_flag` in plasmid.h. */
-export const OpenFlag = { EXISTING: 1, LAST_CLOSE: 2, TRAP: 4, AS_IS: 8, LRU: 16, CHECKSUM: 32, WARN: 64 } as const;
+export const OpenFlag = {
+  EXISTING: 1,
+  LAST_CLOSE: 2,
+  TRAP: 4,
+  AS_IS: 8,
+  LRU: 16,
+  CHECKSUM: 32,
+  WARN: 64,
+  EXPLICIT: 128,
+  SIEVE: 256,
+  DEFAULT_CAPACITY: 512,
+  DEFAULT_OBJECTS: 1024,
+  DEFAULT_CLIENTS: 2048,
+} as const;
 
 /** The values of the C enum `plasmid_receive_flag` in plasmid.h. */
 export const ReceiveFlag = { PROGRESS: 1 } as const;

@@ -38,6 +38,9 @@ export const NAME_BYTES = 512;
 /** Returned by `plasmid_open` as a warning: the store's file is a copy taken while in use, so it may be corrupt. */
 export const COPIED_IN_USE = 1;
 
+/** `PLASMID_OPTIONS_UNMET`: a bit in the result of `plasmid_open`. */
+export const OPTIONS_UNMET = 2;
+
 /** PLASMID_DATA_BYTES: the size of `exchange.data`. */
 export const DATA_BYTES = 65536;
 

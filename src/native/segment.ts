@@ -2,7 +2,7 @@ import { type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
 import type { StoreError } from "../base/errors.ts";
 import { Code, OpenFlag } from "./code.ts";
 import { failure } from "./failure.ts";
-import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, Options, setU64 } from "./layout.ts";
+import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, OPTIONS_UNMET, Options, setU64 } from "./layout.ts";
 import type { ToArrayBuffer } from "./memory/released.ts";
 import { OwnedBuffer } from "./owned-buffer.ts";
 import { type Symbols, symbols } from "./symbols.ts";
@@ -84,6 +84,8 @@ export class Segment {
   readonly exchangeAt: number;
   /** True on the first open of a file that was copied while the store was in use. */
   isCopiedInUse = false;
+  /** Describes the options of the open that do not apply to the store, if there are any. */
+  unmetOptions: string | undefined;
   #nameData!: Uint8Array;
   readonly #contextBase: number;
   /** The readers that have the option `retireAfter`. */
@@ -136,7 +138,8 @@ export class Segment {
     const code = core.plasmid_open(cString(directory), cString(name), options, out);
     if (code < 0) return code;
     const segment = new Segment(directory, name, core, Number(out[0]) as Pointer);
-    segment.isCopiedInUse = code === COPIED_IN_USE;
+    segment.isCopiedInUse = (code & COPIED_IN_USE) !== 0;
+    if ((code & OPTIONS_UNMET) !== 0) segment.unmetOptions = String(core.plasmid_detail());
     return segment;
   }
 
@@ -156,6 +159,11 @@ export class Segment {
     // Point the views at a dummy buffer, because the core may give the real one to another store once this is closed.
     this.#view(new ArrayBuffer(Exchange.size));
     this.core.plasmid_close(this.at);
+  }
+
+  /** Whether the store spills. It may start to while it is open. */
+  get spills(): boolean {
+    return this.core.plasmid_spills(this.at) === 1;
   }
 
   /** The size of the replaced versions that `retireAfter` is going to release without a garbage collection. */

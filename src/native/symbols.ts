@@ -87,6 +87,7 @@ export const SIGNATURES = {
   plasmid_send_end: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_checksum: { args: ["ptr", "u64", "ptr"], returns: "i32" },
   plasmid_compact: { args: ["ptr"], returns: "i32" },
+  plasmid_spills: { args: ["ptr"], returns: "i32" },
   plasmid_drain: { args: ["ptr"], returns: "i32" },
   plasmid_finish_releases: { args: ["ptr"], returns: "i32" },
   plasmid_watch: { args: ["ptr", ...id], returns: "i32" },

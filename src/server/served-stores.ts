@@ -2,8 +2,9 @@ import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/e
 import { pidLabel } from "../base/process-id.ts";
 import { formatBytes } from "../base/size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
+import type { CreationDefaults } from "../store/options.ts";
 import { Store } from "../store/store.ts";
-import { POOL_CLIENTS } from "../tasks/process/child.ts";
+import { POOL_DEFAULTS } from "../tasks/process/child.ts";
 import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -21,7 +22,7 @@ export class ServedStores {
 
   /** Opens the stores, creating any that are missing. @throws OccupiedError if one already has a server */
   constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log, locks: LockWatch) {
-    const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && { maxClients: POOL_CLIENTS }) };
+    const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && POOL_DEFAULTS) };
     this.#locks = locks;
     this.#directory = directory;
     try {
@@ -32,7 +33,10 @@ export class ServedStores {
         this.#histories.set(store, new StoreHistory(store));
         if (isCreated) this.#created.add(store);
       }
-      for (const store of this.#stores.values()) logIgnoredOptions(store, wanted, log);
+      for (const store of this.#stores.values()) {
+        if (!this.#created.has(store)) stateOptions(store, wanted);
+        logIgnoredOptions(store, wanted, log);
+      }
     } catch (error) {
       this.removeCreated();
       this.close();
@@ -102,7 +106,7 @@ export class ServedStores {
   }
 }
 
-type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum"> & { maxClients?: number };
+type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum"> & CreationDefaults;
 
 function openServed(
   name: string,
@@ -111,7 +115,6 @@ function openServed(
   let store: Store;
   let isCreated = false;
   try {
-    // An existing store keeps its capacity and spill directories.
     store = Store.open(name, { directory, checksum, mustExist: true });
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;
@@ -122,6 +125,17 @@ function openServed(
   if (server === undefined) return { store, isCreated };
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${pidLabel(server)}`);
+}
+
+/** Makes an existing store adopt the options. One that it refuses does not stop the server, nor affect the other. */
+function stateOptions({ name }: Store, { capacity, spill, directory }: OpenOptions): void {
+  for (const option of [capacity !== undefined && { capacity }, spill.length > 0 && { spill }]) {
+    try {
+      if (option) Store.open(name, { directory, mustExist: true, ...option }).close();
+    } catch (error) {
+      if (!(error instanceof PlasmidError)) throw error;
+    }
+  }
 }
 
 /** Logs options that are ignored because the store already exists. Otherwise users would notice only when it fills. */

@@ -35,9 +35,17 @@ export interface SpillOptions {
   fileBytes?: Size;
 }
 
+/** The key of an internal option with values that nobody chose. They apply to a new store, and yield to stated ones. */
+export const DEFAULTS = Symbol("defaults");
+
+export interface CreationDefaults {
+  [DEFAULTS]?: { capacity?: number; maxObjects?: number; maxClients?: number };
+}
+
 /**
- * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
- * must match it.
+ * Options for `Store.open`. `capacity`, `maxObjects`, `maxClients`, `lifetime`, `eviction` and `spill` belong to the
+ * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`
+ * or `spill` after that throws. Any other of these options that does not apply causes a warning.
  */
 export interface OpenOptions {
   /**
@@ -45,11 +53,11 @@ export interface OpenOptions {
    * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
-  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
+  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. */
   maxObjects?: number;
   /**
    * Maximum number of processes with the store open, up to 1,024. Default: 4 per processor of the machine, rounded up to
-   * a multiple of 64. Fixed at creation.
+   * a multiple of 64. An existing store cannot adopt a higher limit than it was created with.
    */
   maxClients?: number;
   /**
@@ -58,12 +66,11 @@ export interface OpenOptions {
    * container volume), stores go into a per-user subdirectory.
    */
   directory?: string;
-  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. Fixed at creation. */
+  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. */
   lifetime?: "explicit" | "last-close";
   /**
    * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
-   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes. Fixed
-   * at creation.
+   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes.
    */
   eviction?: "sieve" | "lru";
   /**
@@ -90,8 +97,8 @@ export interface OpenOptions {
    */
   quota?: Size;
   /**
-   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Fixed at
-   * creation: a different setting for an existing store throws SpillOptionsError. Default: none.
+   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Throws
+   * SpillOptionsError if the store spills with other settings. Default: those of the existing store, or none.
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
@@ -203,22 +210,27 @@ export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & 
 );
 
 /** Converts options to the core's settings. @throws InvalidArgumentError if an option is out of range. */
-export function openSettings(options: OpenOptions): OpenSettings {
-  const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy", lockTimeoutMs } = options;
-  checkChoice(lifetime, "lifetime", ["explicit", "last-close"]);
-  checkChoice(eviction, "eviction", ["sieve", "lru"]);
+export function openSettings(options: OpenOptions & CreationDefaults): OpenSettings {
+  const { lifetime, eviction, mustExist = false, readonly = "copy", lockTimeoutMs, [DEFAULTS]: defaults } = options;
+  if (lifetime !== undefined) checkChoice(lifetime, "lifetime", ["explicit", "last-close"]);
+  if (eviction !== undefined) checkChoice(eviction, "eviction", ["sieve", "lru"]);
   checkChoice(readonly, "readonly", ["copy", "trap"]);
   return {
-    capacity: options.capacity === undefined ? 0 : parseSize(options.capacity, "capacity"),
-    maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30),
-    maxClients: integerOption(options, "maxClients", 1, 1024),
+    capacity: options.capacity === undefined ? (defaults?.capacity ?? 0) : parseSize(options.capacity, "capacity"),
+    maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30) || (defaults?.maxObjects ?? 0),
+    maxClients: integerOption(options, "maxClients", 1, 1024) || (defaults?.maxClients ?? 0),
     lockTimeoutMs: lockTimeoutMs === undefined ? 0 : parseWholeMs(lockTimeoutMs, "lockTimeoutMs", 1, MAX_TIMEOUT_MS),
     quota: quotaOf(options),
     spill: spillOf(options),
     flags:
       (mustExist ? OpenFlag.EXISTING : 0) |
       (lifetime === "last-close" ? OpenFlag.LAST_CLOSE : 0) |
+      (lifetime === "explicit" ? OpenFlag.EXPLICIT : 0) |
       (eviction === "lru" ? OpenFlag.LRU : 0) |
+      (eviction === "sieve" ? OpenFlag.SIEVE : 0) |
+      (options.capacity === undefined ? OpenFlag.DEFAULT_CAPACITY : 0) |
+      (options.maxObjects === undefined ? OpenFlag.DEFAULT_OBJECTS : 0) |
+      (options.maxClients === undefined ? OpenFlag.DEFAULT_CLIENTS : 0) |
       (readonly === "trap" ? OpenFlag.TRAP : 0) |
       (options.checksum === true ? OpenFlag.CHECKSUM : 0) |
       (options.convert === false ? OpenFlag.AS_IS : 0),

@@ -28,6 +28,7 @@ import { checkStoreName } from "./name.ts";
 import {
   ALLOCATE_ASYNC_OPTION_NAMES,
   ALLOCATE_OPTION_NAMES,
+  type CreationDefaults,
   copyThreadsOf,
   fullTimeoutOf,
   gcModeOf,
@@ -77,7 +78,7 @@ const followed = new WeakMap<Store, Following>();
 let openInMode: (name: string, options: OpenOptions, mode: CodecMode) => Store;
 
 /** Opens a store that returns and accepts each value as an `EncodedValue`, to copy objects without decoding them. */
-export function openMessages(name: string, options: OpenOptions): Store {
+export function openMessages(name: string, options: OpenOptions & CreationDefaults): Store {
   return openInMode(name, options, "messages");
 }
 
@@ -127,10 +128,11 @@ export class Store implements Disposable {
   }
 
   /**
-   * Opens the named store, creating it if necessary. Processes that create it concurrently get the same store.
+   * Opens the named store, creating it if necessary. Processes may start in any order: an existing store adopts the
+   * settings that nobody has chosen yet.
    *
-   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
-   * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
+   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (another process chose
+   * a different one), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
    * `mustExist`), PlatformError, SystemError.
    * @example `using models = Store.open("models", { capacity: "128MiB" });`
    */

@@ -19,7 +19,7 @@ import { type WorkerRange, workerRangeOf } from "./client/worker-range.ts";
 import { registerPool } from "./host/reloads.ts";
 import type { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { POOL_CLIENTS } from "./process/child.ts";
+import { POOL_DEFAULTS } from "./process/child.ts";
 import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
@@ -67,6 +67,8 @@ const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.con
   progress: 1,
   logs: 1,
   reconnectTimeoutMs: 1,
+  timeoutMs: 1,
+  signal: 1,
 });
 
 /** The client number of the process that opened the pool. */
@@ -166,7 +168,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     const spawned = spawnAhead(range.min, directory);
     let store: Store | undefined;
     try {
-      store = Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions });
+      store = Store.open(name, { ...storeOptions, ...POOL_DEFAULTS });
       return new Pool(store, range, directory, options, spawned);
     } catch (error) {
       store?.close();
@@ -178,12 +180,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them.
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeoutMs`
+   * or `signal`, it waits for a server that is still starting.
    *
-   * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
+   * @throws NodeUnavailableError if no server with workers responds in time; AbortedError; the errors of `Store.open`.
    * @example
    * ```ts
-   * await using pool = await Pool.connect("features");
+   * await using pool = await Pool.connect("features", { timeoutMs: "30s" });
    * console.log(await pool.run(double, 21)); // 42
    * ```
    */

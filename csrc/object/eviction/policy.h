@@ -1,7 +1,7 @@
 /* policy.h - decides the eviction order.
  *
- * An object is evictable while it is sealed and has no lease, handle, pin or container. A store's policy is fixed
- * when it is created:
+ * An object is evictable while it is sealed and has no lease, handle, pin or container. Both policies use the same
+ * list, so a store can adopt another one:
  *
  *   LRU     Exact least recently used. Each use moves the object to the new end of the list, which takes the lock.
  *   SIEVE   A use sets a mark, lock-free and only if it is not already set. A hand sweeps from the old end to the
@@ -21,7 +21,7 @@
 #include "platform/atomic.h"
 
 static inline bool pm_eviction_exact(const pm_client *client) {
-	return (client->plan.flags & PLASMID_OPEN_LRU) != 0;
+	return (pm_load_relaxed(&client->plan.flags) & PLASMID_OPEN_LRU) != 0;
 }
 
 /* Adds an object that became evictable. That counts as a use. */

@@ -37,7 +37,8 @@ _Static_assert(PM_PREALLOCATION_MAX_SIZE < PM_COLLECTABLE_GRANULES, "preallocate
 static bool needs_lock(pm_client *client) {
 	const pm_superblock *super = client->super;
 	return pm_load_relaxed(&client->refused) != 0 || pm_reaped_alive(client) || pm_load_relaxed(&super->damaged) != 0 ||
-	       pm_load_relaxed(&super->capacity) != pm_load_relaxed(&client->size.capacity_word) || pm_subscribed(client) ||
+	       pm_load_relaxed(&super->capacity) != pm_load_relaxed(&client->size.capacity_word) ||
+	       pm_load_relaxed(&super->settings) != pm_load_relaxed(&client->lane_settings) || pm_subscribed(client) ||
 	       pm_queued(client) || pm_load_relaxed(&super->space_watchers) != 0 || super->drop_head != 0 ||
 	       pm_pins_due(client) || pm_has_postponed(client);
 }

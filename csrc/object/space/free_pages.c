@@ -80,6 +80,16 @@ static int32_t shrink(pm_client *client, uint32_t min, uint64_t *bytes) {
 	return r;
 }
 
+bool pm_free_pages_limit(pm_client *client, uint32_t granules) {
+	const pm_superblock *super = client->super;
+	uint64_t bytes = 0;
+	if (super->committed - pm_heap_top(client->nodes) > granules)
+		return false;
+	while (super->committed > granules && shrink(client, granules, &bytes) > 0)
+		continue;
+	return super->committed <= granules;
+}
+
 static bool is_returnable(const pm_chunk_map *map, uint32_t chunk, bool idle_only) {
 	return !pm_chunk_test(map->holes, chunk) && (!idle_only || pm_chunk_test(map->idle, chunk));
 }

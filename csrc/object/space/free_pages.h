@@ -27,6 +27,9 @@ void pm_free_pages_mark_idle(pm_client *client);
  * set. Adds the number of bytes to *bytes. Returns 1 if there may be more, 0 if not, or an error. */
 int32_t pm_free_pages_return(pm_client *client, bool idle_only, uint64_t *bytes);
 
+/* Returns the pages beyond the first `granules` of the heap to the system. Returns false if any of them is in use. */
+bool pm_free_pages_limit(pm_client *client, uint32_t granules);
+
 /* Punches one step of the space that should have no pages: the holes, and then what lies beyond the heap's end. Starts
  * at the granule *cursor, and advances it. Returns like pm_free_pages_return. */
 int32_t pm_free_pages_punch_missing(pm_client *client, uint32_t *cursor);

@@ -6,6 +6,7 @@
 #include "object/space/free_pages.h"
 #include "object/table/name_index.h"
 #include "segment/table_offsets.h"
+#include "segment/lock.h"
 
 #define ROWS_PER_STEP 32768u
 
@@ -13,6 +14,16 @@ bool pm_has_old_clients(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (pm_load(&client->records[i].state) != PM_CLIENT_FREE && pm_record_is_old(&client->records[i]))
 			return true;
+	return false;
+}
+
+bool pm_has_live_old_clients(const pm_client *client) {
+	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
+		const pm_client_record *record = &client->records[i];
+		if (pm_load(&record->state) != PM_CLIENT_FREE && pm_record_is_old(record) &&
+		    pm_client_alive(client, i, pm_load(&record->epoch)))
+			return true;
+	}
 	return false;
 }
 
@@ -72,6 +83,19 @@ static void retire_slots(pm_client *client, uint32_t count) {
 	if (super->entries_reserved > super->returned_slot)
 		super->returned_slot = super->entries_reserved;
 	pm_index_shrink(client, count);
+}
+
+void pm_table_pages_limit(pm_client *client, uint32_t slots) {
+	pm_superblock *super = client->super;
+	pm_trims_count(client); /* another process may be reserving rows beyond the limit */
+	if (super->entries_reserved <= slots || pm_has_live_old_clients(client))
+		return;
+	lower_slots(client);
+	const uint32_t entries = slots > pm_slots_used(client) ? slots : pm_slots_used(client);
+	if (entries == super->entries_reserved || !pm_events_release_slots(client, entries))
+		return;
+	retire_slots(client, entries);
+	pm_store(&super->entries_reserved, entries);
 }
 
 int32_t pm_table_pages_return(pm_client *client) {

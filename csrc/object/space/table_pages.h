@@ -22,6 +22,12 @@ static inline bool pm_record_is_old(const pm_client_record *record) {
 /* Returns true if a client of 0.3 is attached. */
 bool pm_has_old_clients(const pm_client *client);
 
+/* The same, without those that have died and are not reaped yet. */
+bool pm_has_live_old_clients(const pm_client *client);
+
+/* Shrinks the object table to `slots`, or as far as its objects allow. */
+void pm_table_pages_limit(pm_client *client, uint32_t slots);
+
 /* Lowers the high-water marks of the tables that are at most half full. */
 void pm_table_pages_mark_idle(pm_client *client);
 

@@ -18,7 +18,8 @@ const DEFINITIONS = {
   capacity: {
     kind: "size",
     value: "SIZE",
-    about: "size of a new store, such as 8GiB (default: 1GiB or half of the memory, whichever is less)",
+    about:
+      "size of a store, unless another process chose one, such as 8GiB (default: 1GiB or half of the memory, whichever is less)",
   },
   directory: { kind: "text", value: "DIR", about: "store directory (default: a per-user directory in /dev/shm)" },
   spill: {

@@ -1,5 +1,5 @@
-import { warnOnce } from "../../base/arguments.ts";
-import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
+import { warnNotAdopted, warnOnce } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
 import { checkStoreName } from "../name.ts";
@@ -48,9 +48,13 @@ function openWith(
   settings: OpenSettings,
   fallback?: number,
 ): Segment {
-  if (capacity !== undefined && settings.capacity === 0) return openExisting(directory, name, settings);
-  const isAnyCapacity = capacity === undefined && !mustExist;
-  return isAnyCapacity ? openAnyCapacity(directory, name, settings, fallback) : Segment.open(directory, name, settings);
+  let segment: Segment | undefined;
+  if (settings.capacity > 0 || (capacity === undefined && mustExist)) segment = Segment.open(directory, name, settings);
+  else if (capacity !== undefined) segment = openExisting(directory, name, settings);
+  else segment = Segment.openIfExists(directory, name, settings); // spares computing the default capacity
+  segment ??= Segment.open(directory, name, { ...settings, capacity: fallback ?? defaultCapacity(directory) });
+  if (segment.unmetOptions !== undefined) warnNotAdopted(`the store "${name}"`, segment.unmetOptions);
+  return segment;
 }
 
 // Handles `capacity: 0`, which opens the existing store. The first release allowed this, so it must keep working.
@@ -60,17 +64,4 @@ function openExisting(directory: string, name: string, settings: OpenSettings): 
   if (segment === undefined) throw new InvalidArgumentError("capacity is 0", {}, advice);
   warnOnce("capacity", () => `capacity is 0. ${advice}`);
   return segment;
-}
-
-// Opens the store whatever its size, or creates it with the default size. Retries if another process was faster.
-function openAnyCapacity(directory: string, name: string, settings: OpenSettings, fallback?: number): Segment {
-  for (;;) {
-    const existing = Segment.openIfExists(directory, name, settings);
-    if (existing !== undefined) return existing;
-    try {
-      return Segment.open(directory, name, { ...settings, capacity: fallback ?? defaultCapacity(directory) });
-    } catch (error) {
-      if (!(error instanceof CapacityError)) throw error;
-    }
-  }
 }

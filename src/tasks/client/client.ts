@@ -93,7 +93,6 @@ export abstract class PoolClient implements TaskPool {
   readonly #delayed = new Map<string, Promise<void>>();
   /** All delayed calls that have not been cancelled, each with a function that ends its wait for space. */
   readonly #unsent = new Map<DelayedCall, () => void>();
-  #spills: boolean | undefined;
   readonly #signals = new Signals(this);
   /** `submitAsync` calls waiting for space in the queue. */
   readonly #waiting: (() => void)[] = [];
@@ -195,8 +194,7 @@ export abstract class PoolClient implements TaskPool {
   #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
     if (this.isNode || this.workers === 0) return true;
     if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
-    this.#spills ??= this.store.stats().spillFolders > 0;
-    return this.#spills;
+    return this.store.internals.segment.spills;
   }
 
   // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.

@@ -5,6 +5,7 @@ import type { Subprocess } from "bun";
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import {
   type FromWorker,
   type Inherited,
@@ -18,8 +19,10 @@ import { launchOf } from "./launch.ts";
 import { flushRelays, StderrRelay } from "./stderr-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
-/** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
-export const POOL_CLIENTS: number = Math.min(1024, Math.max(256, 4 * availableParallelism()));
+/** For a store that a pool creates. Each worker and each actor is one client. */
+export const POOL_DEFAULTS: CreationDefaults = {
+  [DEFAULTS]: { maxClients: Math.min(1024, Math.max(256, 4 * availableParallelism())) },
+};
 
 /** What workers run. */
 export interface WorkerProgram {

@@ -20,7 +20,6 @@ export class Inputs {
   readonly #store: Store;
   readonly #host: InputsHost;
   readonly #isNode: boolean;
-  readonly #spills: boolean;
   readonly #waits = new Map<Job, AbortController>();
   /** For each queued job, the jobs that wait for its results. */
   readonly #dependents = new Map<Job, Job[]>();
@@ -31,7 +30,6 @@ export class Inputs {
     this.#store = store;
     this.#isNode = isNode;
     this.#host = host;
-    this.#spills = store.stats().spillFolders > 0;
   }
 
   /** Reports "resolved" once all arguments exist, here or on another node. */
@@ -101,7 +99,7 @@ export class Inputs {
     const unlimited = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
     try {
       const hasRemote = this.#isNode && needs.some(ref => !store.internals.originOf(ref)?.isHere);
-      if (!hasRemote && !this.#spills) return unlimited;
+      if (!hasRemote && !store.internals.segment.spills) return unlimited;
       const { capacity, spilled } = store.stats();
       if (!hasRemote && spilled === 0) return unlimited;
       const inputs = new Map<string, Input>();
