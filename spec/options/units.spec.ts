@@ -207,6 +207,12 @@ const CASES: Record<string, () => unknown> = {
     const pid = await pool.run(pidOf);
     await until(async () => !(await Bun.file(`/proc/${pid}/stat`).exists()));
   },
+  async "ConnectOptions.timeoutMs"() {
+    using folder = new TestFolder();
+    await expect(Pool.connect("main", { directory: folder.path, timeoutMs: "5ms" })).rejects.toThrow(
+      "no server answers",
+    );
+  },
   async "ConnectOptions.reconnectTimeoutMs"() {
     using folder = new TestFolder();
     const modules = join(import.meta.dir, "..", "tasks");

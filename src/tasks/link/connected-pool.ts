@@ -8,6 +8,7 @@ import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
+import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ActorOptions } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { beforeBlocking } from "../client/client.ts";
@@ -26,7 +27,7 @@ import { HeldRequests } from "./held-requests.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { type Request, rejectRequest, storeOf, type TaskRequest } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
-import { openServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
+import { awaitServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
 
 /** Options for `Pool.connect`. They extend those of `Store.open`. */
 export interface ConnectOptions extends OpenOptions {
@@ -43,9 +44,16 @@ export interface ConnectOptions extends OpenOptions {
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
   reconnectTimeoutMs?: Duration;
+  /**
+   * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
+   * 0, or no limit if there is a `signal`.
+   */
+  timeoutMs?: Duration;
+  /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
+  signal?: AbortSignal;
 }
 
-interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | "socket">> {
+interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | keyof WaitOptions | "socket">> {
   readonly server: ServerAddress;
   readonly reconnectTimeoutMs: number;
 }
@@ -98,7 +106,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const opening = STORE_OPTION_NAMES.pick(options);
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
-    const link = await openServerLink(server);
+    const link = await awaitServerLink(server, options);
     return new ConnectedPool(link, { server, queue, progress, logs, reconnectTimeoutMs });
   }
 

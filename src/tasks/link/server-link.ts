@@ -1,7 +1,7 @@
 import { backoffDelay } from "../../base/backoff.ts";
-import { startTimeout } from "../../base/clock.ts";
-import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
-import { whenAborted } from "../../base/race.ts";
+import { now, sleep, startTimeout } from "../../base/clock.ts";
+import { NodeUnavailableError, StoreNotFoundError, VersionError } from "../../base/errors.ts";
+import { pause, whenAborted } from "../../base/race.ts";
 import { connect } from "../../rpc/connect.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -11,6 +11,7 @@ import { ClusterNames } from "../../store/cluster/cluster-names.ts";
 import { LocalServer } from "../../store/cluster/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
+import { checkSignal, timeoutOf, type WaitOptions } from "../../store/wait/wait-options.ts";
 import { PROTOCOL_HEADER, RESUBMITS_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
 import { RECONNECT_BACKOFF_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -39,9 +40,13 @@ export interface ServerLink {
  * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses
  * another protocol version; the errors of `Store.open`
  */
-export async function openServerLink(server: ServerAddress, signal?: AbortSignal): Promise<ServerLink> {
+async function openServerLink(
+  server: ServerAddress,
+  signal: AbortSignal | undefined,
+  timeoutMs = SERVER_CONNECT_TIMEOUT_MS,
+): Promise<ServerLink> {
   let link: ServerLink | undefined;
-  const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal);
+  const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal, timeoutMs);
   try {
     const store = Store.open(server.store, { ...server.opening, mustExist: true });
     if (welcome.isNode)
@@ -54,6 +59,32 @@ export async function openServerLink(server: ServerAddress, signal?: AbortSignal
   }
 }
 
+/** Like `openServerLink`, but retries while the server may still be starting. @throws (rejects) also AbortedError */
+export async function awaitServerLink(server: ServerAddress, options: WaitOptions): Promise<ServerLink> {
+  const signal = checkSignal(options, server.store);
+  const timeoutMs = timeoutOf(options, signal === undefined ? 0 : Infinity);
+  const deadline = now() + timeoutMs;
+  for (let retries = 0; ; retries++) {
+    // The last attempt starts at the deadline, so it needs some time of its own.
+    const remainingMs = timeoutMs === 0 ? Infinity : Math.max(deadline - now(), RECONNECT_BACKOFF_MS.max);
+    try {
+      return await openServerLink(server, signal, Math.min(remainingMs, SERVER_CONNECT_TIMEOUT_MS));
+    } catch (error) {
+      checkSignal(options, server.store);
+      const mayBeStarting = error instanceof NodeUnavailableError || error instanceof StoreNotFoundError;
+      if (!mayBeStarting || now() >= deadline) throw error;
+    }
+    const delayMs = Math.min(retryDelay(retries), deadline - now());
+    await (signal === undefined ? sleep(delayMs) : pause(delayMs, signal));
+    checkSignal(options, server.store);
+  }
+}
+
+// Jitter spreads out the clients of a server, which all start or lose it at the same moment.
+function retryDelay(retries: number): number {
+  return backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - Math.random() / 2);
+}
+
 /** Retries `openServerLink` with backoff until it succeeds or `signal` aborts. Does not keep the process alive. */
 export async function reconnect(
   server: ServerAddress,
@@ -61,9 +92,7 @@ export async function reconnect(
   { onLink, onError }: { onLink(link: ServerLink): void; onError(error: Error): void },
 ): Promise<void> {
   for (let retries = 0; ; retries++) {
-    // Jitter spreads out the clients of a server, which all lose it at the same moment.
-    const delayMs = backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - Math.random() / 2);
-    await new Promise<void>(resolve => startTimeout(resolve, delayMs).unref());
+    await new Promise<void>(resolve => startTimeout(resolve, retryDelay(retries)).unref());
     if (signal.aborted) return;
     const link = await openServerLink(server, signal).catch(error => void onError(error));
     // Until it has joined its cluster, a node would fail the waiting calls that need other nodes.
@@ -77,9 +106,10 @@ async function handshake(
   { path, store, resubmits }: ServerAddress,
   onMessage: (message: ToClient) => void,
   signal: AbortSignal | undefined,
+  timeoutMs: number,
 ): Promise<Pick<ServerLink, "connection" | "welcome">> {
   const timeout = new AbortController();
-  const timer = startTimeout(() => timeout.abort(), SERVER_CONNECT_TIMEOUT_MS);
+  const timer = startTimeout(() => timeout.abort(), timeoutMs);
   const forgetSignal = signal && whenAborted(signal, () => timeout.abort());
   try {
     const route = `/v1/stores/${encodeURIComponent(store)}/tasks`;
@@ -99,6 +129,7 @@ async function handshake(
       };
       connection.read(readJsonLines(message => receive(message)));
       void connection.closed.then(reject);
+      whenAborted(timeout.signal, () => connection.close());
     });
   } catch (error) {
     let what = timeout.signal.aborted ? `the server on ${path} does not respond` : `no server answers on ${path}`;
