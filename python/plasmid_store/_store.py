@@ -56,6 +56,13 @@ Target = Union[str, ObjectRef]
 _GET_TIMEOUT_S = 60.0
 
 
+class _Unstated(str):
+    """A default argument that can be told from the same string passed by a caller."""
+
+
+_UNSTATED_LIFETIME: Any = _Unstated("explicit")
+
+
 class Store:
     """A store of immutable objects in shared memory. The user's other processes open it by name.
 
@@ -82,7 +89,7 @@ class Store:
         capacity: int | str | None = None,
         directory: str | os.PathLike[str] | None = None,
         must_exist: bool = False,
-        lifetime: Literal["explicit", "last-close"] | None = None,
+        lifetime: Literal["explicit", "last-close"] = _UNSTATED_LIFETIME,
         max_objects: int = 0,
         max_clients: int = 0,
         full_timeout: float = 0.1,
@@ -100,7 +107,7 @@ class Store:
         full_timeout: seconds that a put may wait for space.
         """
         _check_store_name(name)
-        if lifetime not in (None, "explicit", "last-close"):
+        if lifetime not in ("explicit", "last-close"):
             raise InvalidArgumentError(f'lifetime is {lifetime!r}, not "explicit" or "last-close"')
         size = 0 if capacity is None else parse_size(capacity)
         # Check the ranges here, because ctypes would silently truncate values that are too large.
@@ -113,6 +120,7 @@ class Store:
             if not 0 <= number < 2**bits:
                 raise InvalidArgumentError(f"{option} is {number}, which is out of range", name)
         path = directory_of(directory)
+        is_stated = lifetime is not _UNSTATED_LIFETIME
         options = Options(
             capacity=size,
             max_objects=max_objects,
@@ -120,7 +128,7 @@ class Store:
             flags=OPEN_WARN
             | (OPEN_EXISTING if must_exist else 0)
             | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0)
-            | (OPEN_EXPLICIT if lifetime == "explicit" else 0)
+            | (OPEN_EXPLICIT if lifetime == "explicit" and is_stated else 0)
             | (OPEN_DEFAULT_CAPACITY if capacity is None else 0),
         )
         accepts_any_capacity = capacity is None and not must_exist
