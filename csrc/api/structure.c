@@ -130,7 +130,7 @@ PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_b
 	if (r != 0)
 		return r;
 	memcpy(name, store->exchange->name, name_bytes);
-	r = begin_session(store);
+	r = structure->flags & PLASMID_STRUCTURE_PASSIVE ? 0 : begin_session(store);
 	/* Retry if another process created the structure while this call was waiting for space. */
 	for (bool retry = true; retry && r == 0;) {
 		bool locked = true;

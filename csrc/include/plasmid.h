@@ -1210,13 +1210,16 @@ typedef struct plasmid_structure {
 	uint64_t context;    /* 16: out: pass to plasmid_release when the structure's buffer is released */
 	uint32_t references; /* 24: in: number of objects it can contain (see plasmid_contain); out: actual number */
 	uint32_t first;      /* 28: in: a new structure starts with this many bytes of exchange.data, then zeros */
-	uint32_t flags;      /* 32: in: 0, or PLASMID_ITEM_PIN_NAME to keep it while no process has it open */
-	uint32_t made;       /* 36: out: 1 if this call created it */
-	plasmid_ref ref;     /* 40: out: the object that holds the structure */
+	uint32_t flags;  /* 32: in: PLASMID_ITEM_PIN_NAME to keep it while nobody has it open; PLASMID_STRUCTURE_PASSIVE */
+	uint32_t made;   /* 36: out: 1 if this call created it */
+	plasmid_ref ref; /* 40: out: the object that holds the structure */
 	uint32_t reserved;
 } plasmid_structure;
 
 #define PLASMID_STRUCTURE_BYTES (16u << 20) /* maximum size of a structure */
+
+/* The caller will neither claim anything nor join a channel. Opening an existing structure then needs no space. */
+#define PLASMID_STRUCTURE_PASSIVE (1u << 30)
 
 /* Opens or creates the structure named exchange.name. Returns the token that identifies it in other calls. Errors:
  * NOT_FOUND: it does not exist and `bytes` is 0; INVALID: the name does not start with 0xff; SPILLED: restore

@@ -66,7 +66,8 @@ function obstacleTo({ invalidations, expirations }: SavedState, store: Store): s
   return 2 * bytes > store.stats().capacity ? "the capacity is too small for the record of deletions" : undefined;
 }
 
-function checkState(saved: unknown): SavedState {
+/** @throws SaveFileError */
+export function checkState(saved: unknown): SavedState {
   const { clock, unixMs, sequence, invalidations, expirations } = Object(saved) as Partial<SavedState>;
   const tagSlots = invalidations instanceof Uint8Array ? tagSlotsIn(invalidations.length) : undefined;
   const hasTables =
@@ -92,5 +93,6 @@ function restoreTable(store: Store, name: string, contents: Uint8Array): void {
 
 /** With 0 `bytes`, returns undefined instead of creating the table. */
 function openTable(store: Store, name: string, bytes: number): SharedStructure | undefined {
-  return store.internals.structures.open(StructureKind.cache, name, { bytes, isPersistent: true, isVersioned: false });
+  const layout = { bytes, isPersistent: true, isVersioned: false, isPassive: true };
+  return store.internals.structures.open(StructureKind.cache, name, layout);
 }

@@ -14,6 +14,9 @@ import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-
 
 export { StructureKind };
 
+/** `PLASMID_STRUCTURE_PASSIVE`. */
+const PASSIVE = 2 ** 30;
+
 /** How to create a structure if it does not exist. */
 export interface StructureLayout {
   /** Size in bytes. With 0, an existing structure is opened but none is created. */
@@ -24,6 +27,8 @@ export interface StructureLayout {
   initial?: Uint8Array;
   /** If false, the structure is evictable while no process has it open. */
   isPersistent: boolean;
+  /** True if the caller claims nothing and joins no channel, so that a full store can open it. Default: false. */
+  isPassive?: boolean;
   /** Appended to the name, so that different settings select different structures. Default: none. */
   settings?: string;
   /** False if the structure has no format version word, because a related structure holds it. Default: true. */
@@ -69,12 +74,12 @@ export class SharedStructures {
     const row = this.#row;
     const attempt = () => {
       const nameBytes = this.#refs.writeBytes(encoded);
-      const { bytes, references = 0, initial, isPersistent } = layout;
+      const { bytes, references = 0, initial, isPersistent, isPassive } = layout;
       row.fill(0);
       row[Structure.bytes / 4] = bytes;
       row[Structure.references / 4] = references;
       row[Structure.first / 4] = initial?.length ?? 0;
-      row[Structure.flags / 4] = isPersistent ? ItemFlag.PIN_NAME : 0;
+      row[Structure.flags / 4] = (isPersistent ? ItemFlag.PIN_NAME : 0) | (isPassive ? PASSIVE : 0);
       if (initial !== undefined) data.set(initial);
       return core.plasmid_structure_open(at, nameBytes, row);
     };
