@@ -1716,6 +1716,7 @@ declare const StructureKind: {
   readonly channel: "C";
   readonly failures: "F";
   readonly cache: "K";
+  readonly snapshot: "P";
 };
 
 type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];

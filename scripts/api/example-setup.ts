@@ -23,6 +23,7 @@ cache.set("/users", "text", { tags: ["users"] });`,
     render: 'const render = async () => "text";',
   },
   keyv: { adapter: 'const adapter = new KeyvPlasmid({ name: "sessions" });' },
+  snapshot: { store: OPEN },
   tensor: {
     store: OPEN,
     tensor: "const tensor = new Tensor(new Float32Array(32 * 32 * 3), [32, 32, 3]);",

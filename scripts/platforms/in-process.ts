@@ -45,6 +45,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,
   "spec/channel/threads.spec.ts": OTHERS,
+  "spec/snapshot/processes.spec.ts": OTHERS,
   "spec/unstorage/nitro.spec.ts": OTHERS,
 };
 
@@ -162,7 +163,7 @@ const TASKS = [
 
 /** The specs that run on both kinds of stores. */
 function inProcessSpecs(): string[] {
-  const directories = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor", "collections"];
+  const directories = ["store", "cache", "channel", "sync", "snapshot", "keyv", "unstorage", "tensor", "collections"];
   const specs = directories.flatMap(directory => specsBelow(`spec/${directory}`));
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }

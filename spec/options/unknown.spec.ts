@@ -20,10 +20,12 @@ import {
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { NodeUnavailableError, Store } from "../../src/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
+import { load, save } from "../../src/snapshot/index.ts";
 import { Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { Actor, Pool, task } from "../../src/tasks/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";
 import { TestFolder } from "../server/serve.ts";
+import { snapshotPath } from "../snapshot/support.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { add, Counter } from "../tasks/defined.ts";
 import { pathsOf, publicInputs } from "./declarations.ts";
@@ -123,6 +125,9 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Semaphore.acquire": async options => (await openSemaphore().acquire(options)).release(),
   "Semaphore.tryAcquire": options => openSemaphore().tryAcquire(options)!.release(),
   RateLimiter: options => new RateLimiter(freshStore(), "limiter", { limit: 1, window: "1s", ...options }),
+
+  save: options => within(snapshotPath(), ({ file }) => save(freshStore(), file, options)),
+  load: options => within(snapshotPath(), ({ file }) => load(freshStore(), file, { once: true, ...options })),
 
   "Pool.open": async options => (await Pool.open(freshName(), { ...temporary, workers: 0, ...options })).close(),
   "Pool.connect": options => withoutServer(Pool.connect, options),

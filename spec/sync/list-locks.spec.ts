@@ -68,10 +68,13 @@ test("lists of objects, events and commands show the kind and name of a structur
   const copied = await run(["cp", infos[0]!.ref, "--to", other.name, ...at]);
   expect(copied).toMatchObject({ code: 1, err: expect.stringContaining("counter hits") });
 
-  // A saved file contains only the objects.
+  // A saved file contains the objects and counters, but no locks.
   const file = `${directory}/saved`;
   expect(await run(["save", store.name, file, "--directory", directory])).toMatchObject({ code: 0 });
   expect(await run(["load", file, `${store.name}-loaded`, "--directory", directory])).toMatchObject({ code: 0 });
   const loaded = freshStore({ mustExist: true, capacity: undefined }, `${store.name}-loaded`);
-  expect([...loaded.objects()].map(({ name }) => name)).toEqual(["value"]);
+  expect([...loaded.objects()].map(({ name, structure }) => name ?? structure?.kind).sort()).toEqual([
+    "counter",
+    "value",
+  ]);
 });

@@ -18,6 +18,7 @@ import { connect, type NodeInfo } from "plasmid-store/cluster";
 import * as codec from "plasmid-store/codec";
 import { SharedList, SharedMap, SharedSet } from "plasmid-store/collections";
 import { KeyvPlasmid } from "plasmid-store/keyv";
+import { load, save } from "plasmid-store/snapshot";
 import { Counter, Lock, type Permit, type RateLimit, RateLimiter, Semaphore } from "plasmid-store/sync";
 import { actor, Pool, task } from "plasmid-store/tasks";
 import { fromNpy, type Tensor, toNpy } from "plasmid-store/tensor";
@@ -208,4 +209,9 @@ export function useCollections(products: { sku: string; price: { net: number }; 
   const sales = SharedMap.from([[["DE", 2024], { total: 7 }]]);
   expectType<number | undefined>()(sales.getIn(["DE", 2024], "total"));
   expectType<number | undefined>()(SharedMap.from({ sales }).getIn("sales", ["DE", 2024], "total"));
+}
+
+export async function snapshots(store: Store, cache: Cache<string>): Promise<void> {
+  expectType<boolean>()((await load(store, "shop.save", { once: true })).loaded);
+  await save(cache, new URL("file:///pages.save"), { onProgress: ({ bytes }) => expectType<number>()(bytes) });
 }

@@ -14,3 +14,6 @@ export function newIdentity(): unknown {
  * still have just the name, with which another thread can open its own handle.
  */
 export const LOCATION: unique symbol = Symbol.for("plasmid.location");
+
+/** The key of a cache's store. It is registered, so that a cache from before a `bun --hot` reload has it too. */
+export const STORE_OF_CACHE: unique symbol = Symbol.for("plasmid.storeOfCache");

@@ -1,5 +1,5 @@
 /** Looks up other processes in /proc, without mistaking a local process for one in another pid namespace. */
-import { readFileSync, readlinkSync } from "node:fs";
+import { readFileSync, readlinkSync, statSync } from "node:fs";
 import type { ProcessId } from "./process-id.ts";
 
 /** Returns the directory of a process in /proc, or undefined if its pid would name another process there. */
@@ -20,5 +20,14 @@ export function processCommand(id: ProcessId): string | null {
     return readFileSync(`${directory}/cmdline`, "utf8").replaceAll("\0", " ").trim() || null;
   } catch {
     return null;
+  }
+}
+
+/** Returns the inode number of this process's pid namespace, or 0 on a system without /proc. */
+export function ownPidNamespace(): number {
+  try {
+    return statSync("/proc/self/ns/pid").ino;
+  } catch {
+    return 0;
   }
 }

@@ -1,7 +1,7 @@
 import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
-import { LOCATION } from "../base/identity.ts";
+import { LOCATION, STORE_OF_CACHE } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
@@ -359,6 +359,11 @@ export class Cache<T = unknown> implements Disposable {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** @internal */
+  get [STORE_OF_CACHE](): Store {
+    return this.#entries.store;
   }
 
   #timesOf(options: GetOrSetOptions<T> | undefined, names: OptionNames = GET_OR_SET_OPTION_NAMES): Durations {

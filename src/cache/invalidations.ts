@@ -97,8 +97,25 @@ export class Invalidations {
 
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
+    return this.#slotOfHash(BigInt.asIntN(64, Bun.hash.xxHash64(prefix)) || 1n);
+  }
+
+  /** Returns the table positions of all namespaces that have been used. */
+  namespaceSlots(): number[] {
+    const slots: number[] = [];
+    for (let at = FIRST_SLOT + 1.25 * this.tagSlots; at < this.#words.length; at += 2)
+      if (this.#words[at] !== 0n) slots.push(at + 1);
+    return slots;
+  }
+
+  /** Gives the namespaces of another table their slots here. Returns whether all tags now have the same slot in both. */
+  adoptNamespaces(other: Invalidations): boolean {
+    if (other.tagSlots !== this.tagSlots) return false;
+    return other.namespaceSlots().every(slot => this.#slotOfHash(other.#words[slot - 1]!) === slot);
+  }
+
+  #slotOfHash(hash: bigint): number {
     const words = this.#words;
-    const hash = BigInt.asIntN(64, Bun.hash.xxHash64(prefix)) || 1n;
     const pairs = this.tagSlots / 8;
     const first = FIRST_SLOT + 1.25 * this.tagSlots;
     const home = Number(BigInt.asUintN(32, hash)) % pairs;

@@ -34,6 +34,7 @@ import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
+import { Snapshots } from "./snapshots.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
 import { VERSION_INFO } from "./version.ts";
 
@@ -71,6 +72,7 @@ export class PlasmidServer {
   readonly #router: Router<ServerContext>;
   readonly #context: ServerContext;
   readonly #locks: LockWatch;
+  readonly #snapshots: Snapshots | undefined;
   readonly #listeners: Listener[] = [];
   readonly #running = new WaitGroup();
   readonly #stopping = new AbortController();
@@ -81,6 +83,8 @@ export class PlasmidServer {
     const housekeeping = new Housekeeping(settings, log);
     this.#locks = new LockWatch(log);
     const stores = new ServedStores(settings, log, this.#locks);
+    const served = stores.names.map(name => stores.get(name));
+    if (settings.snapshot !== undefined) this.#snapshots = new Snapshots(served, settings.snapshot, log);
     this.#context = {
       settings,
       stores,
@@ -103,6 +107,7 @@ export class PlasmidServer {
     await loadArrow();
     const server = new PlasmidServer(settings, log, routes);
     try {
+      await server.#snapshots?.load();
       const handle = (guard: Guard) => server.#handler(guard);
       server.#listeners.push(await listenOnSocket(settings, handle));
       if (settings.listen !== undefined) {
@@ -132,6 +137,7 @@ export class PlasmidServer {
       server.#close();
       throw error;
     }
+    server.#snapshots?.saveEvery(settings.snapshotEvery * 1000);
     return server;
   }
 
@@ -154,7 +160,11 @@ export class PlasmidServer {
     return needRestart;
   }
 
-  /** Rejects new requests and waits up to --shutdown-timeout for running ones. A node that is not drained announces its restart. */
+  /**
+   * Rejects new requests and waits up to --shutdown-timeout for running ones. A node that is not drained announces its restart.
+   *
+   * @throws (rejects) the error of a last snapshot that failed
+   */
   async stop(): Promise<void> {
     this.#stopping.abort();
     const { settings, tasks, node, drain } = this.#context;
@@ -165,7 +175,7 @@ export class PlasmidServer {
       await this.#running.wait(end - now());
       await node?.stop({ restartGraceMs: isRetired ? 0 : Math.ceil(settings.restartGrace * 1000) });
     } finally {
-      this.#close();
+      await Promise.resolve(this.#snapshots?.stop()).finally(() => this.#close());
     }
   }
 

@@ -10,6 +10,7 @@ export const StructureKind = {
   channel: "C",
   failures: "F",
   cache: "K",
+  snapshot: "P",
 } as const;
 
 export type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];

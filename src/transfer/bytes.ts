@@ -11,26 +11,42 @@ const MAX_IO_BYTES = 8 * 1024 * 1024;
 /** Reads and writes below this size go through a buffer. */
 const BUFFER_BYTES = 256 * 1024;
 
-/** Reads an open file or pipe from its current position. */
+/** Reads an open file or pipe. */
 export class ByteReader {
   readonly #fd: number;
   #buffered: Uint8Array = new Uint8Array(0);
+  #taken = 0;
   /** The bytes read so far. */
   position = 0;
+  /** Where the next system call reads, or null for the descriptor's own position. */
+  #offset: number | null;
 
-  constructor(fd: number) {
+  /** With `offset`, reads a regular file from there, independently of other readers. */
+  constructor(fd: number, offset: number | null = null) {
     this.#fd = fd;
+    this.#offset = offset;
+  }
+
+  /** Returns the next `bytes` bytes if that needs no waiting. Later reads don't overwrite them. */
+  tryTake(bytes: number): Uint8Array | undefined {
+    const start = this.#taken;
+    if (start + bytes > this.#buffered.length) return undefined;
+    this.#taken += bytes;
+    this.position += bytes;
+    return this.#buffered.subarray(start, this.#taken);
   }
 
   /** Fills `target`, stopping early only at end of file. Returns the number of bytes read. */
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
-      if (this.#buffered.length === 0 && target.length - at < BUFFER_BYTES) {
+      if (this.#taken === this.#buffered.length && target.length - at < BUFFER_BYTES) {
         const buffer = new Uint8Array(BUFFER_BYTES);
         this.#buffered = buffer.subarray(0, await this.#read(buffer));
+        this.#taken = 0;
       }
-      const length = this.#buffered.length > 0 ? this.#takeBuffered(target, at) : await this.#read(target.subarray(at));
+      const isBuffered = this.#taken < this.#buffered.length;
+      const length = isBuffered ? this.#takeBuffered(target, at) : await this.#read(target.subarray(at));
       if (length === 0) break;
       at += length;
     }
@@ -52,15 +68,17 @@ export class ByteReader {
   }
 
   #takeBuffered(target: Uint8Array, at: number): number {
-    const length = Math.min(this.#buffered.length, target.length - at);
-    target.set(this.#buffered.subarray(0, length), at);
-    this.#buffered = this.#buffered.subarray(length);
+    const length = Math.min(this.#buffered.length - this.#taken, target.length - at);
+    target.set(this.#buffered.subarray(this.#taken, this.#taken + length), at);
+    this.#taken += length;
     return length;
   }
 
   async #read(target: Uint8Array): Promise<number> {
     const length = Math.min(MAX_IO_BYTES, target.length);
-    return (await retryOnEagain(() => readSome(this.#fd, target, 0, length, null))).bytesRead;
+    const { bytesRead } = await retryOnEagain(() => readSome(this.#fd, target, 0, length, this.#offset));
+    if (this.#offset !== null) this.#offset += bytesRead;
+    return bytesRead;
   }
 }
 
@@ -76,14 +94,20 @@ export class ByteWriter {
     this.#fd = fd;
   }
 
+  /** Accepts the bytes if that needs no waiting. */
+  tryWrite(bytes: Uint8Array): boolean {
+    if (this.#used + bytes.length > BUFFER_BYTES) return false;
+    this.#buffer.set(bytes, this.#used);
+    this.#used += bytes.length;
+    this.position += bytes.length;
+    return true;
+  }
+
   async write(bytes: Uint8Array): Promise<void> {
-    if (this.#used + bytes.length > BUFFER_BYTES) await this.flush();
-    if (bytes.length > BUFFER_BYTES) {
-      await this.#write(bytes);
-    } else {
-      this.#buffer.set(bytes, this.#used);
-      this.#used += bytes.length;
-    }
+    if (this.tryWrite(bytes)) return;
+    await this.flush();
+    if (this.tryWrite(bytes)) return;
+    await this.#write(bytes);
     this.position += bytes.length;
   }
 

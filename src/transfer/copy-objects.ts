@@ -13,9 +13,13 @@ export interface CopiedObject<K> {
   message: EncodedValue;
   /** The copies of the objects that it contains, in the order of its references. */
   contained: K[];
-  /** Whether objects copied later may contain this one. */
-  isContained: boolean;
+  containers: Containers;
 }
+
+/** How many of the objects that are copied later may contain an object. */
+type Containers = "none" | "one" | "many";
+
+type Copy<K> = (object: CopiedObject<K>) => Promise<K>;
 
 /** What the copies may use. */
 export interface CopyForm {
@@ -26,12 +30,14 @@ export interface CopyForm {
 }
 
 /** An object whose contents are being copied. */
-interface OpenObject {
+interface OpenObject<K> {
   readonly ref: ObjectRef;
   readonly references: readonly ObjectRef[];
   /** A conversion can change the references, so it comes first. */
-  readonly converted?: Converted | undefined;
-  next: number;
+  readonly converted: Converted | undefined;
+  readonly containers: Containers;
+  /** The copies of the first references. */
+  readonly contained: K[];
 }
 
 /** Returns the object id in a ref string, without the slot and node, which can change. */
@@ -46,60 +52,68 @@ export function idOf(ref: ObjectRef | string): string {
 export class ObjectCopier<K> {
   readonly #store: Store;
   readonly #form: CopyForm;
-  readonly #copy: (object: CopiedObject<K>) => Promise<K>;
-  /** Copies that other objects may contain. */
+  readonly #copy: Copy<K>;
+  readonly #isShared: (ref: ObjectRef) => boolean;
+  /** Copies that several objects may contain. */
   readonly #copies = new Map<string, K>();
 
-  /** `store` must have been opened with `openMessages`. */
-  constructor(store: Store, form: CopyForm, copy: (object: CopiedObject<K>) => Promise<K>) {
+  /**
+   * `store` must have been opened with `openMessages`. If `isShared` returns false for a contained object, its copy is not
+   * remembered, so another container would get a second copy.
+   */
+  constructor(store: Store, form: CopyForm, copy: Copy<K>, isShared: (ref: ObjectRef) => boolean = () => true) {
     this.#store = store;
     this.#form = form;
     this.#copy = copy;
+    this.#isShared = isShared;
   }
 
   /**
-   * Copies `root` and returns the copy's key. Set `isContained` if another object may contain it, and `isLeaf` if it is
-   * known to contain no refs, which saves a read.
+   * Copies `root` and returns the copy's key. Set `isContained` if another object may contain it.
    *
    * @throws FreedError, ObjectLostError, and the errors of the copy
    */
-  async copy(root: ObjectRef, isContained: boolean, isLeaf = false): Promise<K> {
-    const copied = this.#copies.get(idOf(root));
+  async copy(root: ObjectRef, isContained: boolean, copyRoot = this.#copy): Promise<K> {
+    const copied = isContained ? this.#copies.get(idOf(root)) : undefined;
     if (copied !== undefined) return copied;
     // Iterative, because deeply nested objects would overflow the call stack.
-    const open: OpenObject[] = [isLeaf ? { ref: root, references: [], next: 0 } : await this.#open(root)];
+    const open = [await this.#open(root, isContained ? this.#containersOf(root) : "none")];
     for (;;) {
       const top = open.at(-1)!;
-      const child = top.references[top.next];
+      const child = top.references[top.contained.length];
       if (child !== undefined) {
-        top.next++;
-        if (!this.#copies.has(idOf(child))) open.push(await this.#open(child));
+        const known = this.#copies.get(idOf(child));
+        if (known !== undefined) top.contained.push(known);
+        // Whoever needs a shared object again may need its contents too.
+        else open.push(await this.#open(child, top.containers === "many" ? "many" : this.#containersOf(child)));
         continue;
       }
       open.pop();
-      const isChild = open.length > 0 || isContained;
-      const contained = top.references.map(ref => this.#copies.get(idOf(ref))!);
-      const copy = await this.#store.lease(top.ref).use(async leased => {
+      const { ref, contained, containers } = top;
+      const copy = await this.#store.lease(ref).use(async leased => {
         const stored = leased as EncodedValue;
-        const converted = top.converted ?? (await this.#convert(stored));
-        const message = converted === undefined ? stored : applied(this.#store, stored, converted);
-        return await this.#copy({ ref: top.ref, message, contained, isContained: isChild });
+        const message = top.converted === undefined ? stored : applied(this.#store, stored, top.converted);
+        return await (open.length === 0 ? copyRoot : this.#copy)({ ref, message, contained, containers });
       });
-      if (isChild) this.#copies.set(idOf(top.ref), copy);
+      if (containers === "many") this.#copies.set(idOf(ref), copy);
       if (open.length === 0) return copy;
+      open.at(-1)!.contained.push(copy);
     }
   }
 
-  #open(ref: ObjectRef): Promise<OpenObject> {
+  #containersOf(ref: ObjectRef): Containers {
+    return this.#isShared(ref) ? "many" : "one";
+  }
+
+  #open(ref: ObjectRef, containers: Containers): Promise<OpenObject<K>> {
     return this.#store.lease(ref).use(async leased => {
       const stored = leased as EncodedValue;
       const converted = await this.#convert(stored);
-      if (converted !== undefined)
-        return { ref, references: applied(this.#store, stored, converted).references, converted, next: 0 };
       // Parts may be on another node.
-      const parts = [...partRefsOf(stored).values()];
+      const parts = converted === undefined ? [...partRefsOf(stored).values()] : [];
       if (parts.length > 0) await this.#store.wait(parts, { timeoutMs: PART_FETCH_TIMEOUT_MS });
-      return { ref, references: stored.references, next: 0 };
+      const { references } = converted === undefined ? stored : applied(this.#store, stored, converted);
+      return { ref, references, converted, containers, contained: [] };
     });
   }
 

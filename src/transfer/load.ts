@@ -1,31 +1,43 @@
-import { isPart } from "../codec/wire/envelope.ts";
 import { SNIFF_BYTES } from "../forms/file-formats.ts";
-import type { ObjectRef } from "../object/ref.ts";
-import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
-import { PUT_ASYNC_TIMEOUT_MS } from "../store/timeouts.ts";
-import { bufferStart, MAX_VIEW_BYTES } from "../store/write/drafts.ts";
 import type { ByteReader } from "./bytes.ts";
+import { ObjectLoader, type ObjectSettings } from "./load-objects.ts";
+import { Pace } from "./pace.ts";
+import { RecordReader } from "./read-records.ts";
 import {
-  Checksum,
-  decodeHeader,
-  type EndHeader,
+  messageBytes,
   type ObjectHeader,
-  readWord,
   SaveFileError,
   START,
   type StoreHeader,
+  type StructureHeader,
   unknownStartError,
 } from "./save-format.ts";
+import type { Restorer } from "./structures.ts";
 
+export interface LoadSettings extends ObjectSettings {
+  /** Called at the first record of a counter or channel. Without it, those are left out. */
+  restorer?: () => Restorer;
+  /** The number of records that earlier loaders have completed. */
+  completed?: number;
+  /** Called with each later value for `completed`. */
+  onCompleted?: (records: number) => void;
+  /** Called between slices. It may throw to stop the load. */
+  onPause?: (objects: number) => void;
+}
+
+/** One pass over a saved file: either `verify` or `load`. */
 export class SavedStore {
-  readonly #from: ByteReader;
+  readonly #records: RecordReader;
   readonly header: StoreHeader;
-  /** `EndHeader.cache`, once `load` has finished. */
+  /** `EndHeader.cache`, after the pass. */
   cacheState: unknown;
+  /** The number of objects and structure records that `load` left out. */
+  skipped = 0;
+  #objects = 0;
 
-  private constructor(from: ByteReader, header: StoreHeader) {
-    this.#from = from;
+  private constructor(records: RecordReader, header: StoreHeader) {
+    this.#records = records;
     this.header = header;
   }
 
@@ -34,112 +46,89 @@ export class SavedStore {
     const start = await from.take(START.length);
     if (Buffer.compare(start, START) !== 0)
       throw unknownStartError(start, explain?.(Buffer.concat([start, await from.take(SNIFF_BYTES)])));
-    const { header, sum } = await readHeader(from);
-    await verifyChecksum(from, sum);
+    const records = new RecordReader(from);
+    const header = await records.header();
+    await records.end();
     if (!("store" in header)) throw new SaveFileError("the file does not begin with a store header");
-    return new SavedStore(from, header);
+    return new SavedStore(records, header);
+  }
+
+  /** The bytes read so far. */
+  get position(): number {
+    return this.#records.position;
+  }
+
+  /** Identifies the file's contents, after the pass. */
+  get digest(): string {
+    return `${this.#records.digest.toString(16)}-${this.position}`;
+  }
+
+  /** Checks all records without loading any. `check` gets each header. @throws SaveFileError */
+  async verify(check: (header: ObjectHeader | StructureHeader) => void, onPause: () => void): Promise<void> {
+    const pace = new Pace(onPause);
+    const records = this.#records;
+    await this.#each(pace, async header => {
+      if ("inband" in header) {
+        await records.skip(messageBytes(header), pace);
+        await records.end();
+      }
+      check(header);
+    });
   }
 
   /**
-   * Loads the objects into a store opened with `openMessages`. Each checksum is verified before the object
-   * becomes visible.
+   * Loads the file into a store opened with `openMessages`, and returns the number of objects. Each checksum is verified
+   * before the object becomes visible.
    *
-   * @param onObject called with each ref; the store retains only objects that are pinned or contained in another
    * @throws SaveFileError, and the errors of `Store.put`
    */
-  async load(store: Store, replace: boolean, onObject: (ref: ObjectRef) => void = () => {}): Promise<number> {
-    const contained = new Map<number, ObjectRef>();
-    for (let number = 0; ; number++) {
-      const at = this.#from.position;
-      const { header, sum } = await readHeader(this.#from);
-      if ("objects" in header) {
-        await verifyChecksum(this.#from, sum);
-        if (header.objects !== number) throw new SaveFileError(`the file has ${number} objects of ${header.objects}`);
-        this.cacheState = header.cache;
-        return number;
-      }
-      if (!("inband" in header)) throw new SaveFileError(`the record at byte ${at} is not an object`);
-      const references = (header.contains ?? []).map(child => {
-        const ref = contained.get(child);
-        if (ref === undefined)
-          throw new SaveFileError(`the object at byte ${at} contains an object that is not in the file`);
-        return ref;
-      });
-      const ref = await this.#put(store, header, references, replace, sum);
-      if (header.isContained) contained.set(number, ref);
-      onObject(ref);
-    }
-  }
-
-  async #put(
-    store: Store,
-    header: ObjectHeader,
-    references: ObjectRef[],
-    replace: boolean,
-    sum: Checksum,
-  ): Promise<ObjectRef> {
-    const { name, pins = 0, pinnedByName = false, buffers } = header;
-    const inband = await readPart(this.#from, header.inband, sum);
-    const options: PutOptions = {
-      ...(name !== undefined && { name, replace }),
-      ...(pinnedByName ? { pin: "name" } : pins > 0 && { pin: true }),
+  async load(store: Store, replace: boolean, settings: LoadSettings = {}): Promise<number> {
+    const { completed = 0, onCompleted, onPause } = settings;
+    let restorer: Restorer | undefined;
+    let loaded = 0;
+    const pace = new Pace(() => onPause?.(loaded));
+    using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
+    const restore = async (header: StructureHeader, number: number) => {
+      const refs = objects.referencesOf(header);
+      if (!(refs && (await restorer?.restore({ fields: header.structure, objects: refs }, number)))) this.skipped++;
+      objects.endContainer(header);
     };
-    // A part must end with the last object that contains it.
-    const isTransient = name === undefined && options.pin === undefined && isPart(inband);
-    const bytes = buffers.reduce((end, length) => bufferStart(end) + length, 0);
-    let ref: ObjectRef;
-    // An object that is too large for one view is read into private memory first.
-    if (bytes === 0 || bytes > MAX_VIEW_BYTES) {
-      const parts: Uint8Array[] = [];
-      for (const length of buffers) parts.push(await readPart(this.#from, length, sum));
-      await verifyChecksum(this.#from, sum);
-      const message = { inband, buffers: parts, references };
-      ref = isTransient
-        ? (await store.internals.writer.putMeasured(message, { timeoutMs: PUT_ASYNC_TIMEOUT_MS })).ref
-        : await store.putAsync(message, options);
-    } else {
-      using draft = store.internals.drafts.allocateMessage({ inband, buffers, references, isTransient }, options);
-      let end = 0;
-      for (const length of buffers) {
-        const start = bufferStart(end);
-        end = start + length;
-        await this.#fill(draft.view.subarray(start, end), sum);
+    await this.#each(pace, async (header, number) => {
+      const isCompleted = number <= completed;
+      if ("structure" in header) {
+        restorer ??= settings.restorer?.();
+        if (isCompleted) restorer?.skip(header.structure, number);
+        else await restore(header, number);
+      } else if (isCompleted) await objects.recall(header, this.#objects);
+      else if (await objects.load(header, this.#objects)) loaded++;
+      else this.skipped++;
+      // Objects that wait for their container don't outlive this process, so a successor must load them again.
+      if (!isCompleted && !objects.awaitsContainer) onCompleted?.(number);
+    });
+    restorer?.finish();
+    return loaded;
+  }
+
+  /** Calls `visit` for each record up to the last. For an object, `visit` must read the rest of the record. */
+  async #each(
+    pace: Pace,
+    visit: (header: ObjectHeader | StructureHeader, number: number) => Promise<void>,
+  ): Promise<void> {
+    const records = this.#records;
+    for (let number = 1; ; number++) {
+      const header = await records.header();
+      if (!("inband" in header)) await records.end();
+      if ("store" in header) throw new SaveFileError(`the record at byte ${records.at} is not an object`);
+      if ("objects" in header) {
+        if (header.objects !== this.#objects)
+          throw new SaveFileError(`the file has ${this.#objects} objects of ${header.objects}`);
+        this.cacheState = header.cache;
+        return;
       }
-      await verifyChecksum(this.#from, sum);
-      ref = draft.seal();
+      if (header.contains?.some(child => child >= this.#objects)) throw records.missingChildError();
+      await visit(header, number);
+      if ("inband" in header) this.#objects++;
+      if (pace.isDue()) await pace.pause();
     }
-    for (let more = pinnedByName ? pins : pins - 1; more > 0; more--) store.pin(ref);
-    return ref;
   }
-
-  async #fill(target: Uint8Array, sum: Checksum): Promise<void> {
-    if ((await this.#from.fill(target)) < target.length) throw truncatedError(this.#from);
-    sum.add(target);
-  }
-}
-
-async function readHeader(
-  from: ByteReader,
-): Promise<{ header: StoreHeader | ObjectHeader | EndHeader; sum: Checksum }> {
-  const at = from.position;
-  const sum = new Checksum();
-  const bytes = await readPart(from, readWord(await readPart(from, 4, sum)), sum);
-  return { header: decodeHeader(bytes, at), sum };
-}
-
-async function verifyChecksum(from: ByteReader, sum: Checksum): Promise<void> {
-  const word = await readPart(from, 4);
-  if (readWord(word) !== sum.value) throw new SaveFileError(`the record that ends at byte ${from.position} is damaged`);
-}
-
-/** Reads exactly `length` bytes, and adds them to `sum`. */
-async function readPart(from: ByteReader, length: number, sum?: Checksum): Promise<Uint8Array> {
-  const part = await from.take(length);
-  if (part.length < length) throw truncatedError(from);
-  sum?.add(part);
-  return part;
-}
-
-function truncatedError(from: ByteReader): SaveFileError {
-  return new SaveFileError(`the file is cut off at byte ${from.position}`);
 }

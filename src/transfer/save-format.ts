@@ -8,7 +8,8 @@
 import { crc32 } from "node:zlib";
 import { isCount } from "../base/arguments.ts";
 import { PlasmidError } from "../base/errors.ts";
-import { decode, encode } from "../codec/index.ts";
+import { decode } from "../codec/index.ts";
+import type { StandardWriter } from "../codec/standard.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
@@ -17,6 +18,10 @@ export interface StoreHeader {
   store: string;
   capacity: number;
   maxObjects: number;
+  /** The random id of the saved store, which differs in each of its lives. */
+  origin?: string;
+  /** Whether the saved store began by loading this path with `once`. Its next life must do the same before it saves. */
+  once?: true;
 }
 
 /** An object record. Objects are numbered from 0 in file order. */
@@ -28,11 +33,20 @@ export interface ObjectHeader {
   pinnedByName?: true;
   /** Whether later objects may contain this one. */
   isContained?: true;
+  /** Whether only one record contains it, so that a loader need not remember it afterwards. */
+  sole?: true;
   /** The numbers of the contained objects, in the order of this object's references. */
   contains?: number[];
   /** Byte lengths of the encoded value (`inband`) and of each of its buffers. */
   inband: number;
   buffers: number[];
+}
+
+/** A record of a counter or channel; see `Structures`. */
+export interface StructureHeader {
+  structure: Record<string, unknown>;
+  /** As for an object. */
+  contains?: number[];
 }
 
 /** The last record. A file without it is truncated. */
@@ -42,10 +56,28 @@ export interface EndHeader {
   cache?: unknown;
 }
 
-/** A file is not a saved store, or it is damaged. */
+export type Header = StoreHeader | ObjectHeader | StructureHeader | EndHeader;
+
+/** The size of an object's message in the file. */
+export function messageBytes({ inband, buffers }: ObjectHeader): number {
+  return buffers.reduce((sum, length) => sum + length, inband);
+}
+
+/**
+ * A snapshot file is damaged, cannot be read or written, or must be loaded before it is replaced. For a system error,
+ * `cause` is that error.
+ *
+ * @example
+ * ```ts
+ * await Bun.write("notes.txt", "not a snapshot");
+ * await load(store, "notes.txt"); // throws a SaveFileError
+ * ```
+ */
 export class SaveFileError extends PlasmidError {
-  constructor(what: string) {
-    super("ERR_PLASMID_SAVE_FILE", what);
+  declare readonly code: "ERR_PLASMID_SAVE_FILE";
+
+  constructor(what: string, cause?: unknown) {
+    super("ERR_PLASMID_SAVE_FILE", what, cause === undefined ? undefined : { cause });
   }
 }
 
@@ -71,27 +103,25 @@ export class Checksum {
 }
 
 export function wordOf(value: number): Uint8Array {
-  const word = new Uint8Array(4);
-  new DataView(word.buffer).setUint32(0, value, true);
-  return word;
+  return Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);
 }
 
 export function readWord(bytes: Uint8Array): number {
-  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
+  return (bytes[0]! | (bytes[1]! << 8) | (bytes[2]! << 16) | (bytes[3]! << 24)) >>> 0;
 }
 
 /** `format` is that of an object's message. */
-export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader, format = 1): Uint8Array {
-  if (format === 1) return encode(header, { standard: true });
+export function encodeHeader(encoder: StandardWriter, header: Header, format = 1): Uint8Array {
+  if (format === 1) return encoder.encode(header);
   // With another key, an earlier release refuses the record. Otherwise it would load an object that it cannot decode.
   const { inband, ...others } = header as ObjectHeader;
-  return encode({ ...others, [`inband${format}`]: inband }, { standard: true });
+  return encoder.encode({ ...others, [`inband${format}`]: inband });
 }
 
 const isCountArray = (value: unknown) => Array.isArray(value) && value.every(isCount);
 
 /** @throws SaveFileError */
-export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | ObjectHeader | EndHeader {
+export function decodeHeader(bytes: Uint8Array, at: number): Header {
   let header: Record<string, unknown> | null;
   try {
     header = decode(bytes) as Record<string, unknown> | null;
@@ -104,6 +134,8 @@ export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | Objec
     if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) return header as unknown as StoreHeader;
     const isObject = isCount(inband) && isCountArray(buffers) && isCountArray(contains);
     if (isObject && isCount(pins) && typeof name === "string") return header as unknown as ObjectHeader;
+    const isStructure = typeof header.structure === "object" && header.structure !== null && inband === undefined;
+    if (isStructure && isCountArray(contains)) return header as unknown as StructureHeader;
     if (isCount(objects)) return header as unknown as EndHeader;
   }
   throw new SaveFileError(`the record at byte ${at} has an unknown type: a newer version may have written it`);

@@ -1,21 +1,21 @@
 import { FreedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
+import { StandardWriter } from "../codec/standard.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
+import { Mine, ObjectState, ScanFlag } from "../native/code.ts";
+import { ObjectRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import type { ObjectInfo } from "../store/admin/object-info.ts";
+import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
 import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
-import {
-  Checksum,
-  type EndHeader,
-  encodeHeader,
-  type ObjectHeader,
-  START,
-  type StoreHeader,
-  wordOf,
-} from "./save-format.ts";
+import { Pace, PIECE_BYTES } from "./pace.ts";
+import { Checksum, encodeHeader, type Header, type ObjectHeader, START, wordOf } from "./save-format.ts";
+import type { StructureRecord, Structures } from "./structures.ts";
+
+/** Names are saved in batches of this size, each in the order of its slots. */
+const BATCH = 1024;
 
 export interface Saved {
   objects: number;
@@ -24,109 +24,264 @@ export interface Saved {
   left: number;
 }
 
+export interface SaveSettings {
+  /** Messages of a later format are converted. */
+  format?: number | undefined;
+  /** See `StoreHeader.once`. */
+  once?: boolean;
+  structures?: Structures | undefined;
+  /** Called after the last object. Returns `EndHeader.cache`. */
+  cacheState?: () => unknown;
+  /** Called between slices. It may throw to stop the save. */
+  onPause?: (objects: number) => void;
+}
+
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 
-/**
- * Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. Messages
- * of a later `format` are converted. `cacheState` is called after the last object, and returns `EndHeader.cache`.
- */
-export async function saveStore(
-  store: Store,
-  to: ByteWriter,
-  format = ENVELOPE_FORMAT,
-  cacheState?: () => unknown,
-): Promise<Saved> {
-  const saver = new Saver(store, to, format);
+/** An object that is saved for its own sake, because it is named or pinned. `ref` does not retain it. */
+interface Root {
+  ref: ObjectRef;
+  binding: Binding;
+}
+
+/** Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. */
+export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<Saved> {
+  const saver = new Saver(store, to, settings);
   const { capacity, maxObjects } = store.stats();
+  const origin = store.internals.id;
   await to.write(START);
-  await saver.record({ store: store.name, capacity, maxObjects });
-  const reachable = (info: ObjectInfo) =>
-    (info.state === "sealed" || info.state === "spilled") &&
-    // Skip locks, channels and other shared structures: their state only makes sense for running processes.
-    info.structure === undefined &&
-    (info.name !== undefined || info.pinned.forGood);
-  // Collect the names and pins of contained objects first, because these may be written early, with their container.
-  for (const info of store.objects()) if (info.contained > 0 && reachable(info)) saver.remember(info);
-  let seen = 0;
-  for (const info of store.objects()) {
-    seen++;
-    if (reachable(info)) await saver.save(info);
-  }
-  const cache = cacheState?.();
+  await saver.record({ store: store.name, capacity, maxObjects, origin, ...(settings.once && { once: true }) });
+  const { objects, hasUnnamedRoots } = await saver.survey();
+  // Channels come first: the file then has each job's inputs, and the results of each job that it lacks.
+  if (settings.structures !== undefined) await saver.saveStructures(settings.structures);
+  await saver.saveNamed();
+  if (hasUnnamedRoots) await saver.saveUnnamed();
+  const cache = settings.cacheState?.();
   await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
-  return { objects: saver.count, bytes: to.position, left: Math.max(0, seen - saver.count) };
+  return { objects: saver.count, bytes: to.position, left: Math.max(0, objects - saver.count) };
 }
 
 class Saver {
   count = 0;
   readonly #store: Store;
   readonly #to: ByteWriter;
+  readonly #format: number;
+  readonly #encoder = new StandardWriter();
+  readonly #pace: Pace;
   readonly #copier: ObjectCopier<number>;
+  /** By object id: the roots that others contain, which may be written early, with their container. */
   readonly #bindings = new Map<string, Binding>();
+  /** The named ones among the contained roots. A name must not be written twice, even if it is rebound meanwhile. */
+  readonly #containedByName = new Map<string, { id: string; isWritten: boolean }>();
 
-  constructor(store: Store, to: ByteWriter, format: number) {
+  constructor(store: Store, to: ByteWriter, { format = ENVELOPE_FORMAT, onPause }: SaveSettings) {
     this.#store = store;
     this.#to = to;
-    this.#copier = new ObjectCopier(store, { format, sharesParts: true }, object => this.#write(object));
+    this.#format = format;
+    this.#pace = new Pace(() => onPause?.(this.count));
+    this.#copier = new ObjectCopier(
+      store,
+      { format, sharesParts: true },
+      object => this.#write(object),
+      ref => this.#bindings.has(idOf(ref)) || (objectInfoOf(store.internals.segment, ref)?.contained ?? 0) > 1,
+    );
   }
 
-  remember(info: ObjectInfo): void {
-    this.#bindings.set(idOf(info.ref), this.#bindingOf(info));
+  /** Counts the objects, and collects the names and pins of those that others contain. */
+  async survey(): Promise<{ objects: number; hasUnnamedRoots: boolean }> {
+    let objects = 0;
+    let hasUnnamedRoots = false;
+    for (const rows of pagesOf(this.#store.internals.segment)) {
+      for (let row = 0; row < rows.count; row++) {
+        if (rows.names(row).structure === undefined) objects++;
+        hasUnnamedRoots ||= isUnnamedRoot(rows, row);
+        const root = rows.word(row, ObjectRow.contained) > 0 ? this.#rootAt(rows, row) : undefined;
+        if (root === undefined) continue;
+        const { name } = root.binding;
+        if (name !== undefined && this.#containedByName.has(name)) continue;
+        const id = idOf(root.ref);
+        this.#bindings.set(id, root.binding);
+        if (name !== undefined) this.#containedByName.set(name, { id, isWritten: false });
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+    return { objects, hasUnnamedRoots };
   }
 
-  async save(info: ObjectInfo): Promise<void> {
-    const id = idOf(info.ref);
-    const isContained = info.contained > 0;
-    try {
-      if (!isContained) this.#bindings.set(id, this.#bindingOf(info));
-      await this.#copier.copy(this.#store.parse(info.ref), isContained, info.references === 0);
-    } catch (error) {
-      // The object has been removed since it was listed, or contains one that was freed.
-      if (!(error instanceof FreedError || error instanceof ObjectLostError || error instanceof ObjectNotFoundError))
-        throw error;
-    } finally {
-      if (!isContained) this.#bindings.delete(id);
+  /** Scans by name, because a scan by slot would miss a name that moves to a slot which it has passed. */
+  async saveNamed(): Promise<void> {
+    const batch: Root[] = [];
+    for (const rows of pagesOf(this.#store.internals.segment, { flags: ScanFlag.BY_NAME })) {
+      for (let row = 0; row < rows.count; row++) {
+        const root = this.#rootAt(rows, row);
+        if (root !== undefined) batch.push(root);
+      }
+      if (batch.length >= BATCH) await this.#saveBatch(batch.splice(0));
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+    await this.#saveBatch(batch);
+  }
+
+  async saveUnnamed(): Promise<void> {
+    for (const rows of pagesOf(this.#store.internals.segment)) {
+      for (let row = 0; row < rows.count; row++) {
+        const root = isUnnamedRoot(rows, row) ? this.#rootAt(rows, row) : undefined;
+        if (root !== undefined) await this.#saveRoot(root);
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
     }
   }
 
-  async record(header: StoreHeader | ObjectHeader | EndHeader, message?: EncodedValue): Promise<void> {
-    const bytes = encodeHeader(header, message && formatOf(message.inband));
+  async saveStructures(structures: Structures): Promise<void> {
+    for await (const record of structures.records(this.#store)) {
+      if (record !== undefined) await this.#saveStructure(record);
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  async record(header: Header, message?: EncodedValue): Promise<void> {
+    const to = this.#to;
+    const bytes = encodeHeader(this.#encoder, header, message && formatOf(message.inband));
     const sum = new Checksum();
     for (const part of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
-      sum.add(part);
-      await this.#to.write(part);
+      if (to.tryWrite(part)) sum.add(part);
+      else await this.#writeInPieces(part, sum);
     }
-    await this.#to.write(wordOf(sum.value));
+    const word = wordOf(sum.value);
+    if (!to.tryWrite(word)) await to.write(word);
   }
 
-  async #write({ ref, message, contained, isContained }: CopiedObject<number>): Promise<number> {
-    await this.record(
-      {
-        ...this.#bindings.get(idOf(ref)),
-        ...(isContained && { isContained }),
-        ...(contained.length > 0 && { contains: contained }),
-        inband: message.inband.length,
-        buffers: message.buffers.map(buffer => buffer.length),
-      },
-      message,
-    );
+  async #writeInPieces(part: Uint8Array, sum: Checksum): Promise<void> {
+    for (let at = 0; at < part.length; at += PIECE_BYTES) {
+      const piece = part.subarray(at, at + PIECE_BYTES);
+      sum.add(piece);
+      await this.#to.write(piece);
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  async #saveBatch(roots: Root[]): Promise<void> {
+    for (const listed of roots.sort((a, b) => a.ref.slot - b.ref.slot)) {
+      const name = listed.binding.name!;
+      const contained = this.#containedByName.get(name);
+      if (contained?.isWritten) continue;
+      let root: Root | undefined = listed;
+      while (root !== undefined) {
+        if (contained !== undefined && contained.id !== idOf(root.ref)) this.#bindings.delete(contained.id);
+        root = (await this.#saveRoot(root)) ? undefined : this.#successorOf(name, root.ref);
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  /** Returns false if the object has been removed since it was listed, or contains one that was freed. */
+  async #saveRoot({ ref, binding }: Root): Promise<boolean> {
+    const { internals } = this.#store;
+    const id = this.#bindings.size > 0 ? idOf(ref) : undefined;
+    const isContained = id !== undefined && this.#bindings.has(id);
+    const small = isContained ? undefined : (internals.resolver.peekSmall(ref)?.value as EncodedValue | undefined);
+    if (small !== undefined && formatOf(small.inband) <= this.#format) {
+      await this.#writeObject(binding, small);
+      return true;
+    }
+    const held = internals.refs.tryHold(Int32Array.of(ref.slot, ref.a, ref.b, ref.c, ref.d));
+    if (held === undefined) return false;
+    try {
+      if (isContained) await this.#copier.copy(held, true);
+      else await this.#copier.copy(held, false, object => this.#write(object, binding));
+      return true;
+    } catch (error) {
+      if (isGone(error)) return false;
+      throw error;
+    } finally {
+      internals.release(held);
+    }
+  }
+
+  async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<void> {
+    const contains: number[] = [];
+    try {
+      for (const ref of objects) contains.push(await this.#copier.copy(ref, true));
+    } catch (error) {
+      if (isGone(error)) return;
+      throw error;
+    }
+    await this.record({ structure: fields, ...(contains.length > 0 && { contains }) });
+  }
+
+  #write({ ref, message, contained, containers }: CopiedObject<number>, own?: Binding): Promise<number> {
+    const binding = own ?? this.#bindings.get(idOf(ref));
+    const named = binding?.name === undefined ? undefined : this.#containedByName.get(binding.name);
+    if (named !== undefined) named.isWritten = true;
+    const header = {
+      ...binding,
+      ...(containers !== "none" && { isContained: true as const }),
+      ...(containers === "one" && { sole: true as const }),
+      ...(contained.length > 0 && { contains: contained }),
+    };
+    return this.#writeObject(header, message);
+  }
+
+  async #writeObject(header: Omit<ObjectHeader, "inband" | "buffers">, message: EncodedValue): Promise<number> {
+    const buffers = message.buffers.map(buffer => buffer.length);
+    await this.record({ ...header, inband: message.inband.length, buffers }, message);
     return this.count++;
   }
 
-  #bindingOf({ ref, name, pins: all, pinned }: ObjectInfo): Binding {
+  /** Returns undefined for an object that is not saved for its own sake. */
+  #rootAt(rows: ObjectRows, row: number): Root | undefined {
+    const word = (field: number) => rows.word(row, field);
+    const { name, structure } = rows.names(row);
+    const flags = word(ObjectRow.mine);
+    const pinned = { forGood: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
+    if (!isReadable(ObjectState[word(ObjectRow.state)]) || structure !== undefined) return undefined;
+    if (name === undefined && !pinned.forGood) return undefined;
+    const ref = this.#store.internals.refs.borrow([word(0) | 0, word(4) | 0, word(8) | 0, word(12) | 0, word(16) | 0]);
+    return { ref, binding: this.#bindingOf(ref, name, word(ObjectRow.pins), pinned) };
+  }
+
+  /** Returns the object that has replaced `former` under a name, if any. */
+  #successorOf(name: string, former: ObjectRef): Root | undefined {
+    const { refs, segment } = this.#store.internals;
+    for (let ref = refs.lookUp(name); ref !== undefined && !ref.equals(former); ref = refs.lookUp(name)) {
+      const info = objectInfoOf(segment, ref);
+      if (info?.name === name && isReadable(info.state))
+        return { ref, binding: this.#bindingOf(ref, name, info.pins, info.pinned) };
+      former = ref;
+    }
+    return undefined;
+  }
+
+  #bindingOf(ref: ObjectRef, name: string | undefined, all: number, pinned: ObjectInfo["pinned"]): Binding {
     // If there are several pins, some may be temporary. Only permanent ones are saved.
-    const permanent = all > 1 ? this.#pinsOf(this.#store.parse(ref)) : all;
+    const permanent = pinned.forGood && all > 1 ? this.#pinsOf(ref) : all;
     const pins = pinned.forGood ? permanent - (pinned.byName ? 1 : 0) : 0;
-    return {
-      ...(name !== undefined && { name }),
-      ...(pins > 0 && { pins }),
-      ...(pinned.byName && { pinnedByName: true }),
-    };
+    const binding: Binding = name === undefined ? {} : { name };
+    if (pins > 0) binding.pins = pins;
+    if (pinned.byName) binding.pinnedByName = true;
+    return binding;
   }
 
   /** Counts the pins that no process owns. */
   #pinsOf(ref: ObjectRef): number {
-    return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
+    try {
+      return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
+    } catch (error) {
+      if (isGone(error)) return 0;
+      throw error;
+    }
   }
+}
+
+function isUnnamedRoot(rows: ObjectRows, row: number): boolean {
+  return rows.word(row, ObjectRow.nameBytes) === 0 && (rows.word(row, ObjectRow.mine) & Mine.PINNED) !== 0;
+}
+
+function isReadable(state: string | undefined): boolean {
+  return state === "sealed" || state === "spilled";
+}
+
+function isGone(error: unknown): boolean {
+  return error instanceof FreedError || error instanceof ObjectLostError || error instanceof ObjectNotFoundError;
 }

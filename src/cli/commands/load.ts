@@ -1,16 +1,20 @@
-import { StoreNotFoundError } from "../../base/errors.ts";
+import { statSync } from "node:fs";
+import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
 import { parseSize } from "../../base/size.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { loadCacheState } from "../../cache/saved-state.ts";
 import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { SnapshotFile } from "../../snapshot/file.ts";
+import { type LoadResult, type LoadSettings, loadFile, loadRecords } from "../../snapshot/load.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
-import { collect, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import type { StoreHeader } from "../../transfer/save-format.ts";
+import { collect, command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { print, printable, printJson, report } from "../shared/output.ts";
-import { showProgress } from "../shared/progress.ts";
+import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
 import { counted } from "../shared/text.ts";
 
@@ -18,17 +22,19 @@ interface Options extends StoreOptions {
   capacity?: string;
   spill?: string[];
   replace?: true;
+  once?: true;
 }
 
 export const load = command("load", {
   usage: "FILE [STORE]",
   summary: "restore a store from a saved file",
   about:
-    "Loads a file written by `plasmid save` into a store, with the names, pins and refs of its objects. STORE " +
-    "defaults to the name of the saved store, and is created with the saved capacity if it does not exist. Each " +
-    "object is verified before clients can see it. If the load fails, the loaded objects are removed, except " +
-    "with --replace, because the objects they replaced are already gone.",
-  examples: ["plasmid load main.save", "zstd -dc main.save.zst | plasmid load - copy --capacity 2GiB"],
+    "Loads a file written by `plasmid save` into a store, with its counters and channels, and the names, pins and " +
+    "refs of its objects. STORE defaults to the name of the saved store, and is created with the saved capacity if " +
+    "it does not exist. A file is verified before anything is loaded, and a pipe record by record. If the load " +
+    "fails, the loaded objects are removed, except with --replace, because the objects they replaced are already " +
+    "gone, and with --once, because the next load resumes it. Use --once in boot scripts.",
+  examples: ["plasmid load main.save main --once", "zstd -dc main.save.zst | plasmid load - copy --capacity 2GiB"],
 })
   .argument("<file>")
   .argument("[store]")
@@ -39,33 +45,92 @@ export const load = command("load", {
     collect,
   )
   .option("--replace", "replace existing objects that have the same name")
+  .option(
+    "--once",
+    "load the file only once in the life of the store; a missing file is fine, and existing names are kept",
+  )
   .option("--store <NAME>", "alternative to STORE")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action(async (file: string, name: string | undefined, options: Options) => {
-    const loaded = await interruptible(signal =>
-      readingFile(file, async reader => {
-        const saved = await SavedStore.open(reader, head => explainFormat(head, "save", useCommandFor));
-        const target = openTarget(name ?? options.store ?? saved.header.store, saved, options);
-        signal.addEventListener("abort", () => target.undo());
-        using _ = showProgress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));
-        try {
-          const objects = await saved.load(target.store, options.replace === true, ref => target.onLoaded(ref));
-          const { name } = target.store;
-          if (cacheNameOf(name) !== undefined) finishCache(target.store, saved);
-          target.store.close();
-          return { name, objects };
-        } catch (error) {
-          target.undo();
-          throw error;
-        }
-      }),
-    );
-    if (options.json) printJson(loaded);
-    else print(`${printable(loaded.name)}: ${counted(loaded.objects, "object")} loaded`);
+  .action(async (file: string, name: string | undefined, given: Options) => {
+    const options = { ...given, store: name ?? given.store };
+    const isPipe = file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
+    if (options.once && options.replace) throw new UsageError("--once never replaces an object: omit --replace");
+    if (options.once && isPipe) throw new UsageError("--once needs a regular file, which another loader can resume");
+    const load = options.once ? loadOnce : isPipe ? loadPipe : loadRegularFile;
+    const { store, loaded, objects } = await interruptible(signal => load(file, options, signal));
+    const outcome = loaded ? `${counted(objects, "object")} loaded` : "nothing to load";
+    if (options.json) printJson({ name: store ?? null, objects, ...(options.once && { loaded }) });
+    else print(`${printable(store ?? file)}: ${outcome}`);
   });
 
-function finishCache(store: Store, { cacheState }: SavedStore): void {
+type Loaded = Omit<LoadResult, "skipped"> & { store: string | undefined };
+
+const explain = (head: Uint8Array) => explainFormat(head, "save", useCommandFor);
+
+async function loadOnce(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
+  // A store that has loaded the file does not care what has become of it.
+  using existing = options.store === undefined ? undefined : openExisting(options.store, options);
+  using file = existing === undefined ? SnapshotFile.open(path) : undefined;
+  const header = (await file?.read(explain))?.header;
+  const name = options.store ?? header?.store;
+  using found = header && openExisting(name!, options);
+  if (found === undefined) await file?.verify(() => {});
+  using created = found === undefined && header !== undefined ? create(name!, header, options) : undefined;
+  const store = existing ?? found ?? created;
+  if (store === undefined) return { store: name, loaded: false, objects: 0 };
+  using progress = showSnapshotProgress(`loading ${store.name}`);
+  const settings = { once: true, signal, onProgress: progress.update, opened: file };
+  return { store: store.name, ...(await loadFile(store, path, settings)) };
+}
+
+async function loadRegularFile(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
+  using file = SnapshotFile.open(path);
+  if (file === undefined) throw new Failure(`${path}: no such file or directory (ENOENT). --once allows that`);
+  const { header } = await file.read(explain);
+  const name = options.store ?? header.store;
+  using existing = options.replace ? undefined : openExisting(name, options);
+  // Fail early, because counters and messages cannot be taken back.
+  const checkName = (taken: string) => {
+    if (existing?.internals.refs.lookUp(taken) !== undefined)
+      throw new NameTakenError("the name is taken", { store: name, object: JSON.stringify(taken) });
+  };
+  const { cacheState } = await file.verify(() => {}, checkName);
+  const load = (store: Store, settings: LoadSettings) => loadFile(store, path, { ...settings, opened: file });
+  return await loadOrUndo(header, options, signal, load, () => cacheState);
+}
+
+function loadPipe(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
+  return readingFile(path, async reader => {
+    const saved = await SavedStore.open(reader, explain);
+    const load = (store: Store, settings: LoadSettings) => loadRecords(store, saved, 0, settings);
+    return await loadOrUndo(saved.header, options, signal, load, () => saved.cacheState);
+  });
+}
+
+async function loadOrUndo(
+  header: StoreHeader,
+  options: Options,
+  signal: AbortSignal,
+  load: (store: Store, settings: LoadSettings) => Promise<LoadResult>,
+  cacheState: () => unknown,
+): Promise<Loaded> {
+  const { store, onObject, undo } = openTarget(options.store ?? header.store, header, options);
+  signal.addEventListener("abort", undo);
+  using progress = showSnapshotProgress(`loading ${store.name}`);
+  try {
+    const { replace } = options;
+    const result = await load(store, { isVerbatim: true, replace, signal, onObject, onProgress: progress.update });
+    if (cacheNameOf(store.name) !== undefined) finishCache(store, cacheState());
+    store.close();
+    return { store: store.name, ...result };
+  } catch (error) {
+    undo();
+    throw error;
+  }
+}
+
+function finishCache(store: Store, cacheState: unknown): void {
   const obstacle = loadCacheState(store, cacheState);
   if (obstacle !== undefined)
     report(
@@ -76,22 +141,19 @@ function finishCache(store: Store, { cacheState }: SavedStore): void {
 /** The store being loaded into. */
 interface LoadTarget {
   store: Store;
-  onLoaded(ref: ObjectRef): void;
+  onObject?(ref: ObjectRef): void;
   /** Removes the loaded objects, or the store if it is new. */
   undo(): void;
 }
 
-function openTarget(
-  name: string,
-  { header }: SavedStore,
-  { directory, capacity, spill, replace }: Options,
-): LoadTarget {
-  const existing = openExisting(name, directory);
+function openTarget(name: string, header: StoreHeader, options: Options): LoadTarget {
+  const { directory, replace } = options;
+  const existing = openExisting(name, options);
   if (existing !== undefined) {
     const loaded: string[] = [];
     return {
       store: existing,
-      onLoaded: ref => loaded.push(ref.toString()),
+      onObject: ref => loaded.push(ref.toString()),
       undo() {
         if (existing.closed) return;
         // Free the loaded objects that have not been evicted. With --replace, free none: the objects they replaced are
@@ -101,12 +163,9 @@ function openTarget(
       },
     };
   }
-  const { maxObjects } = header;
-  const size = capacity === undefined ? header.capacity : parseSize(capacity);
-  const store = openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
+  const store = create(name, header, options);
   return {
     store,
-    onLoaded: () => {},
     undo() {
       if (store.closed) return;
       store.close();
@@ -115,7 +174,13 @@ function openTarget(
   };
 }
 
-function openExisting(name: string, directory: string | undefined): Store | undefined {
+function create(name: string, header: StoreHeader, { directory, capacity, spill }: Options): Store {
+  const { maxObjects } = header;
+  const size = capacity === undefined ? header.capacity : parseSize(capacity);
+  return openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
+}
+
+function openExisting(name: string, { directory }: Options): Store | undefined {
   try {
     return openMessages(name, { directory, ...AS_IS });
   } catch (error) {

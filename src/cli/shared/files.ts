@@ -1,7 +1,7 @@
-import { closeSync, fchmodSync, fstatSync, openSync, realpathSync, renameSync, rmSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { closeSync, fstatSync, openSync, statSync } from "node:fs";
 import type { OwnFormat } from "../../forms/file-formats.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
+import { replaceFile } from "../../transfer/replace-file.ts";
 import { Failure } from "./command.ts";
 
 /** Opens a file for reading; `-` is standard input. */
@@ -15,10 +15,12 @@ export async function readingFile<T>(file: string, work: (reader: ByteReader, fd
   }
 }
 
-/**
- * Opens a file for writing; `-` is standard output. The file is renamed into place once complete, preserving the mode
- * of an existing file and symlinks to it. Devices and pipes are written directly.
- */
+/** Whether a file is written in place instead of being replaced: `-` for standard output, a device or a pipe. */
+export function isStream(file: string): boolean {
+  return descriptorOf(file) !== undefined || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
+}
+
+/** Opens a file for writing. Unless it is a stream, it is replaced once it is complete. */
 export async function writingFile<T>(
   file: string,
   signal: AbortSignal,
@@ -26,33 +28,21 @@ export async function writingFile<T>(
 ): Promise<T> {
   const stream = descriptorOf(file);
   if (stream !== undefined) return await writeAndFlush(stream, work);
-  const existing = statSync(file, { throwIfNoEntry: false });
-  if (existing !== undefined && !existing.isFile()) {
-    const fd = create(file, file, "w");
-    try {
-      return await writeAndFlush(fd, work);
-    } finally {
-      closeSync(fd);
-    }
-  }
-  const target = existing === undefined ? file : realpathSync(file);
-  const partial = join(dirname(target), `.${crypto.randomUUID()}.partial`);
-  const fd = create(partial, file, "wx", existing?.mode);
-  const remove = () => rmSync(partial, { force: true });
-  // Clean up synchronously: the process exits right after the signal is handled.
-  signal.addEventListener("abort", remove);
+  let hasBegun = false;
+  const workOnce = (writer: ByteWriter) => {
+    if (hasBegun) throw new Failure(`${file} cannot be written: another process removed the unfinished file`);
+    hasBegun = true;
+    return work(writer);
+  };
+  let fd: number | undefined;
   try {
-    const result = await writeAndFlush(fd, work);
-    signal.throwIfAborted();
-    if (existing !== undefined) fchmodSync(fd, existing.mode);
-    renameSync(partial, target);
-    return result;
+    if (!isStream(file)) return await replaceFile(file, workOnce, { signal });
+    fd = openSync(file, "w");
+    return await writeAndFlush(fd, workOnce);
   } catch (error) {
-    remove();
-    throw error;
+    throw hasBegun ? error : new Failure(`${file} cannot be written: ${(error as NodeJS.ErrnoException).code}`);
   } finally {
-    signal.removeEventListener("abort", remove);
-    closeSync(fd);
+    if (fd !== undefined) closeSync(fd);
   }
 }
 
@@ -62,14 +52,6 @@ function descriptorOf(file: string): number | undefined {
   if (file === "/dev/stderr") return 2;
   const fd = /^\/dev\/fd\/(\d+)$/.exec(file)?.[1];
   return fd === undefined ? undefined : Number(fd);
-}
-
-function create(path: string, file: string, flags: string, mode?: number): number {
-  try {
-    return openSync(path, flags, mode);
-  } catch (error) {
-    throw new Failure(`${file} cannot be written: ${(error as NodeJS.ErrnoException).code}`);
-  }
 }
 
 async function writeAndFlush<T>(fd: number, work: (writer: ByteWriter) => Promise<T>): Promise<T> {

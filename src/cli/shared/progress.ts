@@ -1,6 +1,7 @@
 import { now, startInterval } from "../../base/clock.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
 import { formatBytes } from "../../base/size-text.ts";
+import type { SnapshotProgress } from "../../snapshot/options.ts";
 import { printable } from "./output.ts";
 
 /** Delay before progress is shown, so that quick commands print nothing. */
@@ -26,6 +27,18 @@ export function showProgress(what: string, read: () => { bytes: number; of?: num
     [Symbol.dispose]() {
       timer?.cancel();
       line.clear();
+    },
+  };
+}
+
+/** Like `showProgress`, for the `onProgress` of a save or load. A total of 0 is unknown. */
+export function showSnapshotProgress(what: string): Disposable & { update(progress: SnapshotProgress): void } {
+  let last = { bytes: 0, totalBytes: 0 };
+  const shown = showProgress(what, () => ({ bytes: last.bytes, of: last.totalBytes || undefined }));
+  return {
+    ...shown,
+    update(progress) {
+      last = progress;
     },
   };
 }

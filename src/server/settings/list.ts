@@ -28,6 +28,17 @@ const DEFINITIONS = {
     about: "directory on disk for objects that do not fit in memory; can be repeated",
     defaultValue: [],
   },
+  snapshot: {
+    kind: "text",
+    value: "DIR",
+    about: "directory with a snapshot of each store, which is loaded once at start, and saved regularly and at stop",
+  },
+  "snapshot-every": {
+    kind: "seconds",
+    value: "SECONDS",
+    about: "interval between snapshots; 0: only at stop",
+    defaultValue: "300",
+  },
   checksum: {
     kind: "flag",
     about: "checksum each object in memory, in all clients, to detect corruption",

@@ -139,6 +139,9 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
       fail(`${from("resources")} has "${resource}": expected NAME=AMOUNT, such as gpu=2`);
   if (settings.restartGrace > MAX_WAIT_S) fail(`${from("restart-grace")} must be at most a day`);
   if (settings.shutdownTimeout > MAX_WAIT_S) fail(`${from("shutdown-timeout")} must be at most a day`);
+  if (settings.snapshotEvery > MAX_WAIT_S) fail(`${from("snapshot-every")} must be at most a day`);
+  if (settings.snapshot === undefined && given.get("snapshot-every")!.from !== "default")
+    fail(`${from("snapshot-every")} needs snapshot, the directory for the files`);
   if (settings.listen !== undefined && settings.tokenFile === undefined)
     fail(`${from("listen")} needs a token-file, because every user of this machine can connect by TCP`);
   settings.listen &&= normalizeAddress(settings.listen);

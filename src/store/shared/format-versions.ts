@@ -13,6 +13,7 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.limiter]: 0,
   [StructureKind.cache]: 0,
   [StructureKind.failures]: 0,
+  [StructureKind.snapshot]: 0,
   [StructureKind.counter]: 8,
   [StructureKind.channel]: ChannelHeader.version,
 };

@@ -1,0 +1,88 @@
+import { afterEach, expect, spyOn, test } from "bun:test";
+import { Entries } from "../../src/cache/entries.ts";
+import { Cache } from "../../src/cache/index.ts";
+import { SharedMap } from "../../src/collections/index.ts";
+import { load, save } from "../../src/snapshot/index.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import { snapshotPath } from "./support.ts";
+
+cleanUpAfterEach();
+
+const HOUR = 3_600_000;
+const LONG_KEY = "k".repeat(1000);
+
+const caches: Cache[] = [];
+afterEach(() => {
+  for (const cache of caches.splice(0)) cache.close();
+});
+
+/** `leadMs` sets its clock apart from other caches', as a reboot does. */
+function freshCache(leadMs = 0, capacity = "16MiB"): Cache {
+  const [name, options] = [freshName(), { directory, capacity, lifetime: "last-close" } as const];
+  const entries = new Entries(name, options);
+  entries.counters.clockLead[0] = leadMs;
+  caches.push(Cache.open(name, options));
+  entries.close();
+  return caches.at(-1)!;
+}
+
+test.each([1000 * HOUR, -1000 * HOUR])(
+  "an open cache gets the values, tags and times of one %d ms ahead",
+  async lead => {
+    using path = snapshotPath();
+    const [from, to] = [freshCache(2000 * HOUR + lead), freshCache(2000 * HOUR)];
+    from.set("deleted", 1, { tags: ["deleted"] });
+    from.deleteByTag("deleted");
+    from.namespace("b").set(LONG_KEY, 1);
+    from.set(LONG_KEY, 5);
+    from.namespace("b").clear();
+    from.set("stale", 2, { tags: ["stale"], grace: "1h" });
+    from.expireByTag("stale");
+    from.set("timed", new Float64Array(10_000).fill(3), { ttl: "1h" });
+    from.set("map", SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, `value ${i}`])));
+    from.namespace("a").set("tagged", 4, { tags: ["later"] });
+    await save(from, path.file);
+    await load(to, path.file, { once: true });
+    expect([to.has("deleted"), to.namespace("b").has(LONG_KEY), to.get(LONG_KEY)]).toEqual([false, false, 5]);
+    expect(to.entry("stale")).toMatchObject({ value: 2, isStale: true });
+    expect(to.remainingTtl("timed")).toBeWithin(HOUR / 2, HOUR + 10);
+    expect(to.get("timed")).toEqual(new Float64Array(10_000).fill(3));
+    expect([(to.get("map") as SharedMap<number, string>).get(4999), to.namespace("a").get("tagged")]).toEqual([
+      "value 4999",
+      4,
+    ]);
+    to.deleteByTag("later");
+    expect(to.namespace("a").has("tagged")).toBe(false);
+  },
+);
+
+test("once respects what was set or deleted before it, and a plain load restores what is missing", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache()];
+  from.clear();
+  const keys = ["set", "deleted", "tagged", "other"];
+  for (const key of keys) from.set(key, "old", { tags: [key] });
+  await save(from, path.file);
+  to.set("set", "new", { ttl: "1h" });
+  to.delete("deleted");
+  to.deleteByTag("tagged");
+  await load(to, path.file, { once: true });
+  expect(keys.map(key => to.get(key))).toEqual(["new", undefined, undefined, "old"]);
+  await load(to, path.file);
+  expect(keys.map(key => to.get(key))).toEqual(["new", "old", "old", "old"]);
+  await load(to, path.file, { replace: true });
+  expect(to.get("set")).toBe("old");
+});
+
+test("a smaller cache leaves out what does not fit, and entries whose tags it could not delete", async () => {
+  using path = snapshotPath();
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+  const [from, to] = [freshCache(), freshCache(0, "2MiB")];
+  from.set("large", new Uint8Array(3_000_000));
+  from.set("tagged", 1, { tags: ["a"] });
+  from.set("plain", 2);
+  await save(from, path.file);
+  expect(await load(to, path.file)).toMatchObject({ objects: 1, skipped: 2 });
+  expect([[...to.keys()], warn.mock.calls.length]).toEqual([["plain"], 1]);
+  await expect(load(freshStore(), path.file)).rejects.toThrow("which is a cache");
+});

@@ -1,0 +1,86 @@
+import { closeSync, constants, fstatSync, openSync } from "node:fs";
+import { ByteReader } from "../transfer/bytes.ts";
+import { SavedStore } from "../transfer/load.ts";
+import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
+import { STRUCTURES } from "./structures.ts";
+
+/** What a pass over the whole file has found. */
+export interface Verified {
+  digest: string;
+  cacheState: unknown;
+}
+
+/** An open snapshot. It stays the same if a save replaces the file at its path. */
+export class SnapshotFile implements Disposable {
+  readonly #fd: number;
+  readonly #path: string;
+  readonly bytes: number;
+  #verified: Verified | undefined;
+
+  private constructor(fd: number, path: string, bytes: number) {
+    this.#fd = fd;
+    this.#path = path;
+    this.bytes = bytes;
+  }
+
+  /** Returns undefined if there is no such file. @throws SaveFileError */
+  static open(path: string): SnapshotFile | undefined {
+    let fd: number;
+    try {
+      // Opening a named pipe must not block.
+      fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+      throw withFile(error, path, "read");
+    }
+    const stats = fstatSync(fd);
+    if (stats.isFile()) return new SnapshotFile(fd, path, stats.size);
+    closeSync(fd);
+    throw new SaveFileError(`${path} is ${stats.isDirectory() ? "a directory, not a file" : "not a regular file"}`);
+  }
+
+  /** Begins a pass over the file. @throws SaveFileError */
+  read(explain?: (head: Uint8Array) => string | undefined): Promise<SavedStore> {
+    return SavedStore.open(new ByteReader(this.#fd, 0), explain);
+  }
+
+  /** Returns undefined if the file does not begin like a snapshot. */
+  async header(): Promise<StoreHeader | undefined> {
+    try {
+      return (await this.read()).header;
+    } catch (error) {
+      if (error instanceof SaveFileError) return undefined;
+      throw withFile(error, this.#path, "read");
+    }
+  }
+
+  /** Checks the whole file, unless that has been done. The callbacks may throw to stop it. @throws SaveFileError */
+  async verify(onPause: () => void, onName?: (name: string) => void): Promise<Verified> {
+    if (this.#verified !== undefined) return this.#verified;
+    try {
+      const saved = await this.read();
+      await saved.verify(header => {
+        if ("structure" in header) STRUCTURES.check(header.structure);
+        else if (header.name !== undefined) onName?.(header.name);
+      }, onPause);
+      this.#verified = { digest: saved.digest, cacheState: saved.cacheState };
+      return this.#verified;
+    } catch (error) {
+      if (!(error instanceof SaveFileError)) throw withFile(error, this.#path, "read");
+      throw new SaveFileError(`${this.#path} was not loaded: ${error.message}`);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#fd);
+  }
+}
+
+/** Turns a system error into a SaveFileError, and returns any other as it is. */
+export function withFile(error: unknown, path: string, action: "read" | "written"): unknown {
+  const { code, syscall, message } = Object(error) as NodeJS.ErrnoException;
+  if (syscall === undefined) return error;
+  // The rest of the message names the partial file.
+  const reason = message.startsWith(`${code}: `) ? message.split(",", 1)[0] : code;
+  return new SaveFileError(`${path} cannot be ${action}: ${reason}`, error);
+}

@@ -1,0 +1,172 @@
+import { showValue } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import type { Cache } from "../cache/cache.ts";
+import { cacheNameOf } from "../cache/entries.ts";
+import { SavedEntries } from "../cache/saved-entries.ts";
+import type { Store } from "../store/store.ts";
+import type { SavedStore } from "../transfer/load.ts";
+import type { ObjectSettings } from "../transfer/load-objects.ts";
+import { canonicalPath } from "../transfer/replace-file.ts";
+import { SaveFileError } from "../transfer/save-format.ts";
+import { SnapshotFile, withFile } from "./file.ts";
+import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
+import { messagesOf } from "./messages.ts";
+import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
+import { STRUCTURES } from "./structures.ts";
+
+/** The options of `load`. */
+export interface LoadOptions extends SnapshotOptions {
+  /**
+   * Loads the file only once in the life of the store, so that every process can call `load` when it starts. The others
+   * wait, and one of them takes over if the loader dies or fails. A missing file counts as loaded. Default: false.
+   */
+  once?: boolean;
+  /** Replaces the objects or keys that exist, instead of keeping them. Not allowed with `once`. Default: false. */
+  replace?: boolean;
+}
+
+/** What `load` has done. */
+export interface LoadResult {
+  /** False if, with `once`, the file was missing or had been loaded already. */
+  loaded: boolean;
+  /** The number of objects that this call has stored. */
+  objects: number;
+  /** The number of records that it left out, such as objects whose name was taken, and expired cache entries. */
+  skipped: number;
+}
+
+const OPTION_NAMES = SAVE_OPTION_NAMES.extend<LoadOptions>("load", { once: 1, replace: 1 });
+
+/**
+ * Loads a file that `save` or `plasmid save` has written. The whole file is verified before anything is loaded. Objects
+ * and keys that exist are kept. If the load fails later, what it has loaded stays in the store.
+ *
+ * @param target A namespace stands for its whole cache.
+ * @throws (rejects) SaveFileError if the file is damaged or cannot be read; StoreFullError, TableFullError, AbortedError,
+ * StoreClosedError.
+ * @example
+ * ```ts
+ * const { loaded, objects } = await load(store, "features.save", { once: true });
+ * ```
+ */
+export async function load<T>(
+  target: Store | Cache<T>,
+  file: string | URL,
+  options?: LoadOptions,
+): Promise<LoadResult> {
+  const { store, path } = checkArguments(target as Store, file, options, OPTION_NAMES);
+  const { once = false, replace = false, signal, onProgress } = options ?? {};
+  const invalid = (what: string, advice: string) => new InvalidArgumentError(what, { store: store.name }, advice);
+  for (const [name, value] of Object.entries({ once, replace }))
+    if (typeof value !== "boolean") throw invalid(`${name} is ${showValue(value)}`, "use true or false");
+  if (once && replace) throw invalid("once and replace are both set", "omit replace: once never overwrites newer data");
+  return await loadFile(store, path, { once, replace, signal, onProgress });
+}
+
+export interface LoadSettings extends LoadOptions, Pick<ObjectSettings, "onObject"> {
+  /** As `plasmid load` without `--once`: a name that is taken is an error, and cache entries are loaded unchanged. */
+  isVerbatim?: boolean;
+  /** The file, if the caller has opened it. */
+  opened?: SnapshotFile | undefined;
+}
+
+const NOTHING: LoadResult = { loaded: false, objects: 0, skipped: 0 };
+
+export async function loadFile(store: Store, name: string, settings: LoadSettings): Promise<LoadResult> {
+  const { once, opened } = settings;
+  try {
+    const path = canonicalPath(name);
+    const state = stateOf(store, path);
+    if (once) return state === LoadState.DONE ? { ...NOTHING } : await loadMarked(store, path, settings);
+    using own = opened === undefined ? SnapshotFile.open(path) : undefined;
+    const file = opened ?? own;
+    if (file === undefined) throw new SaveFileError(`${name} cannot be read: ENOENT. The option once allows that.`);
+    // The service that uses this file will ask for it with `once`, and must find it loaded.
+    if (state !== LoadState.DONE && (state !== LoadState.NONE || (await file.header())?.once))
+      return await loadMarked(store, path, { ...settings, opened: file });
+    return await loadVerified(store, file, settings);
+  } catch (error) {
+    throw withFile(error, name, "read");
+  }
+}
+
+/** Loads a file unless the store has done so, and records each step for a successor and for `save`. */
+async function loadMarked(store: Store, path: string, settings: LoadSettings): Promise<LoadResult> {
+  using _ = await takeTurn(store, settings.signal);
+  using mark = Mark.ofPath(store, path);
+  if (mark.state === LoadState.DONE) return { ...NOTHING };
+  mark.state = LoadState.BEGUN;
+  using own = settings.opened === undefined ? SnapshotFile.open(path) : undefined;
+  const file = settings.opened ?? own;
+  let result = { ...NOTHING };
+  // A file that this very store has saved holds nothing but old data.
+  if (file !== undefined && !(settings.once && (await file.header())?.origin === store.internals.id)) {
+    const { digest } = await file
+      .verify(() => checkRunning(store, settings))
+      .catch(error => {
+        if (error instanceof SaveFileError && error.cause === undefined) mark.state = LoadState.REFUSED;
+        throw error;
+      });
+    // Nobody may undo what the mark counts as completed.
+    result = await loadVerified(store, file, { ...settings, onObject: undefined }, digest);
+  }
+  mark.state = LoadState.DONE;
+  return result;
+}
+
+async function loadVerified(
+  owner: Store,
+  file: SnapshotFile,
+  settings: LoadSettings,
+  digest?: string,
+): Promise<LoadResult> {
+  const { once = false, replace = false, isVerbatim } = settings;
+  const { cacheState } = await file.verify(() => checkRunning(owner, settings));
+  const saved = await file.read();
+  const isCache = cacheNameOf(owner.name) !== undefined;
+  if (!isVerbatim && isCache !== (cacheNameOf(saved.header.store) !== undefined))
+    throw new SaveFileError(`the file holds "${saved.header.store}", which is ${isCache ? "not " : ""}a cache`);
+  using entries = isCache && !isVerbatim ? new SavedEntries(owner, cacheState, { once, replace }) : undefined;
+  return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries }, digest);
+}
+
+/** Also loads from a pipe, which cannot be verified in advance. With `digest`, the load is resumable, and the caller has the turn. */
+export async function loadRecords(
+  owner: Store,
+  saved: SavedStore,
+  totalBytes: number,
+  settings: LoadSettings & Pick<ObjectSettings, "converter">,
+  digest?: string,
+): Promise<LoadResult> {
+  const { replace = false, isVerbatim, signal, onProgress, onObject, converter } = settings;
+  checkRunning(owner, settings);
+  using store = messagesOf(owner);
+  using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
+  if (mark?.state === LoadState.DONE) return { ...NOTHING };
+  using held = new DisposableStack();
+  const restorer = () => {
+    const { journal } = mark ?? held.use(Mark.temporary(store));
+    return held.use(STRUCTURES.restorer(store, journal, saved.header));
+  };
+  const report = (objects: number) => onProgress?.({ objects, bytes: saved.position, totalBytes });
+  const objects = await saved.load(store, replace, {
+    keepsExisting: !replace && !isVerbatim,
+    signal,
+    onObject,
+    converter,
+    restorer,
+    completed: mark?.completed,
+    onCompleted(records) {
+      // Closing the store ends this loader's turn.
+      if (owner.closed) checkRunning(owner, settings);
+      if (mark !== undefined) mark.completed = records;
+    },
+    onPause(objects) {
+      report(objects);
+      checkRunning(owner, settings);
+    },
+  });
+  if (mark !== undefined) mark.state = LoadState.DONE;
+  report(objects);
+  return { loaded: true, objects, skipped: saved.skipped };
+}

@@ -1,0 +1,199 @@
+import { NameTakenError } from "../base/errors.ts";
+import { isPart } from "../codec/wire/envelope.ts";
+import { isFull } from "../native/failure.ts";
+import type { EncodedValue } from "../object/item.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import type { PutOptions } from "../store/options.ts";
+import type { Store } from "../store/store.ts";
+import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../store/write/drafts.ts";
+import type { Pace } from "./pace.ts";
+import type { RecordReader } from "./read-records.ts";
+import { messageBytes, type ObjectHeader, type StructureHeader } from "./save-format.ts";
+
+export interface ObjectSettings {
+  /** Leaves out an object whose name is taken, instead of throwing NameTakenError. */
+  keepsExisting?: boolean;
+  /** Ends a wait for space. */
+  signal?: AbortSignal | undefined;
+  /** Called with each new object. The store retains only those that are pinned or contained in another. */
+  onObject?: ((ref: ObjectRef) => void) | undefined;
+  converter?: Converter | undefined;
+}
+
+/** Stores some named objects in another form. Objects that don't fit are then left out. */
+export interface Converter {
+  accepts(name: string): boolean;
+  /** `ref` is a temporary copy of the saved object. Returns false if it is left out. */
+  convert(name: string, ref: ObjectRef): boolean;
+}
+
+/** How long an object waits for space. Most often the store is simply too small. */
+const SPACE_TIMEOUT_MS = 2000;
+
+/** The options of an object that has no name or pins, and ends with the last that retains it. */
+const TRANSIENT: PutOptions = {};
+
+/** Loads the objects of a saved file. Each method is called after a record's header, and reads the rest of the record. */
+export class ObjectLoader implements Disposable {
+  readonly #store: Store;
+  readonly #records: RecordReader;
+  readonly #pace: Pace;
+  readonly #replace: boolean;
+  readonly #settings: ObjectSettings;
+  /** By number: the objects that any later record may contain, and those that only one does. Null if one did not fit. */
+  readonly #shared = new Map<number, ObjectRef | null>();
+  readonly #sole = new Map<number, ObjectRef | null>();
+
+  constructor(store: Store, records: RecordReader, pace: Pace, replace: boolean, settings: ObjectSettings) {
+    this.#store = store;
+    this.#records = records;
+    this.#pace = pace;
+    this.#replace = replace;
+    this.#settings = settings;
+  }
+
+  get awaitsContainer(): boolean {
+    return this.#sole.size > 0;
+  }
+
+  /** Returns false if the object was left out. */
+  async load(header: ObjectHeader, number: number): Promise<boolean> {
+    const { name } = header;
+    const { converter, keepsExisting } = this.#settings;
+    let isLoaded = false;
+    if (name !== undefined && converter?.accepts(name)) {
+      const copy = await this.#put(header, TRANSIENT);
+      isLoaded = copy !== null && converter.convert(name, copy);
+      this.#keep(header, number, copy);
+    } else if (name !== undefined && keepsExisting && this.#store.internals.refs.lookUp(name) !== undefined) {
+      await this.recall(header, number);
+    } else {
+      const ref = await this.#put(header, this.#optionsOf(header));
+      isLoaded = ref !== null;
+      if (ref !== null) this.#settings.onObject?.(ref);
+      this.#keep(header, number, ref);
+    }
+    this.endContainer(header);
+    return isLoaded;
+  }
+
+  /** For an object that is not to be loaded. Later records may still need it as their content. */
+  async recall(header: ObjectHeader, number: number): Promise<void> {
+    if (!header.isContained || header.sole) return this.#skip(header);
+    const copy = await this.#put(header, TRANSIENT);
+    const named = header.name === undefined ? undefined : this.#store.find(header.name);
+    const isSame = copy !== null && named !== undefined && this.#isSame(copy, named);
+    this.#keep(header, number, isSame ? named : copy);
+    this.#release(isSame ? copy : named);
+  }
+
+  /** Returns the objects that a record contains, or undefined if one of them did not fit. @throws SaveFileError */
+  referencesOf({ contains = [] }: ObjectHeader | StructureHeader): ObjectRef[] | undefined {
+    const refs = contains.map(child => (this.#sole.has(child) ? this.#sole : this.#shared).get(child));
+    if (refs.includes(undefined)) throw this.#records.missingChildError();
+    return refs.includes(null) ? undefined : (refs as ObjectRef[]);
+  }
+
+  /** Releases the objects that only this record contains. */
+  endContainer(header: ObjectHeader | StructureHeader): void {
+    if (this.#sole.size === 0) return;
+    // If the record is not itself contained, any others belong to a container that disappeared during the save.
+    for (const child of "isContained" in header ? (header.contains ?? []) : this.#sole.keys()) {
+      this.#release(this.#sole.get(child));
+      this.#sole.delete(child);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const refs of [this.#shared, this.#sole]) for (const ref of refs.values()) this.#release(ref);
+  }
+
+  #optionsOf({ name, pins = 0, pinnedByName }: ObjectHeader): PutOptions {
+    return { name, replace: name !== undefined && this.#replace, pin: pinnedByName ? "name" : pins > 0 };
+  }
+
+  #keep({ isContained, sole }: ObjectHeader, number: number, ref: ObjectRef | null): void {
+    if (isContained) (sole ? this.#sole : this.#shared).set(number, ref);
+    else this.#release(ref);
+  }
+
+  #release(ref: ObjectRef | null | undefined): void {
+    if (ref && !this.#store.closed) this.#store.internals.release(ref);
+  }
+
+  async #skip(header: ObjectHeader): Promise<void> {
+    await this.#records.skip(messageBytes(header), this.#pace);
+    await this.#records.end();
+  }
+
+  /** Returns null if the object is left out. */
+  async #put(header: ObjectHeader, options: PutOptions): Promise<ObjectRef | null> {
+    const records = this.#records;
+    const references = this.referencesOf(header);
+    if (references === undefined) return this.#skip(header).then(() => null);
+    const end = records.position + messageBytes(header);
+    const inband = await records.part(header.inband, this.#pace);
+    const bytes = header.buffers.reduce((end, length) => bufferStart(end) + length, 0);
+    // An object that is too large for one view is read into private memory first.
+    const inPlace = bytes > 0 && bytes <= MAX_VIEW_BYTES;
+    const buffers: Uint8Array[] = [];
+    if (!inPlace) {
+      for (const length of header.buffers) buffers.push(await records.part(length, this.#pace));
+      await records.end();
+    }
+    // A part must end with the last object that contains it.
+    if (options.name === undefined && !options.pin && isPart(inband)) options = TRANSIENT;
+    for (;;) {
+      try {
+        const ref = inPlace
+          ? await this.#putInPlace({ inband, buffers: header.buffers, references }, options)
+          : await this.#putMessage({ inband, buffers, references }, options);
+        const pins = options === TRANSIENT ? 0 : (header.pins ?? 0);
+        for (let more = header.pinnedByName ? pins : pins - 1; more > 0; more--) this.#store.pin(ref);
+        return ref;
+      } catch (error) {
+        // Another process has taken the name just now, or is writing an object for it.
+        const isTaken = error instanceof NameTakenError && this.#settings.keepsExisting === true;
+        if (!isTaken && !(isFull(error) && this.#settings.converter !== undefined)) throw error;
+        if (isTaken && header.isContained && (!inPlace || records.position < end)) {
+          options = TRANSIENT;
+          continue;
+        }
+        if (records.position > end) return null;
+        await records.skip(end - records.position, this.#pace);
+        await records.end();
+        return null;
+      }
+    }
+  }
+
+  async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
+    const { writer } = this.#store.internals;
+    const { signal, converter } = this.#settings;
+    const wait = { timeoutMs: converter === undefined ? SPACE_TIMEOUT_MS : 0, signal };
+    if (options === TRANSIENT) return (await writer.putMeasured(message, wait)).ref;
+    return await writer.putAsync(message, { ...options, ...wait });
+  }
+
+  async #putInPlace(message: MessageLayout, options: PutOptions): Promise<ObjectRef> {
+    const isTransient = options === TRANSIENT;
+    using draft = this.#store.internals.drafts.allocateMessage({ ...message, isTransient }, options);
+    let end = 0;
+    for (const length of message.buffers) {
+      const start = bufferStart(end);
+      end = start + length;
+      await this.#records.fill(draft.view.subarray(start, end), this.#pace);
+    }
+    await this.#records.end();
+    return draft.seal();
+  }
+
+  #isSame(first: ObjectRef, second: ObjectRef): boolean {
+    const partsOf = (message: unknown) => {
+      const { inband, buffers, references } = message as EncodedValue;
+      return [inband, buffers, references.map(String)];
+    };
+    const store = this.#store;
+    return store.lease(first).use(a => store.lease(second).use(b => Bun.deepEquals(partsOf(a), partsOf(b))));
+  }
+}

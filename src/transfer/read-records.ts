@@ -1,0 +1,94 @@
+import { crc32 } from "node:zlib";
+import type { ByteReader } from "./bytes.ts";
+import { type Pace, PIECE_BYTES } from "./pace.ts";
+import { Checksum, decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
+
+/** Reads the records of a saved file: `header`, then the message if it has one, then `end`. @throws SaveFileError */
+export class RecordReader {
+  readonly #from: ByteReader;
+  #sum = new Checksum();
+  /** The position of the current record. */
+  at = 0;
+  /** A checksum of the records so far. */
+  digest = 0;
+
+  constructor(from: ByteReader) {
+    this.#from = from;
+  }
+
+  get position(): number {
+    return this.#from.position;
+  }
+
+  async header(): Promise<Header> {
+    this.at = this.#from.position;
+    this.#sum = new Checksum();
+    const length = readWord(this.#buffered(4) ?? (await this.#take(4)));
+    return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
+  }
+
+  async part(length: number, pace: Pace): Promise<Uint8Array> {
+    if (length <= PIECE_BYTES) return this.#buffered(length) ?? (await this.#take(length));
+    // The memory is not touched until it is filled, so a damaged length costs no more than the file's size.
+    const part = this.#allocate(length);
+    await this.fill(part, pace);
+    return part;
+  }
+
+  async fill(target: Uint8Array, pace: Pace): Promise<void> {
+    for (let at = 0; at < target.length; at += PIECE_BYTES) {
+      const piece = target.subarray(at, at + PIECE_BYTES);
+      if ((await this.#from.fill(piece)) < piece.length) throw this.#truncatedError();
+      this.#sum.add(piece);
+      if (pace.isDue()) await pace.pause();
+    }
+  }
+
+  /** Passes over bytes of the record. They still count for its checksum. */
+  async skip(length: number, pace: Pace): Promise<void> {
+    if (this.#buffered(length) !== undefined) return;
+    const scratch = new Uint8Array(Math.min(length, PIECE_BYTES));
+    for (let left = length; left > 0; left -= scratch.length) await this.fill(scratch.subarray(0, left), pace);
+  }
+
+  /** Verifies the record's checksum. */
+  async end(): Promise<void> {
+    const expected = this.#sum.value;
+    const word = this.#buffered(4) ?? (await this.#take(4));
+    if (readWord(word) !== expected)
+      throw new SaveFileError(`the record that ends at byte ${this.position} is damaged`);
+    this.digest = crc32(word, this.digest);
+  }
+
+  missingChildError(): SaveFileError {
+    return new SaveFileError(`the object at byte ${this.at} contains an object that is not in the file`);
+  }
+
+  #allocate(length: number): Uint8Array {
+    try {
+      return new Uint8Array(length);
+    } catch (cause) {
+      throw new SaveFileError(
+        `the record at byte ${this.at} claims ${length} bytes, which do not fit in memory`,
+        cause,
+      );
+    }
+  }
+
+  #buffered(length: number): Uint8Array | undefined {
+    const bytes = this.#from.tryTake(length);
+    if (bytes !== undefined) this.#sum.add(bytes);
+    return bytes;
+  }
+
+  async #take(length: number): Promise<Uint8Array> {
+    const bytes = await this.#from.take(length);
+    if (bytes.length < length) throw this.#truncatedError();
+    this.#sum.add(bytes);
+    return bytes;
+  }
+
+  #truncatedError(): SaveFileError {
+    return new SaveFileError(`the file is cut off at byte ${this.position}`);
+  }
+}
