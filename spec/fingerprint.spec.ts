@@ -44,12 +44,23 @@ test("every field of every struct in a shared structure has a frozen offset", ()
   const declared = [
     "object/structures/channel_rows.h",
     "object/structures/claims.h",
+    "object/structures/limit_rows.h",
+    "object/structures/limit_shard.h",
     "object/structures/limits.h",
   ].flatMap(file => [...structs(read(file))]);
   // These are arguments of calls, and not in the segment.
-  const onStack = ["pm_channel", "pm_claim_request", "pm_claim_table", "pm_use_request"];
+  const onStack = [
+    "pm_channel",
+    "pm_claim_request",
+    "pm_claim_table",
+    "pm_instant",
+    "pm_shard",
+    "pm_shard_key",
+    "pm_use_request",
+  ];
   expect(Object.fromEntries([...listed].map(([type, fields]) => [type, fields.map(([, , field]) => field)]))).toEqual({
     plasmid_channel: structs(read("include/plasmid.h")).get("plasmid_channel")!,
+    plasmid_limit_overflow: structs(read("include/plasmid.h")).get("plasmid_limit_overflow")!,
     ...Object.fromEntries(declared.filter(([name]) => !onStack.includes(name))),
   });
   expect(read("api/structure.c")).toContain('#include "object/structures/structure_formats.h"');

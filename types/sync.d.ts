@@ -192,6 +192,12 @@ export declare class RateLimiter {
    * @example `limiter.reset(user); // after a successful login, for example`
    */
   reset(key: string): void;
+  /**
+   * Returns the limiter's size, and how often it was crowded.
+   *
+   * @example `if (limiter.stats().crowded > 0) console.log("The limiter needs more room.");`
+   */
+  stats(): RateLimiterStats;
 }
 
 /** The settings of a RateLimiter. */
@@ -200,8 +206,19 @@ export interface RateLimiterOptions {
   limit: number;
   /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
-  /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
+  /**
+   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory. Default: the
+   * limiter grows while the store has room.
+   */
   keys?: number;
+}
+
+/** The result of `limiter.stats()`, for all processes. */
+export interface RateLimiterStats {
+  /** The memory that the limiter takes in the store. */
+  bytes: number;
+  /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
+  crowded: number;
 }
 
 /**

@@ -9,7 +9,6 @@
 #include "object/lifecycle/create.h"
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
-#include "object/structures/limits.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
 #include "object/table/name_index.h"
@@ -278,54 +277,4 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 		r = pm_claim_list(store->client, &table, rows, limit);
 	pm_exit_call(store);
 	return r;
-}
-
-/* ---- limits ---------------------------------------------------------------------------------------- */
-
-static int32_t use_limit(plasmid_store *store, uint32_t structure, pm_limit_action action, uint32_t key_bytes,
-                         uint32_t uses, uint32_t limit, uint32_t window_ms, double fake_ms) {
-	plasmid_limited limited = {0};
-	if (!(fake_ms >= 0 && fake_ms < 0x1p63))
-		return pm_fail(PLASMID_E_INVALID, "the time of the clock is out of range");
-	if (key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit || window_ms == 0 ||
-	    window_ms > PM_LIMIT_MAX_WINDOW_MS)
-		return pm_fail(PLASMID_E_INVALID, "invalid rate limit request: %u of %u uses in %u ms", uses, limit, window_ms);
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	uint32_t slot = pm_structure_slot(store, structure, &r);
-	if (slot != 0 && pm_entry_at(store->client, slot)->bytes < PLASMID_LIMIT_GROUP_BYTES)
-		r = pm_fail(PLASMID_E_INVALID, "the structure has no space for limits");
-	if (r == 0) {
-		const pm_use_request request = {.action = action,
-		                                .key = pm_string_hash(store->client, store->exchange->name, key_bytes),
-		                                .uses = uses,
-		                                .limit = limit,
-		                                .window_ms = window_ms,
-		                                .fake_ms = (uint64_t)fake_ms};
-		r = pm_limit_use(store->client, slot, &request, &limited);
-	}
-	pm_exit_call(store);
-	memcpy(store->exchange, &limited, sizeof limited);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                  uint32_t limit, uint32_t window_ms) {
-	return use_limit(store, structure, PM_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0);
-}
-
-PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                     uint32_t limit, uint32_t window_ms, double now_ms) {
-	return use_limit(store, structure, PM_LIMIT_TAKE, key_bytes, uses, limit, window_ms, now_ms);
-}
-
-PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                       uint32_t limit, uint32_t window_ms, double now_ms) {
-	return use_limit(store, structure, PM_LIMIT_PEEK, key_bytes, uses, limit, window_ms, now_ms);
-}
-
-PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
-                                        uint32_t window_ms, double now_ms) {
-	return use_limit(store, structure, PM_LIMIT_RESET, key_bytes, 1, 1, window_ms, now_ms);
 }

@@ -1294,7 +1294,8 @@ typedef struct plasmid_claim_row {
 PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, plasmid_claim_row *rows, uint32_t limit);
 
 /* ---- rate limits --------------------------------------------------------------------------------
- * A rate limiter's structure is a fixed-size table, divided into groups of PLASMID_LIMIT_GROUP_BYTES. */
+ * A rate limiter's structure is a fixed-size table, divided into groups of PLASMID_LIMIT_GROUP_BYTES. It can grow
+ * with a second structure, which is a plasmid_limit_overflow and has two references for each group. */
 
 #define PLASMID_LIMIT_GROUP_BYTES 4096u
 #define PLASMID_LIMIT_GROUP_KEYS 31u
@@ -1302,7 +1303,27 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 typedef struct plasmid_limited {
 	uint32_t remaining; /* uses left in the current window */
 	uint32_t retry_ms;  /* 0, or the delay after which a retry may succeed */
+	uint32_t crowded;   /* 1 if the use evicted another key, or started from the counts of evicted keys */
+	uint32_t bytes;     /* with STORE_FULL: the space that is needed */
+	plasmid_ref ref;    /* with SPILLED: the object to restore */
 } plasmid_limited;
+
+typedef struct plasmid_limit_overflow {
+	uint32_t version;
+	uint32_t groups, stated; /* for the caller; see docs/internals/format.md */
+	uint32_t checked_ms;     /* time of the last search for expired parts */
+	uint32_t refused_ms;     /* time at which the store last had no room */
+	uint32_t reserved;
+	uint64_t crowded; /* number of uses with plasmid_limited.crowded */
+	uint64_t bytes;   /* size of the objects that it contains */
+} plasmid_limit_overflow;
+
+enum plasmid_limit_action {
+	PLASMID_LIMIT_TAKE = 0,
+	PLASMID_LIMIT_PEEK = 1,
+	PLASMID_LIMIT_RESET = 2
+};
+#define PLASMID_LIMIT_FINAL 4u /* flag in an action: never fail with SPILLED or STORE_FULL, but evict keys instead */
 
 /* Records `uses` for the key exchange.name, unless that would exceed `limit` within the last `window_ms`. Returns 1
  * if they were recorded, else 0, and writes a plasmid_limited to the start of the exchange. Errors: INVALID; FREED:
@@ -1323,6 +1344,13 @@ PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure,
 /* Forgets the uses of the key exchange.name, and returns 1. Arguments and errors are as for plasmid_limit_at. */
 PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
                                         uint32_t window_ms, double now_ms);
+
+/* Does what `action` selects of the three functions above. With the structure `overflow`, the limiter grows to hold `keys`
+ * keys, or with 0 while the store has room. Further errors, only in a store that spills: SPILLED, STORE_FULL: restore or
+ * spill what plasmid_limited says, and call again. */
+PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint32_t overflow, uint32_t action,
+                                      uint32_t key_bytes, uint32_t uses, uint32_t limit, uint32_t window_ms,
+                                      uint32_t keys, double now_ms);
 
 /* ---- channels -----------------------------------------------------------------------------------
  * A channel is a structure of PLASMID_CHANNEL_BYTES(capacity) bytes with `capacity` references, starting with a

@@ -143,6 +143,10 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/cache/update.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
+  "spec/sync/rate-limiter-growth.spec.ts": [
+    [OTHERS, "processes that start together"],
+    [DISK, "in a store that spills"],
+  ],
   "spec/store/weak-pins.spec.ts": [
     [OTHERS, "survives when its process ends"],
     [DISK, "a store that spills"],

@@ -32,6 +32,11 @@ export async function openPeer(checkout: string, directory: string, name: string
     receiveAll: () => Array.fromAsync(channel),
     add: async (delta: number) => Number(counter.add(delta)),
     take: async (uses: number) => limiter.take("key", uses).ok,
+    /** Takes one of two uses for each of these users, with the default `keys`. Returns how many were admitted. */
+    async admit(from: number, to: number) {
+      const users = new RateLimiter(store, "users", { limit: 2, window: "1h" });
+      return Array.from({ length: to - from }, (_, i) => users.take(`user ${from + i}`)).filter(({ ok }) => ok).length;
+    },
     async tryLock() {
       lock = Lock.tryAcquire(store, "lock");
       return lock !== undefined;

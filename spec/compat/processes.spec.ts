@@ -141,6 +141,21 @@ for (const release of LATER_RELEASES) {
       60_000,
     );
 
+    test("no key exceeds its limit when this version grows a limiter that the release uses", async () => {
+      const name = `limits-${release.name}`;
+      const [old, peer] = [await startPeer(sharing.path, name), await openPeer(root, directory, name)];
+      expect([await old.admit(0, 500), await peer.admit(0, 30_000)]).toEqual([500, 30_000]);
+      expect([await old.admit(0, 500), await peer.admit(0, 500)]).toEqual([0, 0]);
+      // Each of the others has one use left. The release evicts keys meanwhile, so some get none.
+      let admitted = 0;
+      for (const side of [peer, old, peer, old]) admitted += await side.admit(500, side === old ? 30_000 : 600);
+      admitted += await peer.admit(500, 30_000);
+      expect(admitted).toBeWithin(100, 29_501);
+      expect([await old.admit(500, 30_000), await peer.admit(500, 600)]).toEqual([0, 0]);
+      await old.close();
+      await peer.close();
+    }, 60_000);
+
     test.each(["this version", "the release"])(
       "a server of %s has workers, actors and clients of the other",
       async owner => {

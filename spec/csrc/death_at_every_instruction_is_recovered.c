@@ -844,6 +844,71 @@ static void do_limit_forgets_a_key(void) {
 	CHECK(plasmid_limit(store, token, 4, 1, 9, 3600000) == 1);
 }
 
+/* A limiter of one group that can grow, with a window of a second. Its keys are numbers. */
+static uint32_t overflow_token;
+#define KEYS_OF_FULL_SHARD 56u /* 15 in rows, and 41 in a shard of the minimum size */
+
+static void open_growing_limits(void) {
+	plasmid_structure overflow = {.bytes = sizeof(plasmid_limit_overflow), .references = 2};
+	open_structure(PLASMID_LIMIT_GROUP_BYTES, 0);
+	memcpy(plasmid_exchange_of(store)->name, "\xffR+", 3);
+	int32_t made = plasmid_structure_open(store, 3, &overflow);
+	WELL(made);
+	overflow_token = (uint32_t)made;
+}
+/* Returns the uses that the key has afterwards. With overflow 0, it acts like release 0.3. */
+static uint32_t use_key(uint32_t overflow, uint32_t action, uint32_t key, uint32_t ms_ago) {
+	plasmid_limited limited;
+	memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
+	CHECK(plasmid_limit_use(store, token, overflow, action, sizeof key, 1, 9, 1000, 0, 1e12 - ms_ago) == 1);
+	memcpy(&limited, plasmid_exchange_of(store), sizeof limited);
+	return 9 - limited.remaining;
+}
+static void use_keys(uint32_t from, uint32_t to, uint32_t ms_ago) {
+	for (uint32_t key = from; key < to; key++)
+		use_key(overflow_token, PLASMID_LIMIT_TAKE, key, ms_ago);
+}
+static void begin_full_group(void) {
+	open_store();
+	open_growing_limits();
+	use_keys(0, PLASMID_LIMIT_GROUP_KEYS, 0);
+}
+static void begin_full_shard(void) {
+	begin_full_group();
+	use_keys(PLASMID_LIMIT_GROUP_KEYS, KEYS_OF_FULL_SHARD, 0);
+}
+static void begin_old_shard(void) {
+	open_store();
+	open_growing_limits();
+	use_keys(0, 40, 1100);
+	use_keys(40, KEYS_OF_FULL_SHARD, 500);
+}
+static void do_limit_adds_a_key(void) {
+	use_keys(999, 1000, 0);
+}
+/* The keys [from, to) have their use, also for 0.3. A new key has at most `inherited` uses of others. */
+static void look_for_uses(uint32_t from, uint32_t to, uint32_t inherited) {
+	plasmid_store *examiner = store;
+	open_store();
+	open_growing_limits();
+	for (uint32_t key = from; key < to; key++)
+		CHECK(use_key(overflow_token, PLASMID_LIMIT_PEEK, key, 0) == 1 && use_key(0, PLASMID_LIMIT_PEEK, key, 0) >= 1);
+	CHECK(use_key(overflow_token, PLASMID_LIMIT_TAKE, 1000, 0) <= 1 + inherited);
+	plasmid_release(NULL, (void *)plasmid_context(store, token));
+	plasmid_release(NULL, (void *)plasmid_context(store, overflow_token));
+	WELL(plasmid_close(store));
+	store = examiner;
+}
+static void look_for_full_group(void) {
+	look_for_uses(0, PLASMID_LIMIT_GROUP_KEYS, 1);
+}
+static void look_for_full_shard(void) {
+	look_for_uses(0, KEYS_OF_FULL_SHARD, 0);
+}
+static void look_for_old_shard(void) {
+	look_for_uses(40, KEYS_OF_FULL_SHARD, 0);
+}
+
 /* ---- operations on channels ------------------------------------------------------------------------------- */
 
 #define CAPACITY 5u
@@ -1417,6 +1482,9 @@ static const operation OPERATIONS[] = {
 		{.what = "claim, ends", .prepare = begin_claimed, .act = do_end_claim},
 		{.what = "claims, joined", .prepare = begin_claimed, .act = do_join_claims},
 		{.what = "limit, forgets a key", .prepare = begin_limits, .act = do_limit_forgets_a_key},
+		{.what = "limit, overflows", .prepare = begin_full_group, .act = do_limit_adds_a_key, .look = look_for_full_group},
+		{.what = "limit, grows", .prepare = begin_full_shard, .act = do_limit_adds_a_key, .look = look_for_full_shard},
+		{.what = "limit, sweeps", .prepare = begin_old_shard, .act = do_limit_adds_a_key, .look = look_for_old_shard},
 		{.what = "channel, send", .prepare = begin_channel, .act = do_send, .look = look_for_sent},
 		{.what = "channel, send two", .prepare = begin_channel, .act = do_send_two, .look = look_for_two_sent},
 		{.what = "channel, join", .prepare = begin_channel, .act = do_join_channel, .look = look_for_all},

@@ -83,17 +83,96 @@ static void forgotten_keys_do_not_exceed_it(void) {
 	WELL(plasmid_check(store));
 }
 
+/* ---- a limiter that grows, beside one of release 0.3 ---- */
+
+#define MODEL_KEYS 600u
+#define MODEL_LIMIT 20u
+#define MODEL_WINDOW_MS 1400u
+#define MODEL_STEP_MS 101u
+
+typedef struct scenario {
+	uint32_t keys;     /* the option */
+	uint32_t old_part; /* of 1000 requests, how many are made as by 0.3 */
+	bool is_full;      /* the store has room for only a small shard */
+	bool is_exact;
+} scenario;
+
+/* The times of the last MODEL_LIMIT uses of each key, as a ring. */
+static uint64_t latest[MODEL_KEYS][MODEL_LIMIT];
+static uint32_t totals[MODEL_KEYS];
+
+static uint32_t uses_since(uint32_t key, uint64_t time) {
+	uint32_t count = 0;
+	for (uint32_t i = 0; i < MODEL_LIMIT; i++)
+		count += latest[key][i] > time;
+	return count;
+}
+
+static void follow_the_model(const scenario *how, uint32_t overflow, const plasmid_limit_overflow *header) {
+	/* Ahead of the real clock, so that no use seems to be from another thread's future. */
+	uint64_t state = 7, now = now_ms() + 100000000, largest = 0;
+	memset(latest, 0, sizeof latest);
+	for (uint32_t i = 0; i < 60000; i++) {
+		/* The number of keys rises and falls, and now and then everything expires. */
+		const uint32_t range = i / 7000 % 2 == 0 ? MODEL_KEYS : 40, key = roll(&state) % (roll(&state) % range + 1);
+		const uint32_t dice = roll(&state) % 100;
+		const uint32_t action = dice == 0 ? PLASMID_LIMIT_RESET : dice < 10 ? PLASMID_LIMIT_PEEK : PLASMID_LIMIT_TAKE;
+		const bool is_old = roll(&state) % 1000 < how->old_part;
+		plasmid_limited limited;
+		now += i % 25000 == 0 ? 2 * MODEL_WINDOW_MS : roll(&state) % 3 == 0;
+		memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
+		const int32_t r = plasmid_limit_use(store, structure, is_old ? 0 : overflow, action, sizeof key, 1, MODEL_LIMIT,
+		                                    MODEL_WINDOW_MS, how->keys, (double)now);
+		WELL(r);
+		memcpy(&limited, plasmid_exchange_of(store), sizeof limited);
+		largest = header->bytes > largest ? header->bytes : largest;
+		if (action == PLASMID_LIMIT_RESET) {
+			memset(latest[key], 0, sizeof latest[key]);
+			continue;
+		}
+		const uint32_t counted = r == 1 && action == PLASMID_LIMIT_TAKE, used = MODEL_LIMIT - limited.remaining - counted;
+		CHECK(used >= uses_since(key, now - MODEL_WINDOW_MS));
+		CHECK(!how->is_exact || used <= uses_since(key, now - MODEL_WINDOW_MS - MODEL_STEP_MS));
+		CHECK(r == (used < MODEL_LIMIT));
+		if (counted)
+			latest[key][totals[key]++ % MODEL_LIMIT] = now;
+	}
+	CHECK(largest > 0 && (how->old_part != 0 || (header->crowded == 0) == how->is_exact));
+	WELL(plasmid_check(store));
+}
+
+static void growth_undercounts_no_key(void) {
+	static const scenario scenarios[] = {
+			{.is_exact = true}, {.keys = MODEL_KEYS, .is_exact = true}, {.keys = 100},     {.old_part = 5},
+			{.old_part = 300},  {.keys = 100, .old_part = 20},          {.is_full = true}, {.is_full = true, .old_part = 5}};
+	for (size_t i = 0; i < sizeof scenarios / sizeof scenarios[0]; i++) {
+		WELL(plasmid_close(store));
+		WELL(plasmid_destroy(DIRECTORY, name));
+		open_limits(1);
+		plasmid_structure overflow = {.bytes = sizeof(plasmid_limit_overflow), .references = 2};
+		plasmid_structure ballast = {.bytes = 1000 << 10};
+		memcpy(plasmid_exchange_of(store)->name, "\xffR+", 3);
+		const int32_t token = plasmid_structure_open(store, 3, &overflow);
+		WELL(token);
+		if (scenarios[i].is_full)
+			WELL(plasmid_structure_open(store, 2, &ballast));
+		follow_the_model(&scenarios[i], (uint32_t)token, (const plasmid_limit_overflow *)(uintptr_t)overflow.at);
+	}
+}
+
 static void wrong_arguments_are_refused(void) {
 	CHECK(plasmid_limit(store, structure, 4, 0, 5, 100) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit(store, structure, 4, 6, 5, 100) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit(store, structure, 4, 1, 5, 0) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit(store, structure, PLASMID_NAME_BYTES + 1, 1, 5, 100) == PLASMID_E_INVALID);
+	CHECK(plasmid_limit_use(store, structure, 0, 3, 4, 1, 5, 100, 0, 0) == PLASMID_E_INVALID);
+	CHECK(plasmid_limit_use(store, structure, structure, 0, 4, 1, 5, 100, 0, 0) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit(store, 9999, 4, 1, 5, 100) == PLASMID_E_INVALID);
 }
 
 int main(void) {
 	void (*const tests[])(void) = {uses_fit_again_when_they_are_told, forgotten_keys_do_not_exceed_it,
-	                               wrong_arguments_are_refused};
+	                               growth_undercounts_no_key, wrong_arguments_are_refused};
 	for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++) {
 		name = fresh_name();
 		open_limits(1);

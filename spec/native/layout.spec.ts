@@ -8,6 +8,7 @@ import {
   HoldKind,
   ItemFlag,
   Kept,
+  LimitAction,
   Mine,
   ObjectState,
   OpenFlag,
@@ -46,6 +47,7 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_claimed: layout.Claimed,
   plasmid_claim_row: layout.ClaimRow,
   plasmid_limited: layout.Limited,
+  plasmid_limit_overflow: layout.LimitOverflow,
   plasmid_channel: layout.ChannelHeader,
   plasmid_message: layout.Message,
   plasmid_channel_state: layout.ChannelState,
@@ -93,6 +95,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;
   for (const [name, bit] of Object.entries(Event)) ours[`PLASMID_EVENT_${name}`] = bit;
   for (const [name, change] of Object.entries(PeerPin)) ours[`PLASMID_PEER_PIN_${name}`] = change;
+  for (const [name, action] of Object.entries(LimitAction)) ours[`PLASMID_LIMIT_${name}`] = action;
   for (const [name, bit] of Object.entries(Kept)) ours[`PLASMID_KEPT_${name}`] = bit;
   for (const [name, bit] of Object.entries(Mine))
     ours[name.startsWith("PINNED") ? `PLASMID_${name}` : `PLASMID_MINE_${name}`] = bit;

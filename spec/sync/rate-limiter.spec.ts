@@ -103,7 +103,7 @@ test("invalid arguments cause errors that name them", () => {
     [{ window: "25d" }, "window is"],
     [{ window: Number.POSITIVE_INFINITY }, "window is"],
     [{ keys: 0 }, "keys is 0"],
-    [{ keys: 1e6 }, "at most 65536"],
+    [{ keys: 1e8 }, "at most 25000000"],
   ] as const) {
     expect(() => new RateLimiter(store, "api", { ...options, ...wrong })).toThrow(message);
   }

@@ -94,6 +94,9 @@ export const PeerPin = { UNCHANGED: 0, SET: 1, CLEAR: 2 } as const;
 /** The values of the C enum `plasmid_kept`. */
 export const Kept = { LOCALLY: 1, FOR_PEERS: 2 } as const;
 
+/** The values of the C enum `plasmid_limit_action`, and its flag. */
+export const LimitAction = { TAKE: 0, PEEK: 1, RESET: 2, FINAL: 4 } as const;
+
 /** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 export const HoldKind = ["draft", "lease", "handle", "pin", "containment"] as const;
 

@@ -289,7 +289,10 @@ export const ClaimRow = {
 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_limited`, and its total `size`. */
-export const Limited = { remaining: 0, retryMs: 4, size: 8 } as const;
+export const Limited = { remaining: 0, retryMs: 4, crowded: 8, bytes: 12, ref: 16, size: 36 } as const;
+
+/** Byte offsets of the fields of the C struct `plasmid_limit_overflow`, and its total `size`. */
+export const LimitOverflow = { groups: 4, stated: 8, crowded: 24, bytes: 32, size: 40 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_channel`, and its total `size`. */
 export const ChannelHeader = {

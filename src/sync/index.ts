@@ -4,5 +4,5 @@ export { Counter } from "./counter.ts";
 export { type LockInfo, type LockUser, listLocks } from "./list-locks.ts";
 export { Lock } from "./lock.ts";
 export { Permit } from "./permit.ts";
-export { type RateLimit, RateLimiter, type RateLimiterOptions } from "./rate-limiter.ts";
+export { type RateLimit, RateLimiter, type RateLimiterOptions, type RateLimiterStats } from "./rate-limiter.ts";
 export { Semaphore, type SemaphoreOptions } from "./semaphore.ts";

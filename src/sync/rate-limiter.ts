@@ -1,19 +1,26 @@
-import { checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { Code } from "../native/code.ts";
-import { Limited } from "../native/layout.ts";
+import { formatBytes } from "../base/size-text.ts";
+import { Code, LimitAction } from "../native/code.ts";
+import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
 import { checkStore } from "../store/check-store.ts";
-import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
+import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
 import { checkCount } from "./arguments.ts";
+import { type LimiterTable, MAX_TABLE_KEYS, openLimiterTable } from "./limiter-table.ts";
 
-/** A hash table bucket: its size (`PLASMID_LIMIT_GROUP_BYTES`), and the average keys planned for it (31 fit). */
-const GROUP = { bytes: 4096, keys: 16 };
-const MAX_KEYS = 65_536;
+/** As many as fit if each has uses in all 15 buckets of its window (`PM_SHARD_MAX_CELLS`). */
+const MAX_KEYS = 25_000_000;
+
+/** What a key with one use takes in the fullest table. */
+const MIN_BYTES_PER_KEY = 21;
+
+/** How often one call may spill or restore, and the least that it spills, so that spill files are not tiny. */
+const SPILL = { attempts: 4, minBytes: 2 ** 20 };
 
 /** The longest window that the core supports (`PM_LIMIT_LONGEST_MS`). */
 const MAX_WINDOW_MS = 2 ** 31;
@@ -24,15 +31,16 @@ const CLOCK_LEAD_AT = 4;
 /** Longer keys are hashed, because the core accepts at most 512 bytes. */
 const MAX_UNHASHED_KEY_LENGTH = 170;
 
-type Action = "take" | "peek" | "reset";
-
 /** The settings of a RateLimiter. */
 export interface RateLimiterOptions {
   /** Maximum uses of each key in any window, from 1 to 1,000,000,000. No default. */
   limit: number;
   /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
-  /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
+  /**
+   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory. Default: the
+   * limiter grows while the store has room.
+   */
   keys?: number;
 }
 
@@ -46,6 +54,14 @@ export interface RateLimit {
   remaining: number;
   /** Milliseconds until a rejected use would be allowed, if no other uses come first; 0 if `ok`. */
   retryAfterMs: number;
+}
+
+/** The result of `limiter.stats()`, for all processes. */
+export interface RateLimiterStats {
+  /** The memory that the limiter takes in the store. */
+  bytes: number;
+  /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
+  crowded: number;
 }
 
 /**
@@ -67,21 +83,23 @@ export class RateLimiter {
   readonly windowMs: number;
   /** @internal */
   readonly [LOCATION]: string;
-  readonly #groups: number;
+  readonly #keys: number | undefined;
   readonly #store: Store;
-  #structure!: SharedStructure;
+  #structures!: LimiterTable;
   #clock!: SharedClock;
+  #hasWarned = false;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
     checkOptionsStrict(options, '{ limit: 100, window: "1m" }', OPTION_NAMES);
     this.limit = checkCount(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
-    this.#groups = groupsOf(options.keys ?? 8192);
+    this.#keys = keysOf(options.keys);
     this.#store = checkStore(store);
     this.name = name;
     this[LOCATION] = store[LOCATION];
     this.#open();
+    if (this.#keys !== undefined && this.#keys > MAX_TABLE_KEYS) this.#checkCapacity(this.#keys);
   }
 
   /**
@@ -92,7 +110,7 @@ export class RateLimiter {
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses = 1): RateLimit {
-    return this.#resultOf(this.#call("take", key, uses));
+    return this.#resultOf(this.#call(LimitAction.TAKE, key, uses));
   }
 
   /**
@@ -103,7 +121,7 @@ export class RateLimiter {
    * @example `const { ok, remaining } = limiter.peek(user);`
    */
   peek(key: string, uses = 1): RateLimit {
-    return this.#resultOf(this.#call("peek", key, uses));
+    return this.#resultOf(this.#call(LimitAction.PEEK, key, uses));
   }
 
   /**
@@ -113,48 +131,127 @@ export class RateLimiter {
    * @example `limiter.reset(user); // after a successful login, for example`
    */
   reset(key: string): void {
-    this.#call("reset", key, 1);
+    this.#call(LimitAction.RESET, key, 1);
+  }
+
+  /**
+   * Returns the limiter's size, and how often it was crowded.
+   *
+   * @example `if (limiter.stats().crowded > 0) console.log("The limiter needs more room.");`
+   */
+  stats(): RateLimiterStats {
+    // Any call frees the memory of expired keys, and reopens a limiter that was freed.
+    this.#call(LimitAction.PEEK, "", 1);
+    const { table, overflow } = this.#structures;
+    const header = new Uint32Array(overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
+    return {
+      bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes),
+      crowded: u64(header, LimitOverflow.crowded),
+    };
   }
 
   #resultOf(code: number): RateLimit {
     const { counts } = this.#store.internals.structures.segment;
-    return { ok: code === 1, remaining: counts[Limited.remaining / 4]!, retryAfterMs: counts[Limited.retryMs / 4]! };
+    const result = {
+      ok: code === 1,
+      remaining: counts[Limited.remaining / 4]!,
+      retryAfterMs: counts[Limited.retryMs / 4]!,
+    };
+    if (counts[Limited.crowded / 4] !== 0) this.#warnCrowded();
+    return result;
   }
 
-  #call(action: Action, key: string, uses: number): number {
+  #call(action: number, key: string, uses: number): number {
     if (typeof key !== "string") this.#throwInvalid(`the key is ${showValue(key)}`, "pass a string");
     if (uses !== 1 && checkCount(uses, "uses") > this.limit)
       this.#throwInvalid(`uses is ${uses}`, `the limit is ${this.limit}`);
-    let code = this.#callCore(action, key, uses);
-    if (code === Code.FREED) {
-      this.#open();
-      code = this.#callCore(action, key, uses);
-    }
-    return this.#store.internals.structures.segment.check(code);
+    const code = this.#callCore(action, key, uses);
+    return code >= 0 ? code : this.#retry(code, action, key, uses);
   }
 
-  #callCore(action: Action, key: string, uses: number): number {
+  // The last attempt makes do without what could not be restored or spilled.
+  #retry(failure: number, action: number, key: string, uses: number): number {
+    const { segment } = this.#store.internals.structures;
+    const { core, at, counts } = segment;
+    let code = failure;
+    for (let attempt = 1; code < 0 && attempt <= SPILL.attempts; attempt++) {
+      let hasHelped = true;
+      if (code === Code.FREED) {
+        this.#open();
+      } else if (code === Code.SPILLED) {
+        const [slot, a, b, c, d] = new Int32Array(counts.buffer, counts.byteOffset + Limited.ref, 5);
+        hasHelped =
+          segment.checkLock(core.plasmid_restore(at, slot!, a!, b!, c!, d!, STRUCTURE_RESTORE_TIMEOUT_MS)) >= 0;
+      } else if (code === Code.STORE_FULL) {
+        hasHelped = segment.checkLock(core.plasmid_spill(at, Math.max(counts[Limited.bytes / 4]!, SPILL.minBytes))) > 0;
+      } else {
+        break;
+      }
+      const isFinal = !hasHelped || attempt === SPILL.attempts;
+      code = this.#callCore(isFinal ? action | LimitAction.FINAL : action, key, uses);
+    }
+    return segment.check(code);
+  }
+
+  #callCore(action: number, key: string, uses: number): number {
     const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
     const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : Bun.SHA256.hash(key, "hex"));
-    const { token } = this.#structure;
+    const { table, overflow } = this.#structures;
     // 0 selects the real clock.
     const time = this.#clock.fakeTime() ?? 0;
-    if (action === "take") return core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, time);
-    if (action === "peek") return core.plasmid_limit_peek(at, token, bytes, uses, this.limit, this.windowMs, time);
-    return core.plasmid_limit_reset(at, token, bytes, this.windowMs, time);
+    const { limit, windowMs } = this;
+    const keys = this.#keys ?? 0;
+    return core.plasmid_limit_use(
+      at,
+      table.token,
+      overflow?.token ?? 0,
+      action,
+      bytes,
+      uses,
+      limit,
+      windowMs,
+      keys,
+      time,
+    );
   }
 
-  // Opens the limiter's table. Each combination of window and size has its own table, so an application can change
-  // these settings at any time.
   #open(): void {
-    const settings = `${this.windowMs}/${this.#groups}`;
-    const layout = { bytes: this.#groups * GROUP.bytes, isPersistent: false, settings };
     const { structures } = this.#store.internals;
-    this.#structure = structures.open(StructureKind.limiter, this.name, layout)!;
-    const { ref, buffer } = this.#structure;
+    this.#structures = openLimiterTable(structures, this.name, this.windowMs, this.#keys);
+    const { ref, buffer } = this.#structures.table;
     const realTime = () => structures.segment.core.plasmid_clock_ms();
     this.#clock = new SharedClock(ref.join(), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
+  }
+
+  // Not an error, because the store may be resized before that many keys arrive.
+  #checkCapacity(keys: number): void {
+    const [needed, { capacity }] = [keys * MIN_BYTES_PER_KEY, this.#store.stats()];
+    if (needed <= capacity) return;
+    this.#warn(
+      "capacity",
+      `needs at least ${formatBytes(needed)} for ${keys} keys, but the capacity is ${formatBytes(capacity)}. ` +
+        "Raise the store's capacity.",
+    );
+  }
+
+  #warnCrowded(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const advice =
+      this.#keys === undefined
+        ? "Raise the store's capacity, and upgrade any processes of 0.3"
+        : `Raise or remove the option keys (now ${this.#keys}), and check that the store has room`;
+    this.#warn(
+      "crowded",
+      "is crowded: it had no room for some keys, so new keys may be refused before they reach their limit. " +
+        `${advice}. stats().crowded counts these takes.`,
+    );
+  }
+
+  #warn(subject: string, text: string): void {
+    const what = `The rate limiter ${JSON.stringify(this.name)} of store ${JSON.stringify(this.#store.name)}`;
+    warnOnce(`${subject} ${this[LOCATION]} ${this.name}`, () => `${what} ${text}`);
   }
 
   #throwInvalid(what: string, advice: string): never {
@@ -168,7 +265,7 @@ function windowOf(window: Duration): number {
   throw new InvalidArgumentError(`window is ${showValue(window)}`, {}, "use a duration between 1 ms and 24 days");
 }
 
-function groupsOf(keys: number): number {
-  if (checkCount(keys, "keys") <= MAX_KEYS) return Math.ceil(keys / GROUP.keys);
-  throw new InvalidArgumentError(`keys is ${keys}`, {}, `use at most ${MAX_KEYS}`);
+function keysOf(keys: number | undefined): number | undefined {
+  if (keys == null || checkCount(keys, "keys") <= MAX_KEYS) return keys ?? undefined;
+  throw new InvalidArgumentError(`keys is ${keys}`, {}, `use at most ${MAX_KEYS}, or leave it out`);
 }

@@ -3,30 +3,44 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "platform/atomic.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/structures/limit_overflow.h"
+#include "object/table/lookup.h"
 #include "platform/clock.h"
 
-/* The current time, and the time bucket ("step") of the rate limiter's window that it falls into. */
-typedef struct instant {
-	uint32_t now_ms, window_ms;
-	uint32_t step_age_ms; /* time since the current step began */
-	uint32_t step;
-} instant;
+#define LAST_ROW PLASMID_LIMIT_GROUP_KEYS
+#define FIRST_MOVED_ROW 16u /* the rows from here on move to the shard */
+#define CRITICAL_ROW 24u    /* they move again when new rows get this close to the mark */
+#define MIN_SHARD_CELLS 55u /* 1 KiB with the header */
+#define MAX_PAUSE_MS 1000u  /* between searches for expired shards, and between attempts to find room */
+#define MAX_ATTEMPTS 8u
+/* The share of a shard's cells that may be in use, in eighths. Probes get long beyond these. */
+#define LOAD_AFTER_RESIZE 4u
+#define LOAD_AFTER_SWEEP 5u
+#define LOAD_MAX 6u
+#define LOAD_MAX_FOR_KNOWN_KEYS \
+	7u /* so that a flood of new keys does not displace them from a shard that cannot grow */
 
-static instant instant_at(uint64_t now, uint32_t window_ms) {
-	/* Size the steps so that a step's uses have expired by the time its index is reused, PM_LIMIT_STEPS steps later. */
-	uint64_t step_ms = window_ms / (PM_LIMIT_STEPS - 1) + 1;
-	return (instant){.now_ms = (uint32_t)now,
-	                 .window_ms = window_ms,
-	                 .step_age_ms = (uint32_t)(now % step_ms),
-	                 .step = (uint32_t)(now / step_ms % PM_LIMIT_STEPS)};
-}
+#define NEEDS_ROOM 2 /* a result, beside 0 and 1 */
+
+/* The state of one request. All but the first three fields are valid for one critical section. */
+typedef struct call {
+	pm_client *client;
+	const pm_use_request *request;
+	plasmid_limited *limited;
+	pm_limit_group *groups, *group;
+	uint32_t group_count, index;
+	uint64_t real_ms;
+	pm_instant at;
+	pm_shard shard; /* set only if the group overflows */
+	uint32_t needs; /* with NEEDS_ROOM: the number of cells */
+} call;
 
 /* Returns the fake time `fake_ms`, or the time of the latest use if another thread has recorded a later one. Otherwise
  * the age of that use would be negative and wrap around, so the use would appear expired. */
 static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t real_ms) {
 	uint32_t lag = (uint32_t)(real_ms - fake_ms), latest = 0;
-	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_MAX_WINDOW_MS; row++)
+	for (uint32_t row = 0; row <= LAST_ROW && lag < PM_LIMIT_MAX_WINDOW_MS; row++)
 		for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++) {
 			uint32_t ahead = group->rows[row][i].last_ms - (uint32_t)fake_ms;
 			if (group->rows[row][i].uses != 0 && ahead <= lag && ahead > latest)
@@ -35,122 +49,362 @@ static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t
 	return fake_ms + latest;
 }
 
-static uint32_t age_of(const pm_limit_step *step, const instant *at) {
-	return at->now_ms - step->last_ms;
+static inline pm_instant instant_of(const call *it, const pm_limit_group *group) {
+	const uint64_t fake_ms = it->request->fake_ms;
+	return pm_instant_at(fake_ms == 0 ? it->real_ms : catch_up(group, fake_ms, it->real_ms), it->request->window_ms);
 }
 
-static uint32_t uses_of(const pm_limit_step *step, const instant *at) {
-	return age_of(step, at) < at->window_ms ? step->uses : 0;
+/* Finds the key's group, and reads the clock. */
+static inline void begin(call *it) {
+	const pm_entry *entry = pm_entry_at(it->client, it->request->table);
+	const uint64_t bytes = entry->bytes < PLASMID_STRUCTURE_BYTES ? entry->bytes : PLASMID_STRUCTURE_BYTES;
+	it->groups = (pm_limit_group *)pm_payload_writable(it->client, entry);
+	it->group_count = (uint32_t)(bytes / sizeof *it->groups);
+	it->index = (uint32_t)(it->request->key >> 32) % it->group_count;
+	it->group = &it->groups[it->index];
+	it->real_ms = pm_monotonic_ms() + (pm_load_relaxed(&it->groups->keys[0]) >> 32);
+	it->at = instant_of(it, it->group);
+	it->shard.memory = NULL;
 }
 
-/* Returns the step that began `back` steps before the current one. */
-static pm_limit_step *step_before(pm_limit_step *row, const instant *at, uint32_t back) {
-	return &row[(at->step + PM_LIMIT_STEPS - back) % PM_LIMIT_STEPS];
+static plasmid_limit_overflow *header_of(const call *it) {
+	return pm_overflow_header(it->client, it->request->overflow);
 }
 
-static uint64_t sum_of(const pm_limit_step *row, const instant *at) {
-	uint64_t sum = 0;
-	for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++)
-		sum += uses_of(&row[i], at);
-	return sum;
+static bool is_recent(const call *it, uint32_t time_ms) {
+	return it->at.now_ms - time_ms < (it->at.step_ms < MAX_PAUSE_MS ? it->at.step_ms : MAX_PAUSE_MS);
 }
 
-/* Writes both fields in one store, so that a crash leaves a valid step. */
-static void set_step(pm_limit_step *step, uint32_t last_ms, uint32_t uses) {
-	const pm_limit_step next = {.last_ms = last_ms, .uses = uses};
-	pm_store(&step->word, next.word);
+/* The mark is part of the structure's id, so that it vouches only for that structure's shards. */
+static uint64_t mark_of(const call *it) {
+	const uint32_t *id = pm_entry_at(it->client, it->request->overflow)->id;
+	return (uint64_t)id[1] << 32 | id[0];
 }
 
-/* Merges the counts of an evicted key (`row`) into `max`, which holds the initial counts for new keys. Afterwards, for
- * every n, the newest n steps of `max` total at least as many uses as those of `row`. Works from the newest step
- * backwards, so that a crash midway never undercounts. */
-static void raise(pm_limit_step *max, pm_limit_step *row, const instant *at) {
-	uint32_t max_uses = 0, row_uses = 0, kept = 0;
-	for (uint32_t back = 0; back < PM_LIMIT_STEPS; back++) {
-		pm_limit_step *to = step_before(max, at, back);
-		const pm_limit_step *from = step_before(row, at, back);
-		uint32_t a = uses_of(to, at), b = uses_of(from, at), last = to->last_ms;
-		if (b != 0 && (a == 0 || age_of(from, at) < age_of(to, at)))
-			last = from->last_ms;
-		max_uses += a;
-		row_uses += b;
-		uint32_t both = max_uses > row_uses ? max_uses : row_uses;
-		set_step(to, last, both - kept);
-		kept = both;
+static bool overflows(const call *it, const pm_limit_group *group, const pm_instant *at) {
+	return it->request->overflow != 0 && group->keys[LAST_ROW] == mark_of(it) && pm_row_has_uses(group->rows[0], at);
+}
+
+/* Sets it->shard. Returns the slot of a shard that has to be restored first, or 0. */
+static uint32_t find_shard(call *it) {
+	if (!overflows(it, it->group, &it->at))
+		return 0;
+	return pm_overflow_find(it->client, it->request->overflow, it->index, &it->shard);
+}
+
+/* Frees the shards that their groups ignore, and recounts the size of the others. */
+static __attribute__((noinline)) void free_unused_shards(const call *it) {
+	uint64_t total = 0;
+	for (uint32_t i = 0; i < it->group_count; i++) {
+		const uint64_t bytes = pm_overflow_bytes(it->client, it->request->overflow, i);
+		if (bytes == 0)
+			continue;
+		const pm_instant at = instant_of(it, &it->groups[i]);
+		if (overflows(it, &it->groups[i], &at))
+			total += bytes;
+		else
+			pm_overflow_replace(it->client, it->request->overflow, i, 0);
 	}
+	header_of(it)->bytes = total;
+	header_of(it)->checked_ms = it->at.now_ms;
 }
 
-/* Returns the key's row, or row 0, which has the counts that a new key starts from. */
-static pm_limit_step *find_row(pm_limit_group *group, uint64_t key) {
-	for (uint32_t i = 1; i <= PLASMID_LIMIT_GROUP_KEYS; i++)
-		if (group->keys[i] == key)
-			return group->rows[i];
-	return group->rows[0];
+/* Answers the request from a key's counts, and returns whether its uses are within the limit. Changes nothing. */
+static inline bool decide(const call *it, const pm_limit_step *row) {
+	const pm_use_request *request = it->request;
+	const uint64_t used = pm_row_uses(row, &it->at), after = used + request->uses;
+	if (after > request->limit) {
+		it->limited->remaining = used < request->limit ? request->limit - (uint32_t)used : 0;
+		it->limited->retry_ms = pm_row_time_until(row, after - request->limit, &it->at);
+		return false;
+	}
+	it->limited->remaining = request->limit - (uint32_t)(request->action == PLASMID_LIMIT_TAKE ? after : used);
+	return true;
 }
 
-/* Gives a new key a free row, or evicts the key with the fewest uses. */
-static pm_limit_step *add_row(pm_limit_group *group, uint64_t key, const instant *at) {
+static inline bool apply(const call *it, pm_limit_step *row) {
+	if (it->request->action == PLASMID_LIMIT_RESET)
+		pm_row_clear(row);
+	if (!decide(it, row))
+		return false;
+	if (it->request->action == PLASMID_LIMIT_TAKE)
+		pm_row_add(row, it->request->uses, &it->at);
+	return true;
+}
+
+/* ---- rows ------------------------------------------------------------------------------------------ */
+
+/* Returns the key's row, or 0. */
+static inline uint32_t find_row(const call *it) {
+	const uint64_t *keys = it->group->keys, key = it->request->key;
+#pragma GCC unroll 31
+	for (uint32_t i = 1; i <= LAST_ROW; i++)
+		if (keys[i] == key)
+			return i;
+	return 0;
+}
+
+static uint64_t uses_in(const call *it, uint32_t row) {
+	return it->group->keys[row] == 0 ? 0 : pm_row_uses(it->group->rows[row], &it->at);
+}
+
+/* Returns the first free row up to `last`, or else the one with the fewest uses. */
+static uint32_t lightest_row(const call *it, uint32_t last) {
 	uint32_t best = 0;
 	uint64_t fewest = UINT64_MAX;
-	for (uint32_t i = 1; i <= PLASMID_LIMIT_GROUP_KEYS && fewest != 0; i++) {
-		uint64_t uses = group->keys[i] == 0 ? 0 : sum_of(group->rows[i], at);
+	for (uint32_t i = 1; i <= last && fewest != 0; i++) {
+		const uint64_t uses = uses_in(it, i);
 		if (uses < fewest) {
 			best = i;
 			fewest = uses;
 		}
 	}
-	if (fewest != 0)
-		raise(group->rows[0], group->rows[best], at);
+	return best;
+}
+
+/* Gives the key a row that starts with `counts`, evicting the key that has it. */
+static pm_limit_step *replace_row(const call *it, uint32_t row, const pm_limit_step *counts) {
+	pm_limit_group *group = it->group;
+	if (uses_in(it, row) != 0) {
+		it->limited->crowded = 1;
+		pm_row_raise(group->rows[0], group->rows[row], &it->at);
+		if (it->shard.memory != NULL) {
+			pm_row_raise(it->shard.memory->floor, group->rows[row], &it->at);
+			pm_shard_erase(&it->shard, group->keys[row], &it->at); /* they are older than the row */
+		}
+	}
 	PM_FAILPOINT("limit:raised");
-	pm_store(&group->keys[best], 0);
-	memcpy(group->rows[best], group->rows[0], sizeof group->rows[0]);
+	pm_store(&group->keys[row], 0);
+	for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++)
+		pm_store(&group->rows[row][i].word, counts[i].word);
 	PM_FAILPOINT("limit:replaced");
-	pm_store(&group->keys[best], key);
-	return group->rows[best];
+	pm_store(&group->keys[row], it->request->key);
+	return group->rows[row];
 }
 
-/* Returns the time until `uses` uses have expired. */
-static uint32_t time_until(pm_limit_step *row, uint64_t uses, const instant *at) {
-	uint32_t ms = 0;
-	uint64_t expired = 0;
-	for (uint32_t back = PM_LIMIT_STEPS; back-- > 0 && expired < uses;) {
-		const pm_limit_step *step = step_before(row, at, back);
-		if (uses_of(step, at) == 0)
+static uint32_t cells_to_move(const call *it) {
+	uint32_t cells = 0;
+	for (uint32_t i = FIRST_MOVED_ROW; i <= LAST_ROW; i++)
+		cells += it->group->keys[i] == 0 ? 0 : pm_row_steps(it->group->rows[i], &it->at);
+	return cells;
+}
+
+/* Moves the later rows to the shard, which has room for them, and sets the mark. The last row goes first: without the
+ * mark, what it adds to row 0 applies to all new keys. */
+static void move_rows(const call *it) {
+	pm_limit_group *group = it->group;
+	for (uint32_t i = LAST_ROW; i >= FIRST_MOVED_ROW; i--) {
+		if (uses_in(it, i) != 0) {
+			pm_limit_step former[PM_LIMIT_STEPS];
+			pm_shard_key found;
+			pm_shard_read(&it->shard, group->keys[i], &it->at, &found, former);
+			for (uint32_t step = 0; step < PM_LIMIT_STEPS; step++)
+				pm_shard_write(&it->shard, &found, group->rows[i], step, &it->at);
+			pm_row_raise(group->rows[0], group->rows[i], &it->at);
+		}
+		if (i == LAST_ROW && group->keys[i] == mark_of(it))
 			continue;
-		expired += step->uses;
-		ms = at->window_ms - age_of(step, at);
+		pm_store(&group->keys[i], 0);
+		if (i == LAST_ROW) {
+			pm_row_clear(group->rows[i]);
+			pm_store(&group->keys[i], mark_of(it));
+		}
 	}
-	return ms;
 }
 
-bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *request, plasmid_limited *limited) {
-	const pm_entry *entry = pm_entry_at(client, slot);
-	pm_limit_group *groups = (pm_limit_group *)pm_payload_writable(client, entry);
-	uint64_t bytes = entry->bytes < PLASMID_STRUCTURE_BYTES ? entry->bytes : PLASMID_STRUCTURE_BYTES;
-	uint64_t key = request->key == 0 ? 1 : request->key;
-	pm_limit_group *group = &groups[(key >> 32) % (bytes / sizeof *groups)];
-	uint64_t now = pm_monotonic_ms() + (pm_load_relaxed(&groups->keys[0]) >> 32);
-	const instant at =
-			instant_at(request->fake_ms == 0 ? now : catch_up(group, request->fake_ms, now), request->window_ms);
-	pm_limit_step *row = find_row(group, key);
-	if (row == group->rows[0] && request->action != PM_LIMIT_PEEK)
-		row = add_row(group, key, &at);
-	if (request->action == PM_LIMIT_RESET)
-		for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++)
-			set_step(&row[i], 0, 0);
-	uint64_t used = sum_of(row, &at), after = used + request->uses;
-	if (after > request->limit) {
-		limited->remaining = used < request->limit ? request->limit - (uint32_t)used : 0;
-		limited->retry_ms = time_until(row, after - request->limit, &at);
-		return false;
-	}
-	if (request->action != PM_LIMIT_TAKE) {
-		limited->remaining = request->limit - (uint32_t)used;
+/* ---- room ------------------------------------------------------------------------------------------ */
+
+/* Returns whether a group with `count` keys may have another. With `keys` set, a group may exceed its share by six
+ * standard deviations, so that that many keys fit however they hash. */
+static bool is_within_share(const call *it, uint64_t count) {
+	const uint64_t keys = it->request->keys, mean = keys / it->group_count + 1;
+	const uint64_t excess = count > mean + 3 ? count - mean - 3 : 0;
+	return keys == 0 || (count < keys && excess < mean * 36 && excess * excess < mean * 36);
+}
+
+static bool may_add_key(const call *it) {
+	uint64_t count = it->shard.memory->keys;
+	if (is_within_share(it, count + LAST_ROW))
 		return true;
+	for (uint32_t i = 1; i < LAST_ROW; i++)
+		count += uses_in(it, i) != 0;
+	return is_within_share(it, count);
+}
+
+static bool fits(const pm_shard *shard, uint32_t cells, uint32_t load) {
+	return ((uint64_t)shard->memory->used + cells) * 8 <= (uint64_t)shard->size * load;
+}
+
+/* Replaces the group's shard with one of `size` cells. If the group has none, it starts to overflow. */
+static int32_t resize(call *it, uint32_t size, bool *locked) {
+	pm_client *client = it->client;
+	const pm_use_request *request = it->request;
+	uint32_t draft;
+	pm_shard fresh;
+	int32_t r = pm_overflow_allocate(client, request->overflow, size, &draft, &fresh, locked);
+	if (!*locked)
+		return r;
+	/* The lock may have been released, so everything has to be checked again. */
+	const int32_t table = pm_state_code(pm_state_of(pm_entry_at(client, request->table)));
+	const int32_t gone = table != 0 ? table : pm_state_code(pm_state_of(pm_entry_at(client, request->overflow)));
+	if (gone == 0)
+		begin(it);
+	if (r != 0)
+		return gone != 0 ? gone : r;
+	const bool is_readable = gone == 0 && find_shard(it) == 0, is_first = it->shard.memory == NULL;
+	if (!is_readable || !fits(&fresh, is_first ? cells_to_move(it) : it->shard.memory->used, LOAD_MAX)) {
+		pm_retire(client, draft, PLASMID_GONE);
+		return gone;
 	}
-	pm_limit_step *step = &row[at.step];
-	bool began = uses_of(step, &at) != 0 && age_of(step, &at) <= at.step_age_ms;
-	set_step(step, at.now_ms, request->uses + (began ? step->uses : 0));
-	limited->remaining = request->limit - (uint32_t)after;
+	if (is_first) {
+		memcpy(fresh.memory->floor, it->group->rows[0], sizeof fresh.memory->floor);
+		fresh.memory->swept_ms = it->at.now_ms;
+	} else {
+		pm_shard_copy(&fresh, &it->shard);
+	}
+	pm_overflow_replace(client, request->overflow, it->index, draft);
+	it->shard = fresh;
+	if (is_first)
+		move_rows(it);
+	return 0;
+}
+
+/* Sweeps the shard, and resizes it if that leaves it too full or mostly empty. Returns 1 if it was resized, 0 if the
+ * request has to make do with the present size, or an error. */
+static __attribute__((noinline)) int32_t make_room(call *it, bool *locked) {
+	const pm_shard *shard = &it->shard;
+	uint64_t cells = it->needs, had = 0;
+	if (shard->memory != NULL) {
+		pm_shard_sweep(shard, &it->at);
+		cells += shard->memory->used;
+		had = shard->size;
+	}
+	uint64_t size = cells * 8 / LOAD_AFTER_RESIZE;
+	size = size < MIN_SHARD_CELLS ? MIN_SHARD_CELLS : size < PM_SHARD_MAX_CELLS ? size : PM_SHARD_MAX_CELLS;
+	if (size == had || (had != 0 && size * 2 > had && fits(shard, it->needs, LOAD_AFTER_SWEEP)))
+		return 0;
+	if (header_of(it)->refused_ms != 0 && is_recent(it, header_of(it)->refused_ms))
+		return 0;
+	const bool may_allocate =
+			size < had || it->request->keys != 0 ||
+			pm_overflow_has_room(it->client, it->request->overflow, (size - had) * sizeof(pm_limit_cell));
+	const int32_t r = may_allocate ? resize(it, (uint32_t)size, locked) : PLASMID_E_STORE_FULL;
+	if (r == 0)
+		return 1;
+	if (!*locked || r == PLASMID_E_FREED || r == PLASMID_E_LOST)
+		return r;
+	if (may_allocate && r == PLASMID_E_STORE_FULL && it->client->spill != NULL && !it->request->is_final) {
+		it->limited->bytes = (uint32_t)(sizeof(pm_limit_shard) + size * sizeof(pm_limit_cell));
+		return r;
+	}
+	header_of(it)->refused_ms = it->at.now_ms;
+	return 0;
+}
+
+/* ---- requests -------------------------------------------------------------------------------------- */
+
+/* For a key without a row, in a group that does not overflow. */
+static int32_t use_in_group(call *it, bool may_grow) {
+	const pm_limit_step *initial = it->group->rows[0];
+	it->limited->crowded = pm_row_has_uses(initial, &it->at);
+	if (it->request->action == PLASMID_LIMIT_PEEK)
+		return decide(it, initial);
+	const uint32_t row = lightest_row(it, LAST_ROW);
+	if (may_grow && uses_in(it, row) != 0 && is_within_share(it, LAST_ROW)) {
+		it->needs = cells_to_move(it) + 1;
+		return NEEDS_ROOM;
+	}
+	return apply(it, replace_row(it, row, initial));
+}
+
+static int32_t use_in_row(const call *it, const pm_limit_step *counts) {
+	return apply(it, replace_row(it, lightest_row(it, LAST_ROW - 1), counts));
+}
+
+/* For a key without a row, in a group that overflows. */
+static int32_t use_in_shard(call *it, bool may_grow) {
+	const pm_shard *shard = &it->shard;
+	const pm_instant *at = &it->at;
+	const uint32_t action = it->request->action;
+	const bool is_blocked = shard->memory->is_full && is_recent(it, shard->memory->swept_ms);
+	pm_limit_step counts[PM_LIMIT_STEPS];
+	pm_shard_key found;
+	may_grow = may_grow && !is_blocked;
+	if (it->group->keys[CRITICAL_ROW] != 0 && action != PLASMID_LIMIT_PEEK && !is_blocked) {
+		it->needs = cells_to_move(it);
+		if (fits(shard, it->needs, LOAD_MAX) && may_add_key(it))
+			move_rows(it);
+		else if (may_grow)
+			return NEEDS_ROOM;
+		else
+			shard->memory->is_full = 1;
+	}
+	pm_shard_read(shard, it->request->key, at, &found, counts);
+	/* Such a key gets a row, because a crash between the writes of several cells would lose some of its counts. */
+	if (!found.is_known && pm_row_has_uses(shard->memory->floor, at)) {
+		it->limited->crowded = 1;
+		if (action == PLASMID_LIMIT_RESET || (action == PLASMID_LIMIT_TAKE && decide(it, shard->memory->floor)))
+			return use_in_row(it, shard->memory->floor);
+		return decide(it, shard->memory->floor);
+	}
+	const bool is_allowed = decide(it, counts);
+	if (!is_allowed || action != PLASMID_LIMIT_TAKE)
+		return is_allowed;
+	it->needs = found.cells[at->step] == NULL;
+	const bool has_room = it->needs == 0 || (fits(shard, 1, LOAD_MAX) && (found.is_known || may_add_key(it)));
+	/* One sweep per window lets the shard shrink. */
+	if (may_grow && (!has_room || at->now_ms - shard->memory->swept_ms > at->window_ms))
+		return NEEDS_ROOM;
+	if (!has_room) {
+		shard->memory->is_full = 1;
+		if (!found.is_known || !fits(shard, 1, LOAD_MAX_FOR_KNOWN_KEYS))
+			return use_in_row(it, counts);
+	}
+	pm_row_add(counts, it->request->uses, at);
+	pm_row_raise(it->group->rows[0], counts, at);
+	pm_shard_write(shard, &found, counts, at->step, at);
 	return true;
+}
+
+/* For a key without a row, and for any reset. */
+static __attribute__((noinline)) int32_t use_slowly(call *it, uint32_t row, bool may_grow) {
+	const uint32_t spilled = find_shard(it);
+	if (spilled != 0 && !it->request->is_final) {
+		pm_ref_of(it->client, spilled, &it->limited->ref);
+		return PLASMID_E_SPILLED;
+	}
+	if (it->request->action == PLASMID_LIMIT_RESET && it->shard.memory != NULL)
+		pm_shard_erase(&it->shard, it->request->key, &it->at);
+	if (row != 0)
+		return apply(it, it->group->rows[row]);
+	return it->shard.memory != NULL ? use_in_shard(it, may_grow) : use_in_group(it, may_grow && spilled == 0);
+}
+
+int32_t pm_limit_use(pm_client *client, const pm_use_request *request, plasmid_limited *limited, bool *locked) {
+	call it;
+	it.client = client;
+	it.request = request;
+	it.limited = limited;
+	begin(&it);
+	if (request->overflow != 0 && header_of(&it)->bytes != 0 && !is_recent(&it, header_of(&it)->checked_ms))
+		free_unused_shards(&it);
+	int32_t r;
+	bool may_grow = request->overflow != 0;
+	for (uint32_t attempt = 1;; attempt++) {
+		const uint32_t row = find_row(&it);
+		limited->crowded = 0;
+		if (row != 0 && request->action != PLASMID_LIMIT_RESET)
+			return apply(&it, it.group->rows[row]);
+		r = use_slowly(&it, row, may_grow);
+		if (r != NEEDS_ROOM)
+			break;
+		if ((r = make_room(&it, locked)) < 0)
+			return r;
+		may_grow = r == 1 && attempt < MAX_ATTEMPTS;
+		it.shard.memory = NULL;
+	}
+	limited->crowded &= request->action == PLASMID_LIMIT_TAKE;
+	if (limited->crowded && request->overflow != 0)
+		header_of(&it)->crowded++;
+	return r;
 }

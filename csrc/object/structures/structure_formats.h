@@ -11,6 +11,7 @@
 
 #include "object/structures/channel_rows.h"
 #include "object/structures/claims.h"
+#include "object/structures/limit_shard.h"
 #include "object/structures/limits.h"
 
 #define PM_FROZEN(condition) _Static_assert(condition, "a released structure changed: see structure_formats.h")
@@ -134,5 +135,28 @@ PM_FROZEN_FIELD(pm_limit_step, word, 0, 8);
 PM_FROZEN_SIZE(pm_limit_group, 4096);
 PM_FROZEN_FIELD(pm_limit_group, keys, 0, 256);
 PM_FROZEN_FIELD(pm_limit_group, rows, 256, 3840);
+
+PM_FROZEN_SIZE(plasmid_limit_overflow, 40);
+PM_FROZEN_FIELD(plasmid_limit_overflow, version, 0, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, groups, 4, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, stated, 8, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, checked_ms, 12, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, refused_ms, 16, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, reserved, 20, 4);
+PM_FROZEN_FIELD(plasmid_limit_overflow, crowded, 24, 8);
+PM_FROZEN_FIELD(plasmid_limit_overflow, bytes, 32, 8);
+
+PM_FROZEN_SIZE(pm_limit_cell, 16);
+PM_FROZEN_FIELD(pm_limit_cell, key, 0, 8);
+PM_FROZEN_FIELD(pm_limit_cell, step, 8, 8);
+
+PM_FROZEN_SIZE(pm_limit_shard, 144);
+PM_FROZEN_FIELD(pm_limit_shard, floor, 0, 120);
+PM_FROZEN_FIELD(pm_limit_shard, used, 120, 4);
+PM_FROZEN_FIELD(pm_limit_shard, keys, 124, 4);
+PM_FROZEN_FIELD(pm_limit_shard, swept_ms, 128, 4);
+PM_FROZEN_FIELD(pm_limit_shard, is_full, 132, 4);
+PM_FROZEN_FIELD(pm_limit_shard, reserved, 136, 8);
+PM_FROZEN(offsetof(pm_limit_shard, cells) == 144);
 
 #endif

@@ -134,9 +134,14 @@ export class SharedStructures {
   destroy(kind: StructureKind, name: string, last: (structure: SharedStructure) => void): boolean {
     const structure = this.open(kind, name, { bytes: 0, isPersistent: false });
     if (structure === undefined) return false;
+    last(structure);
+    return this.free(structure);
+  }
+
+  /** Frees and closes a structure. Returns false if it was already freed. */
+  free(structure: SharedStructure): boolean {
     const { core, at } = this.segment;
     const [slot, a, b, c, d] = structure.ref;
-    last(structure);
     const code = core.plasmid_free(at, slot!, a!, b!, c!, d!);
     this.segment.detachAndRelease(structure.buffer);
     core.plasmid_finish_releases(at);

@@ -1,0 +1,75 @@
+/* limit.c - counts the uses of a rate limiter's keys. */
+#include <string.h>
+
+#include "api/store.h"
+#include "base/error.h"
+#include "object/structures/limits.h"
+#include "object/structures/structure.h"
+#include "object/table/name_index.h"
+
+/* Sets the slots of the request's structures. Requires the lock. */
+static int32_t find_structures(const plasmid_store *store, uint32_t table, uint32_t overflow, pm_use_request *request) {
+	int32_t r;
+	request->table = pm_structure_slot(store, table, &r);
+	if (r == 0 && overflow != 0)
+		request->overflow = pm_structure_slot(store, overflow, &r);
+	if (r != 0)
+		return r;
+	const uint64_t groups = pm_entry_at(store->client, request->table)->bytes / PLASMID_LIMIT_GROUP_BYTES;
+	const pm_entry *entry = pm_entry_at(store->client, request->overflow);
+	if (groups == 0 ||
+	    (overflow != 0 && (entry->bytes < sizeof(plasmid_limit_overflow) || entry->references < 2 * groups)))
+		return pm_fail(PLASMID_E_INVALID, "the structure has no space for limits");
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint32_t overflow, uint32_t action,
+                                      uint32_t key_bytes, uint32_t uses, uint32_t limit, uint32_t window_ms,
+                                      uint32_t keys, double now_ms) {
+	if (!(now_ms >= 0 && now_ms < 0x1p63))
+		return pm_fail(PLASMID_E_INVALID, "the time of the clock is out of range");
+	pm_use_request request = {.action = action & ~PLASMID_LIMIT_FINAL,
+	                          .is_final = (action & PLASMID_LIMIT_FINAL) != 0,
+	                          .uses = uses,
+	                          .limit = limit,
+	                          .window_ms = window_ms,
+	                          .keys = keys,
+	                          .fake_ms = (uint64_t)now_ms};
+	if (request.action > PLASMID_LIMIT_RESET || key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit ||
+	    window_ms == 0 || window_ms > PM_LIMIT_MAX_WINDOW_MS)
+		return pm_fail(PLASMID_E_INVALID, "invalid rate limit request: %u of %u uses in %u ms", uses, limit, window_ms);
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	plasmid_limited limited = {0};
+	bool locked = true;
+	const uint64_t hash = pm_string_hash(store->client, store->exchange->name, key_bytes);
+	request.key = hash == 0 ? 1 : hash;
+	r = find_structures(store, table, overflow, &request);
+	if (r == 0)
+		r = pm_limit_use(store->client, &request, &limited, &locked);
+	if (locked)
+		pm_exit_call(store);
+	memcpy(store->exchange, &limited, sizeof limited);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                  uint32_t limit, uint32_t window_ms) {
+	return plasmid_limit_at(store, structure, key_bytes, uses, limit, window_ms, 0);
+}
+
+PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                     uint32_t limit, uint32_t window_ms, double now_ms) {
+	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0, now_ms);
+}
+
+PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                       uint32_t limit, uint32_t window_ms, double now_ms) {
+	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_PEEK, key_bytes, uses, limit, window_ms, 0, now_ms);
+}
+
+PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
+                                        uint32_t window_ms, double now_ms) {
+	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_RESET, key_bytes, 1, 1, window_ms, 0, now_ms);
+}

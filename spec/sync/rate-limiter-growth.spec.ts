@@ -1,0 +1,217 @@
+import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import type { Store } from "../../src/index.ts";
+import { RateLimiter } from "../../src/sync/index.ts";
+import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
+import { startProcess } from "../store/process.ts";
+import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { FAKE_TIMERS } from "../support/fake-timers.ts";
+import { scaled } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
+
+cleanUpAfterEach();
+removeFoldersAfterEach();
+
+const HOUR = 3_600_000;
+const MIB = 2 ** 20;
+const TABLE_BYTES = 2 * MIB;
+const OPTIONS = { limit: 5, window: HOUR };
+
+let warn: Mock<typeof process.emitWarning>;
+beforeEach(() => {
+  warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+});
+afterEach(() => warn.mockRestore());
+
+const warnings = () => warn.mock.calls.map(([text]) => String(text)).filter(text => text.includes("rate limiter"));
+
+/** Takes one use for each user. Returns how many had each number of uses left afterwards, or were refused. */
+function takeAll(limiter: RateLimiter, users: number, prefix = "user"): Record<string, number> {
+  const outcomes: Record<string, number> = {};
+  for (let user = 0; user < users; user++) {
+    const { ok, remaining } = limiter.take(`${prefix} ${user}`);
+    const outcome = ok ? remaining : "refused";
+    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+  }
+  return outcomes;
+}
+
+const shardsOf = (store: Store) =>
+  [...store.objects()].filter(({ structure, bytes }) => structure?.kind === "limiter" && bytes > 40 && bytes < MIB);
+
+test("a limiter without keys grows, at the documented cost, and every key keeps its exact count", () => {
+  const users = scaled(50_000, 400_000);
+  const store = freshStore({ capacity: "128MiB", checksum: true });
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  for (let user = 0; user < 1000; user++) limiter.take(`heavy ${user}`, 5);
+  expect(takeAll(limiter, users)).toEqual({ 4: users });
+  const other = new RateLimiter(sameStore(store), "api", OPTIONS);
+  expect([takeAll(other, users), takeAll(other, 1000, "heavy")]).toEqual([{ 3: users }, { refused: 1000 }]);
+  other.reset(`user ${users - 1}`);
+  expect([limiter.peek(`user ${users - 1}`).remaining, limiter.peek(`user ${users - 2}`).remaining]).toEqual([5, 3]);
+  expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
+  expect(limiter.stats().bytes - TABLE_BYTES).toBeWithin(users * 16, users * 33);
+  store.check({ payloads: true });
+});
+
+test.each([1000, scaled(20_000, 65_536), 70_000])("%d keys fit if that many are stated, also as they change", keys => {
+  const limiter = new RateLimiter(freshStore({ capacity: "64MiB" }), "api", { ...OPTIONS, keys });
+  using timers = FAKE_TIMERS["bun:test"]!();
+  for (const prefix of ["first", "second"]) {
+    expect(takeAll(limiter, keys, prefix)).toEqual({ 4: keys });
+    timers.advance(HOUR / 10);
+    expect(takeAll(limiter, keys / 4, prefix)).toEqual({ 3: Math.ceil(keys / 4) });
+    timers.advance(HOUR);
+  }
+  expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
+});
+
+test("a crowded limiter warns once, counts it for all its users, and recovers", () => {
+  const store = freshStore();
+  const options = { ...OPTIONS, keys: 1000 };
+  const limiter = new RateLimiter(store, "api", options);
+  using timers = FAKE_TIMERS["bun:test"]!();
+  const { refused } = takeAll(limiter, 20_000);
+  const other = new RateLimiter(sameStore(store), "api", options);
+  other.take("one more");
+  expect(warnings()).toEqual([expect.stringMatching(/"api" of store .* is crowded.*keys \(now 1000\)/)]);
+  const { crowded, bytes } = other.stats();
+  expect([refused! > 0, crowded >= refused!, bytes < 400 * 1000]).toEqual([true, true, true]);
+  timers.advance(HOUR);
+  expect([takeAll(limiter, 1000), limiter.stats().crowded]).toEqual([{ 4: 1000 }, crowded]);
+});
+
+test("keys that cannot fit in the store cause a warning at once", () => {
+  new RateLimiter(freshStore(), "api", { ...OPTIONS, keys: 10_000_000 });
+  expect(warnings()).toEqual([expect.stringContaining("for 10000000 keys, but the capacity is 16")]);
+});
+
+test("a limiter that runs out of room leaves half of it to others, and still limits", () => {
+  const store = freshStore({ capacity: "8MiB" });
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  store.put(new Uint8Array(4.5 * MIB), { name: "pinned", pin: true });
+  for (let user = 0; user < 100; user++) limiter.take(`heavy ${user}`, 5);
+  expect(takeAll(limiter, 80_000)[4]).toBeWithin(25_000, 80_000);
+  expect(warnings()).toEqual([expect.stringContaining("Raise the store's capacity")]);
+  expect([limiter.stats().crowded > 0, takeAll(limiter, 100, "heavy")]).toEqual([true, { refused: 100 }]);
+  for (let i = 0; i < 40; i++) store.put(new Uint8Array(8000), { pin: true });
+  expect(store.find("pinned")).toBeDefined();
+  store.check();
+});
+
+longOnly(test)("a limiter leaves room in the quota of its process", () => {
+  const store = freshStore({ quota: "6MiB" });
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  takeAll(limiter, 200_000);
+  expect(limiter.stats().bytes - TABLE_BYTES).toBeWithin(2 * MIB, 3.1 * MIB);
+  expect(store.peek(store.put(new Uint8Array(MIB / 2)))).toHaveLength(MIB / 2);
+});
+
+test("a limiter grows at the expense of evictable objects", () => {
+  const store = freshStore({ capacity: "8MiB" });
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  for (let i = 0; i < 1000; i++) store.put(new Uint8Array(8000))[Symbol.dispose]();
+  expect([takeAll(limiter, 40_000), warnings()]).toEqual([{ 4: 40_000 }, []]);
+});
+
+test("memory returns when keys expire", () => {
+  const store = freshStore();
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  const { used } = store.stats();
+  using timers = FAKE_TIMERS["bun:test"]!();
+  takeAll(limiter, 100_000);
+  const peak = limiter.stats().bytes - TABLE_BYTES;
+  // Fewer keys stay active.
+  for (let round = 0; round < 3; round++) {
+    timers.advance(0.6 * HOUR);
+    takeAll(limiter, 10_000, "regular");
+  }
+  expect(limiter.stats().bytes - TABLE_BYTES).toBeWithin(1, peak / 2);
+  expect(takeAll(limiter, 10_000, "regular")).toEqual({ 2: 10_000 });
+  timers.advance(HOUR);
+  limiter.take("last");
+  expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, crowded: 0 }]);
+});
+
+test.each([16, 1000, 8192, 100_000])("a limiter without keys shares the counts of one with %d, in any order", keys => {
+  for (const order of [
+    [undefined, keys],
+    [keys, undefined],
+  ]) {
+    const store = freshStore();
+    const take = (keys: number | undefined) =>
+      new RateLimiter(store, "api", { ...OPTIONS, keys }).take("ada").remaining;
+    expect([...order, ...order].map(take)).toEqual([4, 3, 2, 1]);
+    // Two stated sizes count separately, as they always have.
+    expect([take(500), take(500), take(undefined)]).toEqual([4, 3, 0]);
+  }
+});
+
+test("a limiter without keys grows beyond those that another has stated", () => {
+  const store = freshStore();
+  new RateLimiter(store, "api", { ...OPTIONS, keys: 16 });
+  expect(takeAll(new RateLimiter(store, "api", OPTIONS), 20_000)).toEqual({ 4: 20_000 });
+});
+
+test("after the default table did not fit, a smaller one does", () => {
+  const store = freshStore({ capacity: "1MiB" });
+  expect(() => new RateLimiter(store, "api", OPTIONS)).toThrow("is full");
+  expect(new RateLimiter(store, "api", { ...OPTIONS, keys: 100 }).take("ada").ok).toBe(true);
+});
+
+test("no key exceeds its limit after someone has freed what the limiter added", () => {
+  const store = freshStore();
+  const limiter = new RateLimiter(store, "api", { limit: 1, window: HOUR });
+  takeAll(limiter, 30_000);
+  const shards = shardsOf(store);
+  expect(shards.length).toBeGreaterThan(400);
+  for (const { ref } of shards) store.free(store.parse(ref));
+  expect(takeAll(limiter, 30_000)).toEqual({ refused: 30_000 });
+  store.check();
+});
+
+test("in a store that spills, a limiter spills other objects to grow, and keeps its counts when it is spilled", () => {
+  const store = freshStore({ capacity: "8MiB", spill: { directories: spillFolder() }, checksum: true });
+  const limiter = new RateLimiter(store, "api", OPTIONS);
+  const fill = () => Array.from({ length: 800 }, () => store.put(new Uint8Array(8000)));
+  const refs = fill();
+  expect(takeAll(limiter, 40_000)).toEqual({ 4: 40_000 });
+  for (const remaining of [3, 2]) {
+    refs.push(...fill(), ...fill());
+    expect(shardsOf(store).some(({ state }) => state === "spilled")).toBe(true);
+    expect(takeAll(limiter, 40_000)).toEqual({ [remaining]: 40_000 });
+  }
+  expect([warnings(), store.peek(refs[0]!)]).toEqual([[], new Uint8Array(8000)]);
+  store.check({ payloads: true });
+});
+
+test("processes that start together and grow a limiter admit each key exactly to its limit", async () => {
+  const store = freshStore();
+  const users = scaled(30_000, 100_000);
+  const children = [null, 200_000, null].map(keys =>
+    startProcess(
+      async ({ plasmid, say, hear }, sync, name, directory, users, keys) => {
+        const { RateLimiter } = (await import(sync)) as typeof import("../../src/sync/index.ts");
+        const store = plasmid.Store.open(name, { directory });
+        say("ready");
+        await hear();
+        const limiter = new RateLimiter(store, "api", { limit: 2, window: "1h", keys: keys ?? undefined });
+        let admitted = 0;
+        for (let user = 0; user < users; user++) if (limiter.take(`user ${user}`).ok) admitted++;
+        say(admitted);
+      },
+      join(root, "src/sync/index.ts"),
+      store.name,
+      directory,
+      users,
+      keys,
+    ),
+  );
+  for (const child of children) await child.line();
+  for (const child of children) child.send("go");
+  const admitted = await Promise.all(children.map(child => child.json<number>()));
+  expect(admitted.reduce((a, b) => a + b)).toBe(2 * users);
+  expect(takeAll(new RateLimiter(store, "api", { limit: 2, window: HOUR }), users)).toEqual({ refused: users });
+  store.check();
+});

@@ -1,0 +1,70 @@
+/** Chooses and opens the shared structures of a rate limiter. docs/internals/format.md describes them. */
+import { isFull } from "../native/failure.ts";
+import { LimitOverflow } from "../native/layout.ts";
+import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
+
+/** A hash table bucket: its size (`PLASMID_LIMIT_GROUP_BYTES`), and the average keys planned for it (31 fit). */
+const GROUP = { bytes: 4096, keys: 16 };
+const DEFAULT_GROUPS = 512;
+
+/** A limiter for more keys starts with the default table, and grows. */
+export const MAX_TABLE_KEYS = 65_536;
+
+export interface LimiterTable {
+  readonly table: SharedStructure;
+  /** What lets the table grow. Undefined if the store had room only for the table. */
+  readonly overflow: SharedStructure | undefined;
+}
+
+/**
+ * A table is named after its window and size, as in release 0.3, so an application can change these at any time. Limiters
+ * without `keys` share one with the first limiter that states them; a common overflow structure records which one.
+ */
+export function openLimiterTable(
+  structures: SharedStructures,
+  name: string,
+  windowMs: number,
+  keys: number | undefined,
+): LimiterTable {
+  const open = (settings: string, bytes: number, more?: { references: number; initial: Uint8Array }) =>
+    structures.open(StructureKind.limiter, name, { bytes, isPersistent: false, settings, ...more });
+
+  function hasTable(groups: number): boolean {
+    const table = open(`${windowMs}/${groups}`, 0);
+    if (table !== undefined) structures.segment.detachAndRelease(table.buffer);
+    return table !== undefined;
+  }
+
+  function openOverflow(settings: string, groups: number): SharedStructure | undefined {
+    const initial = new Uint8Array(LimitOverflow.size);
+    new DataView(initial.buffer).setUint32(LimitOverflow.groups, groups, true);
+    try {
+      return open(settings, initial.length, { references: 2 * groups, initial });
+    } catch (error) {
+      if (isFull(error)) return undefined;
+      throw error;
+    }
+  }
+
+  // Whether a limiter with `keys` uses the common table. Counts in a table of its own size take precedence.
+  function joins(header: Uint32Array): boolean {
+    const isSameSize = header[LimitOverflow.groups / 4] === own;
+    if (isSameSize || !hasTable(own)) Atomics.compareExchange(header, LimitOverflow.stated / 4, 0, own);
+    return isSameSize || header[LimitOverflow.stated / 4] === own;
+  }
+
+  const own = keys === undefined || keys > MAX_TABLE_KEYS ? DEFAULT_GROUPS : Math.ceil(keys / GROUP.keys);
+  const common = `${windowMs}+`;
+  let overflow =
+    open(common, 0) ?? openOverflow(common, own === DEFAULT_GROUPS || hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
+  if (overflow !== undefined && keys !== undefined && !joins(new Uint32Array(overflow.buffer)))
+    overflow = openOverflow(`${common}${own}`, own);
+  const groups = (overflow && new Uint32Array(overflow.buffer)[LimitOverflow.groups / 4]) || own;
+  try {
+    return { table: open(`${windowMs}/${groups}`, groups * GROUP.bytes)!, overflow };
+  } catch (error) {
+    // Otherwise a limiter with fewer keys would join the table that does not fit.
+    if (overflow !== undefined && isFull(error)) structures.free(overflow);
+    throw error;
+  }
+}
