@@ -1,4 +1,5 @@
-// Canary: if this fails, `bun --hot` reloads modules differently in this Bun. Review src/engine/hot-reload.ts.
+// Canary: if this fails, `bun --hot` reloads modules differently in this Bun. Review hot-reload.ts and reloads.ts in
+// src/engine.
 
 import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -33,6 +34,30 @@ test("a hot reload keeps globalThis but recreates classes, even those of unchang
     const command = [process.execPath, "--hot", "--no-clear-screen", "main.ts"];
     const child = Bun.spawn(command, { cwd: directory, stderr: "inherit", timeout: 20_000 });
     expect(await child.stdout.text()).toBe("[false,true,false]\n");
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}, 30_000);
+
+test("a hot reload empties require.cache, which has the entry point only after its top-level code", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "plasmid-hot-"));
+  writeFileSync(
+    join(directory, "main.ts"),
+    `import { writeFileSync } from "node:fs";
+    import { Module } from "node:module";
+    require.cache.marker = new Module("marker");
+    await Bun.sleep(1);
+    console.log(Bun.main in require.cache);
+    setTimeout(() => {
+      console.log(Bun.main in require.cache, "marker" in require.cache);
+      setInterval(() => writeFileSync(import.meta.path, "export {};"), 200);
+      setInterval(() => "marker" in require.cache || process.exit(0), 5);
+    }, 1);`,
+  );
+  try {
+    const command = [process.execPath, "--hot", "--no-clear-screen", "main.ts"];
+    const child = Bun.spawn(command, { cwd: directory, stderr: "ignore", timeout: 20_000 });
+    expect([await child.stdout.text(), await child.exited]).toEqual(["false\ntrue true\n", 0]);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

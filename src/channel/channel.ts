@@ -9,13 +9,14 @@ import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { TimeSlice } from "../base/time-slice.ts";
+import { COPY_NUMBER, hotReloads } from "../engine/hot-reload.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
-import { type Consumer, consumerOf, type EachOptions, runEach } from "./each.ts";
+import { type Consumer, consumerOf, type EachOptions, idleConsumer, runEach } from "./each.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { FailureTable } from "./failures.ts";
 import { Inbox, type Received } from "./inbox.ts";
@@ -39,6 +40,14 @@ import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Closes a receiver whose iterator was garbage collected unfinished, as when code calls `next()` once and drops it. */
 const abandoned = new FinalizationRegistry<Inbox>(inbox => inbox.close());
+
+const stopConsumer = (consumer: Consumer) => consumer.stop();
+
+// Not a closure in `#iterate`, which would keep the iterator from being garbage collected.
+const stopperOf = (inbox: Inbox) => () => {
+  inbox.stop();
+  return inbox.whenClosed();
+};
 
 const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", {
   concurrency: 1,
@@ -249,7 +258,12 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
     checkSignal(options, this.#store.name);
     const limits = limitsOf(options);
-    return runEach(this.#receive(limits), work, { store: this.#store.name, concurrency, signal, onError, limits });
+    const reloads = hotReloads();
+    const key = `${this[LOCATION]} channel ${this.name}`;
+    if (reloads?.admit(key, COPY_NUMBER) === false) return idleConsumer();
+    const settings = { store: this.#store.name, concurrency, signal, onError, limits };
+    const consumer = runEach(this.#receive(limits), work, settings);
+    return reloads?.addLoop(consumer, stopConsumer, key) ?? consumer;
   }
 
   /**
@@ -379,6 +393,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     };
     loop.iterator = iterator;
     abandoned.register(iterator, inbox);
+    hotReloads()?.addLoop(iterator, stopperOf(inbox));
     return iterator;
   }
 

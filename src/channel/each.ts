@@ -65,6 +65,12 @@ export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) 
   return Object.defineProperty(finished, "stop", { value: stop }) as Consumer;
 }
 
+/** A consumer that takes no messages. It waits for `stop`, because its caller may restart a loop that ends. */
+export function idleConsumer(): Consumer {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  return consumerOf(promise, () => resolve());
+}
+
 interface EachSettings {
   /** The name of the store. */
   readonly store: string;

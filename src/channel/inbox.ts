@@ -99,6 +99,7 @@ export class Inbox {
   #isEnded = false;
   #isStopped = false;
   #isClosed = false;
+  #closed: PromiseWithResolvers<void> | undefined;
   /** The number of leased messages for which neither `done` nor `retry` has been called yet. */
   #open = 0;
   /** Those that have a `timer`, by `#keyOf`. */
@@ -340,6 +341,7 @@ export class Inbox {
     this.#dropBatch();
     this.#isStopped = true;
     this.#onClose(this);
+    this.#closed?.resolve();
     // The time limits keep running, because nothing else would abort work that hangs.
     for (const { timer } of this.#timed.values()) timer!.unref();
     if (this.#store.closed) return;
@@ -347,6 +349,13 @@ export class Inbox {
     for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
     this.#calls.structures.poll();
+  }
+
+  /** Returns undefined if the inbox is closed already. */
+  whenClosed(): Promise<void> | undefined {
+    if (this.#isClosed) return undefined;
+    this.#closed ??= Promise.withResolvers();
+    return this.#closed.promise;
   }
 
   /** Like `close`, and aborts the signals of the unsettled messages. */

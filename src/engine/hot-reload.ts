@@ -3,6 +3,8 @@
  * objects then fail `instanceof` against the reloaded classes, so classes are identified by a mark on their prototype
  * instead. Canary: spec/engine/hot-reload.spec.ts.
  */
+import type { Reloads } from "./reloads.ts";
+
 interface Mark {
   readonly name: string;
   /** Identifies the installed copy of the package, since copies may differ. It stays the same across reloads. */
@@ -42,3 +44,28 @@ export function keptAcrossReloads<T>(name: string, create: () => T): T {
   shared[key] ??= create();
   return shared[key];
 }
+
+/** Whether `bun --hot` reloads this thread. */
+const isHot = process.execArgv.includes("--hot") && Bun.isMainThread;
+
+const hot = isHot
+  ? keptAcrossReloads("reloads", (): { copies: number; reloads?: Reloads } => ({ copies: 0 }))
+  : undefined;
+
+/** Under `bun --hot`, increases with each evaluation of the package. */
+export const COPY_NUMBER = hot === undefined ? 0 : ++hot.copies;
+
+/** Returns undefined except under `bun --hot`. */
+export function hotReloads(): Reloads | undefined {
+  if (hot === undefined) return undefined;
+  hot.reloads ??= new (require("./reloads.ts") as typeof import("./reloads.ts")).Reloads();
+  return hot.reloads;
+}
+
+/** Stops the loops of the old code if there has just been a reload. */
+export function checkForReload(): void {
+  if (hot?.reloads?.noticeReload()) hot.reloads.check();
+}
+
+// A reload evaluates this module before the application's, so the old loops stop before the new code runs.
+checkForReload();

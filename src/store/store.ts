@@ -5,7 +5,7 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/process-id.ts";
 import type { Size } from "../base/size.ts";
-import { markClass } from "../engine/hot-reload.ts";
+import { hotReloads, markClass } from "../engine/hot-reload.ts";
 import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/object-codec.ts";
 import { localText, ObjectRef } from "../object/ref.ts";
@@ -74,6 +74,12 @@ const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt
 
 /** State for `follow` and `current`. As a field, it would exceed JavaScriptCore's inline slots and slow all reads. */
 const followed = new WeakMap<Store, Following>();
+
+function endedByReload<T extends Follower | Subscription>(iterator: T): T {
+  return hotReloads()?.addLoop(iterator, endIterator) ?? iterator;
+}
+
+const endIterator = (iterator: Follower | Subscription) => void iterator.return();
 
 let openInMode: (name: string, options: OpenOptions, mode: CodecMode) => Store;
 
@@ -470,7 +476,9 @@ export class Store implements Disposable {
    * ```
    */
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T> {
-    return this.#following.follow(name, options, this.#internals.clusterNamesFor(options)) as Follower<T>;
+    return endedByReload(
+      this.#following.follow(name, options, this.#internals.clusterNamesFor(options)) as Follower<T>,
+    );
   }
 
   /**
@@ -687,7 +695,7 @@ export class Store implements Disposable {
    */
   subscribe(options?: SubscribeOptions): Subscription {
     checkOptions(options, '{ kinds: ["free"] }', SUBSCRIBE_OPTION_NAMES);
-    return new Subscription(this.#segment, this.#internals.waits, options ?? {});
+    return endedByReload(new Subscription(this.#segment, this.#internals.waits, options ?? {}));
   }
 
   /**

@@ -4,7 +4,7 @@ import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
-import { acquire, Permit } from "./permit.ts";
+import { acquire, Permit, tryAcquire } from "./permit.ts";
 import { PermitQueue } from "./permit-queue.ts";
 
 const ONE = { low: 0, high: 0, permits: 1, limit: 1 };
@@ -49,8 +49,6 @@ export class Lock extends Permit {
    * ```
    */
   static tryAcquire(store: Store, name: string): Lock | undefined {
-    const queue = PermitQueue.of(checkStore(store), StructureKind.lock, name);
-    const claim = queue.tryTake(ONE);
-    return claim && new Lock(queue, claim);
+    return tryAcquire(PermitQueue.of(checkStore(store), StructureKind.lock, name), ONE, Lock);
   }
 }

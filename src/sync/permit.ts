@@ -3,9 +3,11 @@ import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../engine/await-flow.ts";
+import { hotReloads } from "../engine/hot-reload.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import type { PermitQueue } from "./permit-queue.ts";
+import type { Acquisition, Executor } from "./reloads.ts";
 
 /** A caller that is blocked by permits that it holds itself is considered deadlocked after this long. */
 const DEADLOCK_MS = 1000;
@@ -74,7 +76,31 @@ export class Permit implements Disposable {
   }
 }
 
-type PermitType<P extends Permit> = new (queue: PermitQueue, claim: Claim, flow: Flow) => P;
+type PermitType<P extends Permit> = new (queue: PermitQueue, claim: Claim, flow?: Flow) => P;
+
+/** Returns undefined except under `bun --hot`. */
+function trackAcquisition(queue: PermitQueue): Acquisition | undefined {
+  const reloads = hotReloads();
+  return reloads && new (require("./reloads.ts") as typeof import("./reloads.ts")).Acquisition(reloads, queue);
+}
+
+/** Takes permits if they are free, and wraps them in an instance of `PermitClass`. */
+export function tryAcquire<P extends Permit>(
+  queue: PermitQueue,
+  request: ClaimRequest,
+  PermitClass: PermitType<P>,
+): P | undefined {
+  let claim = queue.tryTake(request);
+  const tracked = trackAcquisition(queue);
+  if (claim === undefined && tracked !== undefined) {
+    tracked.onFailed();
+    tracked.onRefused(false);
+    claim = queue.tryTake(request);
+  }
+  const permit = claim && new PermitClass(queue, claim);
+  if (permit !== undefined) tracked?.onGranted(permit);
+  return permit;
+}
 
 /**
  * Waits for permits, and wraps them in an instance of `PermitClass`.
@@ -94,7 +120,7 @@ export function acquire<P extends Permit>(
   const caller = currentFlow();
   const flow = newFlow(queue.id);
   const claim = queue.tryTake(request);
-  const executor = (resolve: (permit: P) => void, reject: (error: unknown) => void) => {
+  const executor: Executor<P> = (resolve, reject) => {
     if (claim !== undefined) resolve(granted(PermitClass, queue, claim, flow));
     else
       wait(queue, request, options, flow, caller).then(
@@ -102,7 +128,10 @@ export function acquire<P extends Permit>(
         reject,
       );
   };
-  return new FlowPromise<P>(executor).enter(flow);
+  const tracked = trackAcquisition(queue);
+  if (tracked === undefined) return new FlowPromise<P>(executor).enter(flow);
+  if (claim === undefined) tracked.onRefused(true);
+  return tracked.watch(executor, watched => new FlowPromise<P>(watched).enter(flow));
 }
 
 function granted<P extends Permit>(PermitClass: PermitType<P>, queue: PermitQueue, claim: Claim, flow: Flow): P {

@@ -8,7 +8,7 @@ import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 import { checkCount } from "./arguments.ts";
-import { acquire, Permit } from "./permit.ts";
+import { acquire, Permit, tryAcquire } from "./permit.ts";
 import { PermitQueue } from "./permit-queue.ts";
 
 /** The settings of a Semaphore. */
@@ -82,9 +82,7 @@ export class Semaphore {
   tryAcquire(options?: { permits?: number }): Permit | undefined {
     checkOptionsStrict(options, "{ permits: 2 }", TRY_OPTION_NAMES);
     const request = this.#request(options?.permits);
-    const queue = this.#queue();
-    const claim = queue.tryTake(request);
-    return claim && new Permit(queue, claim);
+    return tryAcquire(this.#queue(), request, Permit);
   }
 
   #queue(): PermitQueue {

@@ -1,5 +1,6 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
+import { checkForReload } from "../../engine/hot-reload.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -100,6 +101,8 @@ export class WakeLoop implements WakeTarget {
   #poll(): void {
     this.#pollScheduled = false;
     if (this.#closed) return;
+    // Old code must not get the event, and Bun 1.5 may not run timers once a reload has thrown.
+    checkForReload();
     this.#handler.poll(this.segment.core.plasmid_woken(this.segment.at));
     this.segment.core.plasmid_lookup_done(this.segment.at);
     const { pauseMs } = this.#handler;
