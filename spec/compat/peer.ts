@@ -30,6 +30,17 @@ export async function openPeer(checkout: string, directory: string, name: string
     deleteByTag: async (tag: string) => cache.deleteByTag(tag),
     sendAll: (values: number[]) => channel.sendMany(values).then(() => channel.end()),
     receiveAll: () => Array.fromAsync(channel),
+    /** Sends a value, and fails it until it is a dead letter. */
+    async fail(value: number) {
+      await channel.send(value);
+      for await (const job of channel.leased({ maxAttempts: 1, deadLetter: "failed" })) return job.retry();
+    },
+    async receiveDeadLetter() {
+      using failed = Channel.open(store, "failed");
+      for await (const value of failed) return value;
+    },
+    deadLetters: async () =>
+      (await Channel.open(store, "failed").peek()).map(({ value, failure }) => [value, failure?.source]),
     add: async (delta: number) => Number(counter.add(delta)),
     take: async (uses: number) => limiter.take("key", uses).ok,
     /** Takes one of two uses for each of these users, with the default `keys`. Returns how many were admitted. */
