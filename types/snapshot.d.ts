@@ -19,7 +19,7 @@ export interface LoadOptions extends SnapshotOptions {
 }
 
 /** What `load` has done. */
-export interface LoadResult {
+export interface LoadResult extends StructureCounts {
   /** False if, with `once`, the file was missing or had been loaded already. */
   loaded: boolean;
   /** The number of objects that this call has stored. */
@@ -44,12 +44,12 @@ export declare class SaveFileError extends PlasmidError {
 }
 
 /** What `save` has written. */
-export interface SaveResult {
+export interface SaveResult extends StructureCounts {
   /** The number of objects. */
   objects: number;
   /** The size of the file. */
   bytes: number;
-  /** The number of objects that were left out because they are unnamed, unpinned and not contained in a saved object. */
+  /** The number of objects that were left out because they are unnamed, unpinned and not contained in another. */
   left: number;
 }
 
@@ -69,6 +69,14 @@ export interface SnapshotProgress {
   bytes: number;
   /** The size of the file. During a save, it is an estimate. */
   totalBytes: number;
+}
+
+/** What a save or load has covered besides objects. */
+export interface StructureCounts {
+  /** The number of counters. Absent if there are none. */
+  counters?: number;
+  /** The number of messages in channels. Absent if there are none. */
+  messages?: number;
 }
 
 /**

@@ -151,6 +151,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [OTHERS, "survives when its process ends"],
     [DISK, "a store that spills"],
   ],
+  "spec/snapshot/channels.spec.ts": [[OTHERS, "a save during traffic", "a series of killed loaders"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
     [DISK, "on disk are restored", "while a message is restored", "cannot see the spill directory"],

@@ -156,16 +156,23 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     }, 60_000);
 
-    test.skipIf(!release.hasThisLayout)("the release receives dead letters as plain values, and reuses their rows", async () => {
-      const [old, peer] = [await startPeer(sharing.path, "dead"), await openPeer(root, directory, "dead")];
-      await peer.fail(1);
-      await peer.fail(2);
-      expect(await old.receiveDeadLetter()).toBe(1);
-      await old.fail(3);
-      expect(await peer.deadLetters()).toEqual([[2, "jobs"], [3, undefined]]);
-      await old.close();
-      await peer.close();
-    });
+    test.skipIf(!release.hasThisLayout)(
+      "the release receives dead letters as plain values, and reuses their rows",
+      async () => {
+        const [old, peer] = [await startPeer(sharing.path, "dead"), await openPeer(root, directory, "dead")];
+        await peer.fail(1);
+        await peer.fail(2);
+        expect(await old.receiveDeadLetter()).toBe(1);
+        await old.fail(3);
+        expect(await peer.deadLetters()).toEqual([
+          [2, "jobs"],
+          [3, undefined],
+        ]);
+        await old.close();
+        await peer.close();
+      },
+      60_000,
+    );
 
     test.each(["this version", "the release"])(
       "a server of %s has workers, actors and clients of the other",

@@ -40,7 +40,7 @@ test("a store survives with its objects, refs, collections and counters, and pro
   expect(reports.at(-1)).toEqual({ objects: saved.objects, bytes: saved.bytes, totalBytes: saved.bytes });
 
   store = rebooted(store);
-  expect(await load(store, file)).toEqual({ loaded: true, objects: saved.objects, skipped: 0 });
+  expect(await load(store, file)).toEqual({ loaded: true, objects: saved.objects, skipped: 0, counters: 1 });
   const [first, second] = ["first", "second"].map(name => store.peek<Record<string, ObjectRef>>(name)!);
   expect([first!.shared!.equals(store.find("shared")!), first!.twice!.equals(second!.twice!)]).toEqual([true, true]);
   expect([store.peek(first!.sole!), store.peek("n2999"), new Counter(store, "served").value]).toEqual([

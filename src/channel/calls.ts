@@ -1,6 +1,6 @@
 import { SharedClock } from "../base/fake-time.ts";
 import { Code, POSTPONED } from "../native/code.ts";
-import { CHANNEL_LEAD_AT, ChannelHeader, ChannelState, u64 } from "../native/layout.ts";
+import { CHANNEL_LEAD_AT, ChannelHeader, ChannelLoad, ChannelState, QueuedRow, setU64, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
@@ -64,9 +64,9 @@ export class ChannelCalls {
     return new ChannelCalls(structures, structures.open(StructureKind.channel, name, layout)!, name);
   }
 
-  /** Opens a channel if it exists. */
+  /** Opens a channel if it exists, even in a full store. The result cannot receive, or wait to send. */
   static find(structures: SharedStructures, name: string): ChannelCalls | undefined {
-    const structure = structures.open(StructureKind.channel, name, { bytes: 0, isPersistent: true });
+    const structure = structures.open(StructureKind.channel, name, { bytes: 0, isPersistent: true, isPassive: true });
     return structure && new ChannelCalls(structures, structure, name);
   }
 
@@ -159,6 +159,16 @@ export class ChannelCalls {
   /** Moves a listed message to `target`. Returns 1, 0 if it is no longer ready, FULL, ENDED or an error code. */
   move(queued: Uint32Array, target: ChannelCalls): number {
     return this.#core.plasmid_channel_move(this.#at, this.token, queued, target.token);
+  }
+
+  /** Appends `plasmid_queued` rows of a save while there is room. Returns the number of the last that it has ever got. */
+  restore(save: number, dropped: number, rows?: Uint32Array): number {
+    const load = new Uint32Array(ChannelLoad.size / 4);
+    setU64(load, ChannelLoad.snapshot, save);
+    setU64(load, ChannelLoad.dropped, dropped);
+    const count = (rows?.byteLength ?? 0) / QueuedRow.size;
+    this.check(this.#core.plasmid_channel_restore(this.#at, this.token, load, rows ?? null, count));
+    return load[ChannelLoad.restored / 4]!;
   }
 
   purge(): number {

@@ -74,7 +74,13 @@ export class FailureTable implements Disposable {
         const open = this.#parts.get(end);
         if (open !== undefined && !structures.exists(open)) this.#close(end);
         const settings = String(end).padStart(5, "0");
-        const layout = { bytes: creates ? 8 : 0, references: end - start, isPersistent: true, isOptional: true };
+        const layout = {
+          bytes: creates ? 8 : 0,
+          references: end - start,
+          isPersistent: true,
+          isOptional: true,
+          isPassive: true,
+        };
         const part = this.#parts.get(end) ?? structures.open(StructureKind.failures, name, { ...layout, settings });
         if (part !== undefined) this.#parts.set(end, part);
       } catch (error) {

@@ -9,7 +9,7 @@ import type { WaitOptions } from "../store/wait/wait-options.ts";
 const FIXED_BYTES = 20224;
 const ROW_BYTES = 40;
 
-const MAX_CAPACITY = 65536;
+export const MAX_CAPACITY = 65536;
 const DEFAULT_CAPACITY = 1024;
 
 /** Option values, in the order of the C enums `plasmid_channel_mode` and `plasmid_channel_overflow`. */

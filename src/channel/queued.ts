@@ -56,6 +56,12 @@ export class Queued {
     return store.internals.refs.borrow([word(0), word(4), word(8), word(12), word(16)]);
   }
 
+  /** Retains the message's failure, if it has one, until the result is disposed. */
+  holdFailure(store: Store): Disposable | undefined {
+    if (this.word(QueuedRow.failure) === 0) return undefined;
+    return store.internals.refs.tryHold(new Int32Array(this.words.subarray(QueuedRow.failure / 4)));
+  }
+
   /** Returns the encoded failure, unless the message has none or has left its channel. */
   failureBytes(store: Store): Uint8Array | undefined {
     if (this.word(QueuedRow.failure) === 0) return undefined;

@@ -8,6 +8,7 @@ import type { SavedStore } from "../transfer/load.ts";
 import type { ObjectSettings } from "../transfer/load-objects.ts";
 import { canonicalPath } from "../transfer/replace-file.ts";
 import { SaveFileError } from "../transfer/save-format.ts";
+import type { StructureCounts } from "../transfer/structures.ts";
 import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
@@ -26,7 +27,7 @@ export interface LoadOptions extends SnapshotOptions {
 }
 
 /** What `load` has done. */
-export interface LoadResult {
+export interface LoadResult extends StructureCounts {
   /** False if, with `once`, the file was missing or had been loaded already. */
   loaded: boolean;
   /** The number of objects that this call has stored. */
@@ -143,11 +144,7 @@ export async function loadRecords(
   using store = messagesOf(owner);
   using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
   if (mark?.state === LoadState.DONE) return { ...NOTHING };
-  using held = new DisposableStack();
-  const restorer = () => {
-    const { journal } = mark ?? held.use(Mark.temporary(store));
-    return held.use(STRUCTURES.restorer(store, journal, saved.header));
-  };
+  using restorer = STRUCTURES.restorer(store, saved.header, signal);
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.position, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,
@@ -168,5 +165,5 @@ export async function loadRecords(
   });
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
-  return { loaded: true, objects, skipped: saved.skipped };
+  return { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };
 }

@@ -4,7 +4,6 @@ import { basename } from "node:path";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
-import { JOURNAL_BYTES, type Journal } from "../transfer/structures.ts";
 
 export const LoadState = {
   NONE: 0,
@@ -20,7 +19,10 @@ export type LoadState = (typeof LoadState)[keyof typeof LoadState];
 /** Indexes of 32-bit words. Word 0 is the structure's format version. */
 const STATE = 1;
 const COMPLETED = 2;
-const JOURNAL_OFFSET = 16;
+/** Indexes of 64-bit words. */
+const SAVE = 2;
+const JOURNAL = 3;
+const BYTES = 40;
 
 const LOCK_NAME = "plasmid load";
 const SHOWN_CHARACTERS = 64;
@@ -28,18 +30,14 @@ const SHOWN_CHARACTERS = 64;
 /** The state of a load, in shared memory. */
 export class Mark implements Disposable {
   readonly #store: Store;
-  readonly #name: string;
   readonly #structure: SharedStructure;
   readonly #words: Uint32Array;
-  readonly #isTemporary: boolean;
 
-  private constructor(store: Store, name: string, isTemporary = false) {
-    const layout = { bytes: JOURNAL_OFFSET + JOURNAL_BYTES, isPersistent: !isTemporary, isPassive: true };
+  private constructor(store: Store, name: string) {
+    const layout = { bytes: BYTES, isPersistent: true, isPassive: true };
     this.#store = store;
-    this.#name = name;
     this.#structure = store.internals.structures.open(StructureKind.snapshot, name, layout)!;
     this.#words = new Uint32Array(this.#structure.buffer);
-    this.#isTemporary = isTemporary;
   }
 
   /** Whatever the file at this canonical path contains now or later. @throws StoreFullError */
@@ -52,9 +50,9 @@ export class Mark implements Disposable {
     return new Mark(store, digest);
   }
 
-  /** For a load that nobody will take over. @throws StoreFullError */
-  static temporary(store: Store): Mark {
-    return new Mark(store, crypto.randomUUID(), true);
+  /** The channels and counters of the store with this id, from whichever of its files. @throws StoreFullError */
+  static ofOrigin(store: Store, origin: string): Mark {
+    return new Mark(store, `origin ${Bun.hash.xxHash64(origin).toString(16)}`);
   }
 
   get state(): LoadState {
@@ -74,14 +72,19 @@ export class Mark implements Disposable {
     Atomics.store(this.#words, COMPLETED, records);
   }
 
-  get journal(): Journal {
-    return { structure: this.#structure, offset: JOURNAL_OFFSET };
+  /** Returns true if no save other than this one has called it. */
+  claim(save: number): boolean {
+    const owner = Atomics.compareExchange(new BigInt64Array(this.#structure.buffer), SAVE, 0n, BigInt(save));
+    return owner === 0n || owner === BigInt(save);
+  }
+
+  /** Two words in which a loader of counters leaves notes for its successor. */
+  get journal(): BigInt64Array {
+    return new BigInt64Array(this.#structure.buffer).subarray(JOURNAL);
   }
 
   [Symbol.dispose](): void {
-    const { structures, segment } = this.#store.internals;
-    segment.detachAndRelease(this.#structure.buffer);
-    if (this.#isTemporary && !this.#store.closed) structures.destroy(StructureKind.snapshot, this.#name, () => {});
+    this.#store.internals.segment.detachAndRelease(this.#structure.buffer);
   }
 }
 
@@ -104,8 +107,8 @@ function nameOf(path: string): string {
 }
 
 /** Waits until no other load of this store runs. A `Lock` would take a `save` from within a load for a deadlock. */
-export async function takeTurn(store: Store, signal: AbortSignal | undefined): Promise<Disposable> {
-  const queue = PermitQueue.of(store, StructureKind.lock, LOCK_NAME);
+export async function takeTurn(store: Store, signal: AbortSignal | undefined, name = LOCK_NAME): Promise<Disposable> {
+  const queue = PermitQueue.of(store, StructureKind.lock, name);
   const request = { low: 0, high: 0, permits: 1, limit: 1 };
   const claim = queue.tryTake(request) ?? (await queue.take(request, { signal }));
   return { [Symbol.dispose]: () => queue.release(claim) };

@@ -7,6 +7,7 @@ import type { ByteWriter } from "../transfer/bytes.ts";
 import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
 import { type Saved, saveStore } from "../transfer/save.ts";
 import { SaveFileError } from "../transfer/save-format.ts";
+import type { StructureCounts } from "../transfer/structures.ts";
 import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
@@ -14,12 +15,12 @@ import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions }
 import { STRUCTURES } from "./structures.ts";
 
 /** What `save` has written. */
-export interface SaveResult {
+export interface SaveResult extends StructureCounts {
   /** The number of objects. */
   objects: number;
   /** The size of the file. */
   bytes: number;
-  /** The number of objects that were left out because they are unnamed, unpinned and not contained in a saved object. */
+  /** The number of objects that were left out because they are unnamed, unpinned and not contained in another. */
   left: number;
 }
 

@@ -5,7 +5,7 @@ import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
-const LAYOUT = { bytes: 8, isPersistent: true };
+export const COUNTER_LAYOUT = { bytes: 8, isPersistent: true };
 
 /**
  * A 64-bit integer shared by all processes of the store. It starts at 0, and persists when no process has it open.
@@ -76,7 +76,7 @@ export class Counter {
   }
 
   #open(): void {
-    this.#structure = this.#store.internals.structures.open(StructureKind.counter, this.name, LAYOUT)!;
+    this.#structure = this.#store.internals.structures.open(StructureKind.counter, this.name, COUNTER_LAYOUT)!;
     this.#number = new BigInt64Array(this.#structure.buffer, 0, 1);
   }
 

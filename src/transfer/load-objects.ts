@@ -28,7 +28,7 @@ export interface Converter {
 }
 
 /** How long an object waits for space. Most often the store is simply too small. */
-const SPACE_TIMEOUT_MS = 2000;
+export const SPACE_TIMEOUT_MS = 2000;
 
 /** The options of an object that has no name or pins, and ends with the last that retains it. */
 const TRANSIENT: PutOptions = {};

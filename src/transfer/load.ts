@@ -16,8 +16,8 @@ import {
 import type { Restorer } from "./structures.ts";
 
 export interface LoadSettings extends ObjectSettings {
-  /** Called at the first record of a counter or channel. Without it, those are left out. */
-  restorer?: () => Restorer;
+  /** Without it, counters and channels are left out. */
+  restorer?: Restorer;
   /** The number of records that earlier loaders have completed. */
   completed?: number;
   /** Called with each later value for `completed`. */
@@ -83,8 +83,7 @@ export class SavedStore {
    * @throws SaveFileError, and the errors of `Store.put`
    */
   async load(store: Store, replace: boolean, settings: LoadSettings = {}): Promise<number> {
-    const { completed = 0, onCompleted, onPause } = settings;
-    let restorer: Restorer | undefined;
+    const { completed = 0, onCompleted, onPause, restorer } = settings;
     let loaded = 0;
     const pace = new Pace(() => onPause?.(loaded));
     using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
@@ -96,16 +95,13 @@ export class SavedStore {
     await this.#each(pace, async (header, number) => {
       const isCompleted = number <= completed;
       if ("structure" in header) {
-        restorer ??= settings.restorer?.();
-        if (isCompleted) restorer?.skip(header.structure, number);
-        else await restore(header, number);
+        if (!isCompleted) await restore(header, number);
       } else if (isCompleted) await objects.recall(header, this.#objects);
       else if (await objects.load(header, this.#objects)) loaded++;
       else this.skipped++;
       // Objects that wait for their container don't outlive this process, so a successor must load them again.
       if (!isCompleted && !objects.awaitsContainer) onCompleted?.(number);
     });
-    restorer?.finish();
     return loaded;
   }
 

@@ -12,15 +12,15 @@ import type { ByteWriter } from "./bytes.ts";
 import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
 import { Checksum, encodeHeader, type Header, type ObjectHeader, START, wordOf } from "./save-format.ts";
-import type { StructureRecord, Structures } from "./structures.ts";
+import type { StructureCounts, StructureRecord, Structures } from "./structures.ts";
 
 /** Names are saved in batches of this size, each in the order of its slots. */
 const BATCH = 1024;
 
-export interface Saved {
+export interface Saved extends StructureCounts {
   objects: number;
   bytes: number;
-  /** Number of objects skipped because they are unnamed, unpinned and not contained in a saved object. */
+  /** Number of objects skipped because they are unnamed, unpinned and not contained in another. */
   left: number;
 }
 
@@ -51,15 +51,15 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   const origin = store.internals.id;
   await to.write(START);
   await saver.record({ store: store.name, capacity, maxObjects, origin, ...(settings.once && { once: true }) });
-  const { objects, hasUnnamedRoots } = await saver.survey();
+  const { left, hasUnnamedRoots } = await saver.survey();
   // Channels come first: the file then has each job's inputs, and the results of each job that it lacks.
-  if (settings.structures !== undefined) await saver.saveStructures(settings.structures);
+  const counts = settings.structures && (await saver.saveStructures(settings.structures));
   await saver.saveNamed();
   if (hasUnnamedRoots) await saver.saveUnnamed();
   const cache = settings.cacheState?.();
   await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
-  return { objects: saver.count, bytes: to.position, left: Math.max(0, objects - saver.count) };
+  return { objects: saver.count, bytes: to.position, left, ...counts };
 }
 
 class Saver {
@@ -88,13 +88,13 @@ class Saver {
     );
   }
 
-  /** Counts the objects, and collects the names and pins of those that others contain. */
-  async survey(): Promise<{ objects: number; hasUnnamedRoots: boolean }> {
-    let objects = 0;
+  /** Counts the objects that are left out, and collects the names and pins of those that others contain. */
+  async survey(): Promise<{ left: number; hasUnnamedRoots: boolean }> {
+    let left = 0;
     let hasUnnamedRoots = false;
     for (const rows of pagesOf(this.#store.internals.segment)) {
       for (let row = 0; row < rows.count; row++) {
-        if (rows.names(row).structure === undefined) objects++;
+        if (isLeftOut(rows, row)) left++;
         hasUnnamedRoots ||= isUnnamedRoot(rows, row);
         const root = rows.word(row, ObjectRow.contained) > 0 ? this.#rootAt(rows, row) : undefined;
         if (root === undefined) continue;
@@ -106,7 +106,7 @@ class Saver {
       }
       if (this.#pace.isDue()) await this.#pace.pause();
     }
-    return { objects, hasUnnamedRoots };
+    return { left, hasUnnamedRoots };
   }
 
   /** Scans by name, because a scan by slot would miss a name that moves to a slot which it has passed. */
@@ -133,11 +133,13 @@ class Saver {
     }
   }
 
-  async saveStructures(structures: Structures): Promise<void> {
+  async saveStructures(structures: Structures): Promise<StructureCounts> {
+    const counts: StructureCounts = {};
     for await (const record of structures.records(this.#store)) {
-      if (record !== undefined) await this.#saveStructure(record);
+      if (record !== undefined && (await this.#saveStructure(record))) structures.count(record.fields, counts);
       if (this.#pace.isDue()) await this.#pace.pause();
     }
+    return counts;
   }
 
   async record(header: Header, message?: EncodedValue): Promise<void> {
@@ -199,15 +201,16 @@ class Saver {
     }
   }
 
-  async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<void> {
+  async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<boolean> {
     const contains: number[] = [];
     try {
       for (const ref of objects) contains.push(await this.#copier.copy(ref, true));
     } catch (error) {
-      if (isGone(error)) return;
+      if (isGone(error)) return false;
       throw error;
     }
     await this.record({ structure: fields, ...(contains.length > 0 && { contains }) });
+    return true;
   }
 
   #write({ ref, message, contained, containers }: CopiedObject<number>, own?: Binding): Promise<number> {
@@ -284,4 +287,11 @@ function isReadable(state: string | undefined): boolean {
 
 function isGone(error: unknown): boolean {
   return error instanceof FreedError || error instanceof ObjectLostError || error instanceof ObjectNotFoundError;
+}
+
+/** An empty draft stands for a thread that uses shared structures, so it is nothing that a user could miss. */
+function isLeftOut(rows: ObjectRows, row: number): boolean {
+  const hasName = rows.word(row, ObjectRow.nameBytes) > 0;
+  const isKept = hasName || rows.word(row, ObjectRow.contained) > 0 || isUnnamedRoot(rows, row);
+  return !isKept && rows.wide(row, ObjectRow.bytes) > 0;
 }

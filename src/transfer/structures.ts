@@ -1,12 +1,8 @@
 // How counters and channels get into a saved file and back. This layer only carries their records.
 
 import type { ObjectRef } from "../object/ref.ts";
-import type { SharedStructure } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreHeader } from "./save-format.ts";
-
-/** The size of a `Journal`. */
-export const JOURNAL_BYTES = 64;
 
 export interface StructureRecord {
   /** A map in standard MessagePack. */
@@ -15,27 +11,29 @@ export interface StructureRecord {
   objects?: readonly ObjectRef[];
 }
 
+/** What a save or load has covered besides objects. */
+export interface StructureCounts {
+  /** The number of counters. Absent if there are none. */
+  counters?: number;
+  /** The number of messages in channels. Absent if there are none. */
+  messages?: number;
+}
+
 /** Each `store` has been opened with `openMessages`. */
 export interface Structures {
   /** Yields undefined during long stretches without a record. A record's objects are saved before the next is requested. */
   records(store: Store): Iterable<StructureRecord | undefined> | AsyncIterable<StructureRecord | undefined>;
   /** Called before anything is loaded. @throws SaveFileError */
   check(fields: Record<string, unknown>): void;
-  restorer(store: Store, journal: Journal, header: StoreHeader): Restorer;
+  /** Adds a record to `counts`. */
+  count(fields: Record<string, unknown>, counts: StructureCounts): void;
+  restorer(store: Store, header: StoreHeader, signal?: AbortSignal): Restorer;
 }
 
 /** Restores the records of one file, in order. `number` counts all records of the file, from 1. */
 export interface Restorer extends Disposable {
+  /** What it has restored so far. */
+  readonly counts: StructureCounts;
   /** Returns false if it left the record out. Gets a record again if the previous loader died during that record. */
   restore(record: StructureRecord, number: number): boolean | Promise<boolean>;
-  /** Called instead of `restore` for a record that an earlier loader completed. */
-  skip(fields: Record<string, unknown>, number: number): void;
-  /** Called after the last record, and again if the loader dies before the load is marked as done. */
-  finish(): void;
-}
-
-/** Shared memory, initially zero, in which a restorer leaves notes for the loader that may take over from it. */
-export interface Journal {
-  structure: SharedStructure;
-  offset: number;
 }

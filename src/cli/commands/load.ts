@@ -16,7 +16,7 @@ import { interruptible } from "../shared/interrupt.ts";
 import { print, printable, printJson, report } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
-import { counted } from "../shared/text.ts";
+import { contentsText } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   capacity?: string;
@@ -58,9 +58,9 @@ export const load = command("load", {
     if (options.once && options.replace) throw new UsageError("--once never replaces an object: omit --replace");
     if (options.once && isPipe) throw new UsageError("--once needs a regular file, which another loader can resume");
     const load = options.once ? loadOnce : isPipe ? loadPipe : loadRegularFile;
-    const { store, loaded, objects } = await interruptible(signal => load(file, options, signal));
-    const outcome = loaded ? `${counted(objects, "object")} loaded` : "nothing to load";
-    if (options.json) printJson({ name: store ?? null, objects, ...(options.once && { loaded }) });
+    const { store, loaded, objects, counters, messages } = await interruptible(signal => load(file, options, signal));
+    const outcome = loaded ? `${contentsText({ objects, counters, messages })} loaded` : "nothing to load";
+    if (options.json) printJson({ name: store ?? null, objects, counters, messages, ...(options.once && { loaded }) });
     else print(`${printable(store ?? file)}: ${outcome}`);
   });
 

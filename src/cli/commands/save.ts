@@ -6,7 +6,7 @@ import { interruptible } from "../shared/interrupt.ts";
 import { jsonText, printable } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
-import { counted } from "../shared/text.ts";
+import { contentsText } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   format1?: boolean;
@@ -38,10 +38,10 @@ export const save = storeCommand("save", {
       return await writingFile(file, signal, writer => writeSnapshot(store, writer, settings));
     });
     // Print the summary to standard error, because standard output may be the saved file.
-    const { objects, bytes, left } = saved;
+    const { bytes, left } = saved;
     const others = left === 0 ? "" : `, without ${left} that have no name`;
     const text = json
       ? jsonText(saved)
-      : `${printable(name)}: ${counted(objects, "object")} saved, ${formatBytes(bytes)}${others}`;
+      : `${printable(name)}: ${contentsText(saved)} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
   });

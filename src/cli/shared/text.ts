@@ -38,3 +38,17 @@ export function printableTable(headings: readonly string[], rows: readonly (read
     rows.map(row => row.map(printable)),
   ).join("\n");
 }
+
+/** Describes what a save or load has covered, like "2 objects, 1 counter, 39 messages". */
+export function contentsText({
+  objects,
+  counters,
+  messages,
+}: {
+  objects: number;
+  counters?: number | undefined;
+  messages?: number | undefined;
+}): string {
+  const others = [counters && counted(counters, "counter"), messages && counted(messages, "message")];
+  return [counted(objects, "object"), ...others.filter(Boolean)].join(", ");
+}

@@ -1,0 +1,71 @@
+import type { StructureLayout } from "../store/shared/structures.ts";
+import type { Store } from "../store/store.ts";
+import { StructureKind } from "../store/structure-name.ts";
+import { COUNTER_LAYOUT } from "../sync/counter.ts";
+import type { StructureRecord } from "../transfer/structures.ts";
+import { namesOfKind } from "./find-structures.ts";
+import type { CounterRecord } from "./records.ts";
+
+const IF_IT_EXISTS = { ...COUNTER_LAYOUT, bytes: 0, isPassive: true };
+
+/** Indexes of the journal's words. `STEP` is twice the number of the last added record, or one less while it is being added. */
+const STEP = 0;
+const BEFORE = 1;
+
+export function* counterRecords(store: Store, save: number): Generator<StructureRecord | undefined, void> {
+  for (const name of namesOfKind(store, "counter")) {
+    const value = name && withCounter(store, name, IF_IT_EXISTS, cell => String(Atomics.load(cell, 0)));
+    yield value ? { fields: { type: "counter", name, save, value } satisfies CounterRecord } : undefined;
+  }
+}
+
+/** Adds the saved value, unless the journal shows that record `number` has been added. Returns whether it did. */
+export function addCounter(store: Store, record: CounterRecord, number: number, journal: BigInt64Array): boolean {
+  const value = BigInt(record.value);
+  const done = 2n * BigInt(number);
+  if (Atomics.load(journal, STEP) >= done) return false;
+  return withCounter(store, record.name, COUNTER_LAYOUT, cell => {
+    const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
+    if (!wasAdded) {
+      Atomics.store(journal, BEFORE, Atomics.load(cell, 0));
+      Atomics.store(journal, STEP, done - 1n);
+      Atomics.add(cell, 0, value);
+    }
+    Atomics.store(journal, STEP, done);
+    return true;
+  })!;
+}
+
+/**
+ * Decides for a loader that died right before or after its addition. Counters take no lock and have no room for a mark,
+ * so only the value can tell. That is certain unless others have changed it by half of `added` since.
+ */
+function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean {
+  const value = Atomics.load(cell, 0);
+  const distanceTo = (other: bigint) => BigInt.asIntN(64, value - other) ** 2n;
+  return distanceTo(before + added) <= distanceTo(before);
+}
+
+/** Creates the counter with its saved value. Returns false if it exists. */
+export function createCounter(store: Store, { name, value }: CounterRecord): boolean {
+  if (withCounter(store, name, IF_IT_EXISTS, () => true)) return false;
+  const initial = new Uint8Array(BigInt64Array.of(BigInt(value)).buffer);
+  return withCounter(store, name, { ...COUNTER_LAYOUT, initial }, () => true)!;
+}
+
+// A `Counter` would hold its lease until it is garbage collected.
+function withCounter<R>(
+  store: Store,
+  name: string,
+  layout: StructureLayout,
+  work: (cell: BigInt64Array) => R,
+): R | undefined {
+  const { structures, segment } = store.internals;
+  const structure = structures.open(StructureKind.counter, name, layout);
+  if (structure === undefined) return undefined;
+  try {
+    return work(new BigInt64Array(structure.buffer, 0, 1));
+  } finally {
+    segment.detachAndRelease(structure.buffer);
+  }
+}
