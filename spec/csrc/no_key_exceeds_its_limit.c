@@ -112,7 +112,7 @@ static void follow_the_model(const scenario *how, uint32_t overflow, const plasm
 	/* Ahead of the real clock, so that no use seems to be from another thread's future. */
 	uint64_t state = 7, now = now_ms() + 100000000, largest = 0;
 	memset(latest, 0, sizeof latest);
-	for (uint32_t i = 0; i < 60000; i++) {
+	for (uint32_t i = 0, count = 10000 + scaled(50000); i < count; i++) {
 		/* The number of keys rises and falls, and now and then everything expires. */
 		const uint32_t range = i / 7000 % 2 == 0 ? MODEL_KEYS : 40, key = roll(&state) % (roll(&state) % range + 1);
 		const uint32_t dice = roll(&state) % 100;
