@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "api/resize.h"
+#include "api/store.h"
 #include "base/error.h"
 #include "base/failpoint.h"
 #include "object/space/free_pages.h"
@@ -27,7 +28,8 @@
 static bool capacity_yields(const pm_client *client, uint64_t capacity) {
 	const pm_settings *own = &client->settings;
 	return capacity != 0 && own->flags != 0 && own->capacity == 0 &&
-	       (pm_capacity(client) == own->first_capacity || pm_capacity(client) == capacity);
+	       (pm_capacity(client) == own->first_capacity || pm_capacity(client) == capacity ||
+	        (own->flags & PM_SETTINGS_GROWN) != 0);
 }
 
 static bool spill_yields(const pm_client *client, const plasmid_options *options) {
@@ -125,6 +127,22 @@ static int32_t adopt(pm_client *client, const plasmid_options *options, const pm
 	if ((stated->flags & next.flags & PLASMID_OPEN_LAST_CLOSE) != 0)
 		pm_directories_attach(client, true); /* so that a sweep removes them if the store's file is lost */
 	return 0;
+}
+
+PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity) {
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	pm_client *client = store->client;
+	const uint64_t limit = client->plan.capacity_limit;
+	capacity = capacity < limit ? pm_align(capacity, PM_PAGE) : limit;
+	if (capacity > pm_capacity(client) && capacity_yields(client, capacity)) {
+		r = pm_mark_grown(client, true);
+		if (r == 0)
+			r = pm_grow(client, capacity);
+	}
+	pm_exit_call(store);
+	return r;
 }
 
 /* ---- reporting -------------------------------------------------------------------------------------- */

@@ -109,6 +109,15 @@ int32_t pm_shrink(pm_client *client, uint64_t capacity) {
 	return 0;
 }
 
+int32_t pm_mark_grown(pm_client *client, bool is_grown) {
+	pm_settings next = client->settings;
+	next.flags = is_grown ? next.flags | PM_SETTINGS_GROWN : next.flags & ~PM_SETTINGS_GROWN;
+	if (next.flags == client->settings.flags)
+		return 0;
+	pm_settings_write(client->super, &next);
+	return client->refresh_settings(client);
+}
+
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity) {
 	int32_t r = pm_check_capacity(capacity);
 	if (r == 0)
@@ -116,6 +125,8 @@ PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity) {
 	if (r != 0)
 		return r;
 	r = pm_grow(store->client, pm_align(capacity, PM_PAGE));
+	if (r == 0)
+		r = pm_mark_grown(store->client, false);
 	pm_exit_call(store);
 	return r;
 }

@@ -7,6 +7,9 @@
 /* Returns NO_SPACE if the store's file system is smaller than `capacity`. */
 int32_t pm_check_file_system(const pm_client *client, uint64_t capacity);
 
+/* Sets or clears PM_SETTINGS_GROWN. Requires the lock. */
+int32_t pm_mark_grown(pm_client *client, bool is_grown);
+
 /* Requires the lock. Errors: as plasmid_resize. */
 int32_t pm_grow(pm_client *client, uint64_t capacity);
 

@@ -59,6 +59,23 @@ PLASMID_API int32_t plasmid_compact(plasmid_store *store) {
 	return r != 0 ? r : pm_spill_compact(store->client, true);
 }
 
+PLASMID_API int32_t plasmid_spill_options(plasmid_store *store, uint64_t *sizes) {
+	_Static_assert(PM_SPILL_DIRECTORIES * PM_SPILL_PATH <= PLASMID_DATA_BYTES, "the paths must fit");
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	const pm_spill *own = &store->client->spill_settings;
+	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES && own->directories[i][0] != 0; i++) {
+		const size_t bytes = strlen(own->directories[i]) + 1;
+		memcpy(store->exchange->data + r, own->directories[i], bytes);
+		r += (int32_t)bytes;
+	}
+	sizes[0] = own->limit;
+	sizes[1] = own->file_bytes;
+	pm_exit_call(store);
+	return r;
+}
+
 PLASMID_API int32_t plasmid_spills(plasmid_store *store) {
 	pm_settings settings;
 	if (pm_usable(store) != 0)

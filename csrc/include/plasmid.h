@@ -164,6 +164,9 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
  * store open; INVALID, NO_SPACE, SYSTEM, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
 
+/* Grows the store towards `capacity` if nobody has chosen one, without choosing it. Errors: as plasmid_resize. */
+PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity);
+
 /* Returns the `lock_timeout_ms` that is in effect, which is that of the process's first open of the segment. */
 PLASMID_API int32_t plasmid_lock_timeout(plasmid_store *store);
 
@@ -591,6 +594,10 @@ PLASMID_API int32_t plasmid_compact(plasmid_store *store);
 
 /* Returns 1 if the store spills, which it may start to do while it is open, or else 0. Lock-free. */
 PLASMID_API int32_t plasmid_spills(plasmid_store *store);
+
+/* Writes the spill directories to exchange.data, each with its NUL, and returns their total length. Sets sizes[0] to the
+ * limit, and sizes[1] to the size of a file. */
+PLASMID_API int32_t plasmid_spill_options(plasmid_store *store, uint64_t *sizes);
 
 /* ---- receiving from other nodes ----------------------------------------------------------------- */
 

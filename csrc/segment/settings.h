@@ -13,7 +13,8 @@
 
 /* Bits of pm_settings.flags. PLASMID_OPEN_LAST_CLOSE, _EXPLICIT, _LRU and _SIEVE are those of the chosen options. */
 #define PM_SETTINGS_RECORDED 1u
-#define PM_SETTINGS_RESIZED 4u /* the store was given the chosen capacity after its creation */
+#define PM_SETTINGS_RESIZED 4u  /* the store was given the chosen capacity after its creation */
+#define PM_SETTINGS_GROWN 4096u /* the current capacity is from plasmid_grow_default, so it still yields */
 #define PM_LIFETIME_FLAGS ((uint32_t)PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_EXPLICIT)
 #define PM_EVICTION_FLAGS ((uint32_t)PLASMID_OPEN_LRU | PLASMID_OPEN_SIEVE)
 

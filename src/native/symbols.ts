@@ -13,6 +13,7 @@ const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 /** The FFI signatures of the core's functions. `spec/native/layout.spec.ts` checks them against plasmid.h. */
 export const SIGNATURES = {
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
+  plasmid_grow_default: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_resize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_lock_timeout: { args: ["ptr"], returns: "i32" },
   plasmid_lock_progress: { args: ["ptr"], returns: "i32" },
@@ -87,6 +88,7 @@ export const SIGNATURES = {
   plasmid_send_end: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_checksum: { args: ["ptr", "u64", "ptr"], returns: "i32" },
   plasmid_compact: { args: ["ptr"], returns: "i32" },
+  plasmid_spill_options: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_spills: { args: ["ptr"], returns: "i32" },
   plasmid_drain: { args: ["ptr"], returns: "i32" },
   plasmid_finish_releases: { args: ["ptr"], returns: "i32" },
