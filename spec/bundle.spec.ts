@@ -114,6 +114,7 @@ test("bun compile has no warning for a program that uses every subpath, and the 
     join(folder.path, "main.ts"),
     `import { join } from "node:path";
     import { capture, decode, encode } from "plasmid-store/codec";
+    import { load, save } from "plasmid-store/snapshot";
     import { Pool, task } from "plasmid-store/tasks";
     ${entries.map((path, i) => `import * as entry${i} from "plasmid-store${path.slice(1)}";`).join("\n")}
     const count = [${entries.map((_, i) => `entry${i}`)}].map(entry => Object.keys(entry)).length;
@@ -122,7 +123,12 @@ test("bun compile has no warning for a program that uses every subpath, and the 
     const below = decode(bytes, { code: true }) as (name: string) => string;
     const double = task(import.meta, "double", (n: number) => n * 2);
     await using pool = await Pool.open("aot", { workers: 0, capacity: "16MiB", lifetime: "last-close" });
-    console.log(count, below("a"), await pool.get(double.submit(21)));`,
+    const file = ${JSON.stringify(join(folder.path, "aot.save"))};
+    pool.store.put(21, { name: "half" });
+    await save(pool.store, file);
+    pool.store.free("half");
+    await load(pool.store, file);
+    console.log(count, below("a"), await pool.get(double.submit(pool.store.peek("half"))));`,
   );
   const compile = [await installHostBun(NEWER_BUN), "compile", "main.ts", "--outfile", "app"];
   const { exitCode, stderr } = Bun.spawnSync(compile, { cwd: folder.path });

@@ -49,7 +49,7 @@ export interface SaveResult extends StructureCounts {
   objects: number;
   /** The size of the file. */
   bytes: number;
-  /** The number of objects that were left out because they are unnamed, unpinned and not contained in another. */
+  /** The number of objects left out: those that only a process holds, and those that contain a ref without a value. */
   left: number;
 }
 

@@ -1,6 +1,7 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
+import { decode, encode, register } from "../../src/codec/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
@@ -72,6 +73,23 @@ test("once respects what was set or deleted before it, and a plain load restores
   expect(keys.map(key => to.get(key))).toEqual(["new", "old", "old", "old"]);
   await load(to, path.file, { replace: true });
   expect(to.get("set")).toBe("old");
+});
+
+test("values pass through a loader that does not know their classes", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache()];
+  class Price {
+    net = 7;
+  }
+  register("snapshot.Price", Price);
+  const bytes = Buffer.from(encode(new Price()));
+  bytes.write("Other", bytes.indexOf("Price"));
+  from.set("price", decode(bytes, { unknown: "keep" }));
+  await save(from, path.file);
+  await load(to, path.file);
+  class Other extends Price {}
+  register("snapshot.Other", Other);
+  expect(to.get("price")).toStrictEqual(new Other());
 });
 
 test("a smaller cache leaves out what does not fit, and entries whose tags it could not delete", async () => {

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Store } from "../../src/index.ts";
+import { CapacityError, type OpenOptions, Store } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
+import { DEFAULTS } from "../../src/store/options.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { output, run } from "../cli/plasmid.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
@@ -38,6 +39,9 @@ function start(
   `;
   return new Child([...launcher, process.execPath, "-e", code]);
 }
+
+/** A store for which nobody has chosen anything, on a machine with this default capacity. */
+const withDefault = (capacity: number) => freshStore({ capacity: undefined, [DEFAULTS]: { capacity } } as OpenOptions);
 
 test("if the loader is killed during a large object, a waiting process takes over", async () => {
   using path = snapshotPath();
@@ -94,6 +98,41 @@ test("a save that runs out of disk space leaves the previous file", async () => 
   expect([readFileSync(path.file).equals(whole), readdirSync(path.folder)]).toEqual([true, ["shop.save"]]);
 }, 60_000);
 
+test.each(["12MiB", "64MiB"])(
+  "a loader that states no settings grows the store, which then adopts %s",
+  async capacity => {
+    using path = snapshotPath();
+    const from = freshStore({ capacity: "32MiB" });
+    from.put(new Uint8Array(8_000_000), { name: "large", pin: true });
+    await save(fill(from, 5000), path.file);
+    const to = withDefault(1 << 20);
+    expect((await load(to, path.file, { once: true })).objects).toBe(5001);
+    expect(to.stats().capacity).toBe(32 << 20);
+    expect(freshStore({ capacity }, to.name).stats().capacity).toBe(Number.parseInt(capacity, 10) << 20);
+    expect(() => freshStore({ capacity: "48MiB" }, to.name)).toThrow(CapacityError);
+    to.check();
+  },
+);
+
+test("a chosen capacity stays, but the object limit follows the file", async () => {
+  using path = snapshotPath();
+  await save(fill(freshStore({ capacity: "2MiB", maxObjects: 10_000 }), 5000), path.file);
+  const to = freshStore({ capacity: "1MiB" });
+  await load(to, path.file);
+  expect(to.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 10_000, objects: 5000 });
+});
+
+test("a loader that states no settings spills as the saved store did, and the writer can still state them", async () => {
+  using path = snapshotPath();
+  const spill = { directories: join(path.folder, "spill"), limit: "1GiB" };
+  const from = freshStore({ capacity: "4MiB", spill });
+  for (let i = 0; i < 12; i++) from.put(new Uint8Array(1_000_000).fill(i), { name: `n${i}`, pin: true });
+  await save(from, path.file);
+  const to = withDefault(4 << 20);
+  expect((await load(to, path.file, { once: true })).objects).toBe(12);
+  expect(freshStore({ capacity: "4MiB", spill }, to.name).peek<Uint8Array>("n0")).toHaveLength(1_000_000);
+});
+
 test("plasmid load --once works on the first boot, after a reboot and on a restart", async () => {
   using path = snapshotPath();
   const store = fill(freshStore(), 2);
@@ -103,7 +142,8 @@ test("plasmid load --once works on the first boot, after a reboot and on a resta
   store.close();
   Store.destroy(name, { directory });
   expect(await output(["load", path.file, "--once"])).toBe(`${name}: 2 objects loaded\n`);
-  const next = freshStore({ capacity: undefined }, name);
+  // The saved capacity yields to the one that the service states.
+  const next = freshStore({ capacity: "32MiB" }, name);
   next.free("n0");
   expect(JSON.parse(await output(["load", path.file, name, "--once", "--json"]))).toEqual({
     name,

@@ -65,6 +65,15 @@ test("load keeps newer objects unless told to replace them, and containers keep 
   expect(to.peek<string>("a")).toBe("old");
 });
 
+test("an object that contains a pending result is left out, instead of failing the save", async () => {
+  using path = snapshotPath();
+  const [from, to] = [fill(freshStore(), 1), freshStore()];
+  from.put([from.put("first"), from.internals.refs.promise()], { name: "pending" });
+  expect((await save(from, path.file)).left).toBe(1);
+  await load(to, path.file);
+  expect(namesIn(to)).toEqual(["n0"]);
+});
+
 test("a name that is replaced throughout a save is in the file exactly once", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore()), freshStore()];

@@ -32,7 +32,8 @@ export class SavedEntries implements Converter, Disposable {
   /** With `once`, everything that has happened in this cache is newer than the file. @throws SaveFileError */
   constructor(store: Store, saved: unknown, { once, replace }: { once: boolean; replace: boolean }) {
     const state = saved === undefined ? undefined : checkState(saved);
-    this.#entries = new Entries(cacheNameOf(store.name)!, { directory: store.internals.segment.directory });
+    const { segment, gc } = store.internals;
+    this.#entries = new Entries(cacheNameOf(store.name)!, { directory: segment.directory, gc: gc.mode });
     const { invalidations } = this.#entries;
     // Values of classes that this process does not know pass through unchanged.
     this.#entries.store.internals.codec.disallowUserCode();

@@ -29,13 +29,18 @@ export function saveCacheState(store: Store): SavedState | undefined {
   const table = openTable(store, INVALIDATIONS_NAME, 0);
   if (table === undefined) return undefined;
   const expirations = openTable(store, EXPIRATIONS_NAME, 0);
-  return {
+  const lead = clockLeadOf(store);
+  const state = {
     ...(expirations && { expirations: new Uint8Array(expirations.buffer).slice() }),
     invalidations: new Uint8Array(table.buffer).slice(),
     sequence: new Invalidations(table).sequence,
-    clock: store.internals.cachedObjects().clock() + clockLeadOf(store)[0]!,
+    clock: store.internals.cachedObjects().clock() + lead[0]!,
     unixMs: unixMs(),
   };
+  // Otherwise they would keep the cache's memory allocated after its close, until a garbage collection.
+  for (const open of [table, expirations, lead])
+    if (open !== undefined) store.internals.segment.detachAndRelease(open.buffer as ArrayBuffer);
+  return state;
 }
 
 /**

@@ -8,6 +8,7 @@ import { STRUCTURES } from "./structures.ts";
 export interface Verified {
   digest: string;
   cacheState: unknown;
+  records: number;
 }
 
 /** An open snapshot. It stays the same if a save replaces the file at its path. */
@@ -59,11 +60,13 @@ export class SnapshotFile implements Disposable {
     if (this.#verified !== undefined) return this.#verified;
     try {
       const saved = await this.read();
+      let records = 0;
       await saved.verify(header => {
+        records++;
         if ("structure" in header) STRUCTURES.check(header.structure);
         else if (header.name !== undefined) onName?.(header.name);
       }, onPause);
-      this.#verified = { digest: saved.digest, cacheState: saved.cacheState };
+      this.#verified = { digest: saved.digest, cacheState: saved.cacheState, records };
       return this.#verified;
     } catch (error) {
       if (!(error instanceof SaveFileError)) throw withFile(error, this.#path, "read");

@@ -13,6 +13,7 @@ import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
+import { makeRoom } from "./room.ts";
 import { STRUCTURES } from "./structures.ts";
 
 /** The options of `load`. */
@@ -122,11 +123,12 @@ async function loadVerified(
   digest?: string,
 ): Promise<LoadResult> {
   const { once = false, replace = false, isVerbatim } = settings;
-  const { cacheState } = await file.verify(() => checkRunning(owner, settings));
+  const { cacheState, records } = await file.verify(() => checkRunning(owner, settings));
   const saved = await file.read();
   const isCache = cacheNameOf(owner.name) !== undefined;
   if (!isVerbatim && isCache !== (cacheNameOf(saved.header.store) !== undefined))
     throw new SaveFileError(`the file holds "${saved.header.store}", which is ${isCache ? "not " : ""}a cache`);
+  makeRoom(owner, saved.header, file.bytes, records);
   using entries = isCache && !isVerbatim ? new SavedEntries(owner, cacheState, { once, replace }) : undefined;
   return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries }, digest);
 }

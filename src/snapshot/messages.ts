@@ -3,10 +3,10 @@ import { openMessages, type Store } from "../store/store.ts";
 
 /** Opens a store again, for its encoded values. Saving and loading then needs none of the application's classes. */
 export function messagesOf(owner: Store): Store {
-  const { segment, id } = owner.internals;
+  const { segment, id, gc } = owner.internals;
   let store: Store | undefined;
   try {
-    store = openMessages(owner.name, { directory: segment.directory, mustExist: true, convert: false });
+    store = openMessages(owner.name, { directory: segment.directory, gc: gc.mode, mustExist: true, convert: false });
     if (store.internals.id === id) return store;
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;

@@ -1,4 +1,4 @@
-import { NameTakenError } from "../base/errors.ts";
+import { LockTimeoutError, NameTakenError } from "../base/errors.ts";
 import { isPart } from "../codec/wire/envelope.ts";
 import { isFull } from "../native/failure.ts";
 import type { EncodedValue } from "../object/item.ts";
@@ -147,7 +147,8 @@ export class ObjectLoader implements Disposable {
       try {
         const ref = inPlace
           ? await this.#putInPlace({ inband, buffers: header.buffers, references }, options)
-          : await this.#putMessage({ inband, buffers, references }, options);
+          : (this.#putPlain(header, inband, options) ??
+            (await this.#putMessage({ inband, buffers, references }, options)));
         const pins = options === TRANSIENT ? 0 : (header.pins ?? 0);
         for (let more = header.pinnedByName ? pins : pins - 1; more > 0; more--) this.#store.pin(ref);
         return ref;
@@ -164,6 +165,21 @@ export class ObjectLoader implements Disposable {
         await records.end();
         return null;
       }
+    }
+  }
+
+  /** The common case, which needs no handle and no waiting. Returns undefined for any other. */
+  #putPlain({ name, isContained, contains, buffers }: ObjectHeader, inband: Uint8Array, options: PutOptions) {
+    if (name === undefined || options === TRANSIENT || isContained || contains || buffers.length > 0) return undefined;
+    const { writer, segment, lock } = this.#store.internals;
+    try {
+      const message = { inband, buffers: [], references: [] };
+      const ref = lock.briefly(() => writer.putIf(message, options as PutOptions & { name: string }));
+      segment.core.plasmid_forget(segment.at, ref.token);
+      return ref;
+    } catch (error) {
+      if (isFull(error) || error instanceof LockTimeoutError) return undefined;
+      throw error;
     }
   }
 

@@ -1,6 +1,7 @@
 import { TimeSlice } from "../base/time-slice.ts";
 
 const SLICE_MS = 4;
+const STEPS_PER_CHECK = 4;
 
 /** A slice also ends after this many steps, so that progress is reported on any machine. */
 const MAX_STEPS = 1024;
@@ -10,7 +11,7 @@ export const PIECE_BYTES = 2 ** 20;
 
 /** Divides a save or load into slices: `if (pace.isDue()) await pace.pause()`. */
 export class Pace {
-  readonly #slice = new TimeSlice(SLICE_MS);
+  readonly #slice = new TimeSlice(SLICE_MS, STEPS_PER_CHECK);
   readonly #onPause: () => void;
   #steps = 0;
 

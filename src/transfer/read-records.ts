@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import type { ByteReader } from "./bytes.ts";
 import { type Pace, PIECE_BYTES } from "./pace.ts";
 import { Checksum, decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
@@ -54,10 +53,9 @@ export class RecordReader {
   /** Verifies the record's checksum. */
   async end(): Promise<void> {
     const expected = this.#sum.value;
-    const word = this.#buffered(4) ?? (await this.#take(4));
-    if (readWord(word) !== expected)
+    if (readWord(this.#from.tryTake(4) ?? (await this.#take(4))) !== expected)
       throw new SaveFileError(`the record that ends at byte ${this.position} is damaged`);
-    this.digest = crc32(word, this.digest);
+    this.digest = (Math.imul(this.digest, 31) + expected) >>> 0;
   }
 
   missingChildError(): SaveFileError {

@@ -1,9 +1,9 @@
-import { FreedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
+import { FreedError, NotSealedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
 import { StandardWriter } from "../codec/standard.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
 import { Mine, ObjectState, ScanFlag } from "../native/code.ts";
-import { ObjectRow } from "../native/layout.ts";
+import { ObjectRow, u64 } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "../store/admin/object-info.ts";
@@ -11,7 +11,15 @@ import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
 import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
-import { Checksum, encodeHeader, type Header, type ObjectHeader, START, wordOf } from "./save-format.ts";
+import {
+  Checksum,
+  encodeHeader,
+  type Header,
+  type ObjectHeader,
+  START,
+  type StoreHeader,
+  wordOf,
+} from "./save-format.ts";
 import type { StructureCounts, StructureRecord, Structures } from "./structures.ts";
 
 /** Names are saved in batches of this size, each in the order of its slots. */
@@ -20,7 +28,7 @@ const BATCH = 1024;
 export interface Saved extends StructureCounts {
   objects: number;
   bytes: number;
-  /** Number of objects skipped because they are unnamed, unpinned and not contained in another. */
+  /** See `SaveResult.left`. */
   left: number;
 }
 
@@ -47,10 +55,8 @@ interface Root {
 /** Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. */
 export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<Saved> {
   const saver = new Saver(store, to, settings);
-  const { capacity, maxObjects } = store.stats();
-  const origin = store.internals.id;
   await to.write(START);
-  await saver.record({ store: store.name, capacity, maxObjects, origin, ...(settings.once && { once: true }) });
+  await saver.record({ ...headerOf(store), ...(settings.once && { once: true }) });
   const { left, hasUnnamedRoots } = await saver.survey();
   // Channels come first: the file then has each job's inputs, and the results of each job that it lacks.
   const counts = settings.structures && (await saver.saveStructures(settings.structures));
@@ -59,11 +65,27 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   const cache = settings.cacheState?.();
   await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
-  return { objects: saver.count, bytes: to.position, left, ...counts };
+  return { objects: saver.count, bytes: to.position, left: left + saver.incomplete, ...counts };
+}
+
+function headerOf(store: Store): StoreHeader {
+  const { segment, id } = store.internals;
+  const { capacity, maxObjects, used, spilled, spilledBytes } = store.stats();
+  const header = { store: store.name, capacity, maxObjects, origin: id };
+  if (spilled === 0) return header;
+  const sizes = new Uint32Array(4);
+  const length = segment.check(segment.core.plasmid_spill_options(segment.at, sizes));
+  const directories = new TextDecoder().decode(segment.data.slice(0, length - 1)).split("\0");
+  return {
+    ...header,
+    spill: { directories, limit: u64(sizes, 0), fileBytes: u64(sizes, 8), bytes: used + spilledBytes },
+  };
 }
 
 class Saver {
   count = 0;
+  /** The number of roots that were left out because something that they contain is missing. */
+  incomplete = 0;
   readonly #store: Store;
   readonly #to: ByteWriter;
   readonly #format: number;
@@ -194,8 +216,9 @@ class Saver {
       else await this.#copier.copy(held, false, object => this.#write(object, binding));
       return true;
     } catch (error) {
-      if (isGone(error)) return false;
-      throw error;
+      if (!isGone(error)) throw error;
+      if (internals.refs.contains(held)) this.incomplete++;
+      return false;
     } finally {
       internals.release(held);
     }
@@ -286,7 +309,8 @@ function isReadable(state: string | undefined): boolean {
 }
 
 function isGone(error: unknown): boolean {
-  return error instanceof FreedError || error instanceof ObjectLostError || error instanceof ObjectNotFoundError;
+  // A contained object is not sealed if it is a task's pending result, or on another node.
+  return [FreedError, ObjectLostError, ObjectNotFoundError, NotSealedError].some(Class => error instanceof Class);
 }
 
 /** An empty draft stands for a thread that uses shared structures, so it is nothing that a user could miss. */

@@ -1,12 +1,12 @@
 import { statSync } from "node:fs";
-import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
-import { parseSize } from "../../base/size.ts";
+import { CapacityError, NameTakenError, SpillOptionsError, StoreNotFoundError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { loadCacheState } from "../../cache/saved-state.ts";
 import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { SnapshotFile } from "../../snapshot/file.ts";
 import { type LoadResult, type LoadSettings, loadFile, loadRecords } from "../../snapshot/load.ts";
+import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
 import type { StoreHeader } from "../../transfer/save-format.ts";
@@ -174,16 +174,19 @@ function openTarget(name: string, header: StoreHeader, options: Options): LoadTa
   };
 }
 
+/** The saved settings are only defaults, so that a service can still state its own. */
 function create(name: string, header: StoreHeader, { directory, capacity, spill }: Options): Store {
-  const { maxObjects } = header;
-  const size = capacity === undefined ? header.capacity : parseSize(capacity);
-  return openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
+  const defaults: CreationDefaults = { [DEFAULTS]: { capacity: header.capacity, maxObjects: header.maxObjects } };
+  return openMessages(name, { directory, capacity, spill, ...defaults });
 }
 
-function openExisting(name: string, { directory }: Options): Store | undefined {
+/** The store adopts the flags if nobody has chosen otherwise. */
+function openExisting(name: string, { directory, capacity, spill }: Options): Store | undefined {
   try {
-    return openMessages(name, { directory, ...AS_IS });
+    return openMessages(name, { directory, capacity, spill, ...AS_IS });
   } catch (error) {
+    if (error instanceof SpillOptionsError && spill !== undefined) return openExisting(name, { directory, capacity });
+    if (error instanceof CapacityError && capacity !== undefined) return openExisting(name, { directory, spill });
     if (error instanceof StoreNotFoundError) return undefined;
     throw error;
   }
