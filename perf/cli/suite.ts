@@ -36,6 +36,7 @@ const ORDER = [
   "overhead",
   "heap",
   "recovery",
+  "snapshot",
   "preload",
 ];
 
