@@ -26,8 +26,9 @@ static uint64_t lease_bits(const pm_client *client, uint32_t slot, uint32_t word
 	return is_draft ? 0 : pm_leases_at(client, slot)[word];
 }
 
-/* Adds the object in `slot` to the totals of each of its holders. rows[i + 1] is for the client in record i. */
-static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_row *rows) {
+/* Adds the object in `slot` to the totals of each of its holders. rows[i + 1] is for the client in record i, unless
+ * `merges` is set: then rows[1] is for all clients, and counts the object once. */
+static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_row *rows, bool merges) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
 	if (entry->node == 0 || !pm_slot_is_object(pm_load(&entry->word)))
@@ -42,13 +43,23 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 		add(&rows[0].draft, entry, bytes);
 	PM_VERIFY(pm_word_creator(pm_load(&entry->word)) <= client->plan.max_clients);
 	if (state == PLASMID_CREATED && pm_word_creator(pm_load(&entry->word)) != 0)
-		add(&rows[pm_word_creator(pm_load(&entry->word))].draft, entry, bytes);
+		add(&rows[merges ? 1 : pm_word_creator(pm_load(&entry->word))].draft, entry, bytes);
+	uint64_t leases = 0, handles = 0;
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
+		if (merges) {
+			leases |= lease_bits(client, slot, i);
+			handles |= pm_handle_bits(client, slot, i);
+			continue;
+		}
 		for (uint64_t bits = lease_bits(client, slot, i); bits != 0; bits &= bits - 1)
 			add(&rows[i * 64 + (uint32_t)__builtin_ctzll(bits) + 1].leased, entry, bytes);
 		for (uint64_t bits = pm_handle_bits(client, slot, i); bits != 0; bits &= bits - 1)
 			add(&rows[i * 64 + (uint32_t)__builtin_ctzll(bits) + 1].handled, entry, bytes);
 	}
+	if (leases != 0)
+		add(&rows[1].leased, entry, bytes);
+	if (handles != 0)
+		add(&rows[1].handled, entry, bytes);
 }
 
 /* Sets each row's pid and epoch from its client record. A row's totals are reset if another client has taken over the
@@ -63,19 +74,28 @@ static void assign_rows(const pm_client *client, plasmid_holder_row *rows) {
 	}
 }
 
-PLASMID_API int32_t plasmid_holders_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows,
-                                         uint32_t *next) {
+static int32_t add_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows, uint32_t *next, bool merges) {
 	pm_client *client = store->client;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	uint32_t slot = cursor == 0 ? 1 : cursor, used = pm_slots_used(client);
-	assign_rows(client, rows);
+	if (!merges)
+		assign_rows(client, rows);
 	for (uint32_t steps = 0; slot <= used && steps < LIST_STEP; slot++, steps++)
-		add_holders(client, slot, rows);
+		add_holders(client, slot, rows, merges);
 	pm_exit_call(store);
 	*next = slot <= used ? slot : 0;
 	return 0;
+}
+
+PLASMID_API int32_t plasmid_holders_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows,
+                                         uint32_t *next) {
+	return add_part(store, cursor, rows, next, false);
+}
+
+PLASMID_API int32_t plasmid_held_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows, uint32_t *next) {
+	return add_part(store, cursor, rows, next, true);
 }
 
 PLASMID_API int32_t plasmid_holders(plasmid_store *store, plasmid_holder_row *rows, uint32_t limit) {

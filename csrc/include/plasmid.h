@@ -1027,6 +1027,10 @@ PLASMID_API int32_t plasmid_holders(plasmid_store *store, plasmid_holder_row *ro
 PLASMID_API int32_t plasmid_holders_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows,
                                          uint32_t *next);
 
+/* Like plasmid_holders_part, but sums over all processes, and counts an object once however many of them hold it.
+ * `rows` has two elements, zeroed before the first call: row 0 as in plasmid_holders, and the row of all processes. */
+PLASMID_API int32_t plasmid_held_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows, uint32_t *next);
+
 enum plasmid_hold_kind {
 	PLASMID_HOLD_DRAFT = 0,
 	PLASMID_HOLD_LEASE = 1,

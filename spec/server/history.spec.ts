@@ -1,4 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
+import { root } from "../../scripts/paths.ts";
 import { useClock } from "../../src/base/clock.ts";
 import { Store } from "../../src/index.ts";
 import { type Sample, StoreHistory } from "../../src/server/store-history.ts";
@@ -43,4 +44,23 @@ test("the route returns samples from before the first request, and the current m
   for (const since of ["-1", "yesterday"])
     expect((await server.fetch(`/v1/stores/main/history?since=${since}`)).status).toBe(400);
   expect((await server.fetch("/v1/stores/other/history")).status).toBe(404);
+});
+
+test("an object that several processes hold counts once", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "4MiB" });
+  const ref = store.put(new Uint8Array(1_000_000), { name: "weights" });
+  using _ = store.lease(ref);
+  const program = `const { Store } = await import(${JSON.stringify(`${root}/src/index.ts`)});
+    const store = Store.open("main", { directory: ${JSON.stringify(folder.path)} });
+    globalThis.held = [store, store.find("weights"), store.lease("weights")];
+    console.log("ready");
+    await Bun.stdin.text();`;
+  await using child = Bun.spawn([process.execPath, "-e", program], { stdin: "pipe" });
+  await child.stdout.getReader().read();
+  const history = new StoreHistory(store);
+  const { held, used } = await history.current();
+  history.stop();
+  expect(held).toEqual({ lease: used, handle: used, draft: 0, pin: 0, containment: 0, cache: 0 });
+  expect(store.holders(ref).filter(({ kind }) => kind === "lease")).toHaveLength(2);
 });

@@ -137,6 +137,7 @@ export const SIGNATURES = {
   plasmid_waits: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_holders: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_holders_part: { args: ["ptr", "i32", "ptr", "ptr"], returns: "i32" },
+  plasmid_held_part: { args: ["ptr", "i32", "ptr", "ptr"], returns: "i32" },
   plasmid_check: { args: ["ptr"], returns: "i32" },
   plasmid_tell_supervisor: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_check_at_once: { args: ["ptr"], returns: "i32" },

@@ -3,14 +3,11 @@ import { PlasmidError } from "../base/errors.ts";
 import { Ring } from "../base/ring.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
-import { holderSteps } from "../store/admin/holders.ts";
+import { type HeldBytes, heldBytesOf } from "../store/admin/held-bytes.ts";
 import { statsOf } from "../store/admin/stats.ts";
-import { type Usage, usageOf } from "../store/admin/usage.ts";
 import type { Store } from "../store/store.ts";
 import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
-
-type HeldBytes = Record<Usage["kind"], number>;
 
 /** A store's metrics at one point in time. Sizes and totals are those of `StoreStats`. */
 export interface Sample {
@@ -24,7 +21,6 @@ export interface Sample {
   evictedTotal: number;
   spilledTotal: number;
   restoredTotal: number;
-  /** Bytes by kind of hold. An object can count under several kinds. */
   held: HeldBytes;
   /** The counters of the cache that the store holds, if any. */
   cache: CacheFigures | undefined;
@@ -73,10 +69,8 @@ export class StoreHistory {
   }
 
   async #scan(): Promise<HeldBytes> {
-    const held = { lease: 0, handle: 0, draft: 0, pin: 0, containment: 0, cache: 0 };
     const { segment } = this.#store.internals;
-    const rows = await finishInTurns(holderSteps(segment), this.#stopped.signal);
-    for (const { kind, bytes } of usageOf(rows)) held[kind] += bytes;
+    const held = await finishInTurns(heldBytesOf(segment), this.#stopped.signal);
     this.#nextScanMs = now() + statsOf(segment).objects * HISTORY_SCAN_PAUSE_MS_PER_OBJECT;
     this.#held = held;
     return held;
