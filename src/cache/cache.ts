@@ -246,9 +246,8 @@ export class Cache<T = unknown> implements Disposable {
    */
   delete(key: string): boolean {
     const name = this.#names.of(key);
-    this.#entries.invalidate(this.#entries.invalidations.slotOfKey(name));
     this.#decoded.delete(this.#names.prefix, key);
-    return this.#entries.free(name, key, this.#levels);
+    return this.#entries.delete(name, key, this.#levels);
   }
 
   /**

@@ -237,10 +237,11 @@ export class Entries {
   }
 
   /**
-   * Frees a key's object. Returns false if the key had no live value; an expired or invalidated object may still have
-   * existed.
+   * Frees a key's object, and discards the result of a computation in progress. Returns false if the key had no live
+   * value; an expired or invalidated object may still have existed.
    */
-  free(name: string, key: string, levels: readonly number[]): boolean {
+  delete(name: string, key: string, levels: readonly number[]): boolean {
+    this.invalidate(this.invalidations.slotOfKey(name));
     const ref = this.objects.find(name);
     if (ref === undefined) return false;
     if (this.#hasValue(name, key, levels, ref)) return this.store.free(name);

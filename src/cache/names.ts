@@ -49,6 +49,13 @@ export class EntryNames {
   }
 }
 
+/** Returns the names of a cache's root, and then of each nested namespace. */
+export function namesAlong(namespaces: readonly string[]): EntryNames[] {
+  const spaces = [new EntryNames()];
+  for (const namespace of namespaces) spaces.push(spaces.at(-1)!.within(namespace));
+  return spaces;
+}
+
 /** Whether a name is a hash, in which case the entry stores the full key. */
 export function isHashed(name: string): boolean {
   return name.startsWith(HASHED);

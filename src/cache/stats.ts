@@ -4,6 +4,7 @@ import type { Store } from "../store/store.ts";
 
 const ROWS = 128;
 const WORDS = 8;
+const MAX_READS = 10;
 const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 /** Word indexes of the counters in a row. Row 0 holds the totals of threads that have closed the cache or died. */
@@ -69,10 +70,15 @@ class StatsTable {
   }
 
   total(): CacheFigures {
-    const total = countersOf(Array.from(this.sums.subarray(0, WORDS), Number));
-    // The row of a dead process keeps its counts until another thread takes it.
-    for (let row = 1; row < ROWS; row++) add(total, countersOf(this.row(row)));
-    return total;
+    const closed = () => Array.from(this.sums.subarray(0, CLOCK_LEAD), Number);
+    for (let attempt = 1; ; attempt++) {
+      const before = closed();
+      const total = countersOf(before);
+      // The row of a dead process keeps its counts until another thread takes it.
+      for (let row = 1; row < ROWS; row++) add(total, countersOf(this.row(row)));
+      // A row that moved to row 0 meanwhile may have been missed, and Prometheus takes a lower total for a restart.
+      if (attempt === MAX_READS || closed().every((sum, i) => sum === before[i])) return total;
+    }
   }
 
   processes(): CacheStats["processes"] {

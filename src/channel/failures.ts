@@ -91,6 +91,11 @@ export class FailureTable implements Disposable {
     return this;
   }
 
+  /** Whether `open` found or created any part. */
+  get isOpen(): boolean {
+    return this.#parts.size > 0;
+  }
+
   /** Frees the table and its failures. */
   destroy(): void {
     this.open({ creates: false });

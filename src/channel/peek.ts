@@ -44,8 +44,13 @@ export interface PeekOptions {
 const OPTION_NAMES = new OptionNames<PeekOptions>("peek", { limit: 1, offset: 1, state: 1 });
 const STATES = [undefined, "ready", "running", "delayed"];
 
-/** See `Channel.peek`. */
-export async function peek<T>(store: Store, channel: ChannelCalls, options?: PeekOptions): Promise<MessageInfo<T>[]> {
+/** See `Channel.peek`. `read` returns a message's value. */
+export async function peek<T>(
+  store: Store,
+  channel: ChannelCalls,
+  options?: PeekOptions,
+  read = async (message: Queued) => valueIn(store, message, await store.get(message.refIn(store))),
+): Promise<MessageInfo<T>[]> {
   checkOptionsStrict(options, "{ limit: 10 }", OPTION_NAMES);
   const { limit = 100, offset = 0, state } = options ?? {};
   const context = { store: store.name };
@@ -68,7 +73,7 @@ export async function peek<T>(store: Store, channel: ChannelCalls, options?: Pee
       failure: message.failure(store),
     };
     try {
-      found.push({ value: (await read(store, message)) as T, ...info });
+      found.push({ value: (await read(message)) as T, ...info });
     } catch (error) {
       if (isGone(error)) continue;
       if (!(error instanceof DecodeError)) throw error;
@@ -91,8 +96,8 @@ export function listInOrder(store: Store, channel: ChannelCalls): { messages: Qu
   return { messages: answers.flatMap(({ messages }) => messages).sort(byDelivery), nowMs: answers.at(-1)!.nowMs };
 }
 
-async function read(store: Store, message: Queued): Promise<unknown> {
-  const object = await store.get(message.refIn(store));
+/** Extracts a message's value from that of its object, which may be a bundle. */
+export function valueIn(store: Store, message: Queued, object: unknown): unknown {
   if (!message.has(QueuedFlag.PART)) return object;
   const start = message.word(QueuedRow.offset) - BUNDLE_HEAD_BYTES;
   const bytes = message.wide(QueuedRow.bytes);

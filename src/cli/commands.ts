@@ -15,6 +15,7 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   stat: async () => (await import("./commands/stat.ts")).stat,
   top: async () => (await import("./commands/top.ts")).top,
   holders: async () => (await import("./commands/holders.ts")).holders,
+  channels: async () => (await import("./commands/channels.ts")).channels,
   save: async () => (await import("./commands/save.ts")).save,
   load: async () => (await import("./commands/load.ts")).load,
   resize: async () => (await import("./commands/resize.ts")).resize,

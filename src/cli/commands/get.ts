@@ -1,5 +1,4 @@
 import { NotSealedError } from "../../base/errors.ts";
-import { cacheNameOf, storeNameOf as storeOfCache } from "../../cache/entries.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../forms/arrow.ts";
 import { isCollection } from "../../forms/collections.ts";
@@ -12,17 +11,15 @@ import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { withParts } from "../../transfer/stored-parts.ts";
-import { CacheKey } from "../shared/cache-key.ts";
 import {
-  collect,
-  command,
-  count,
-  DIRECTORY_OPTION,
-  Failure,
-  formatOption,
-  STORE_OPTION,
-  UsageError,
-} from "../shared/command.ts";
+  CacheKey,
+  type CacheOptions,
+  cacheOf,
+  isAboutKeys,
+  NAMESPACE_OPTION,
+  withCacheStore,
+} from "../shared/cache-key.ts";
+import { collect, command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
 import { decodeObject } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
@@ -31,6 +28,7 @@ import { print, printable, printableLines, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
 import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
+import { structureNamed, structureValue } from "../shared/structures.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
@@ -44,9 +42,7 @@ type Kind = keyof typeof KINDS;
 /** Characters of JSON that are encoded and written together. */
 const BATCH_LENGTH = 65_536;
 
-interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>> {
-  cache?: string;
-  namespace?: string[];
+interface Options extends Omit<StoreOptions, "json">, CacheOptions, Partial<Record<Kind, true>> {
   key?: string[];
   output?: string;
   depth: number;
@@ -62,6 +58,8 @@ export const get = command("get", {
     "value, and does not need its classes. --key selects one entry: of a map or plain object by its key, or of a " +
     "list or array by its index. For a set it prints true. A missing key gives exit code 1. Of a SharedMap, " +
     "SharedSet or SharedList, only the selected or printed entries are decoded. For a cache, NAME is a key. " +
+    "NAME can also be a counter or a channel. If an object has the same name, write it as `plasmid ls` does: " +
+    "`counter served`. " +
     "A .jsonl file has a line for each element, or for each [key, value] pair of a map, and put --as reads it back. " +
     "A terminal shows only the beginning of a long array; --json prints all of it.",
   examples: [
@@ -70,6 +68,7 @@ export const get = command("get", {
     "plasmid get catalog --key sku-17 --key name --store main",
     "plasmid get catalog -o catalog.jsonl --store main",
     "plasmid get /users --cache pages",
+    "plasmid get served --store main",
     "plasmid get features --json --store main | jq .",
     "plasmid get features -o features.npy --store main",
     "plasmid get photo -o photo.jpg --store main",
@@ -79,7 +78,7 @@ export const get = command("get", {
   .option(...DIRECTORY_OPTION)
   .argument("<name>")
   .option("--cache <NAME>", "read a key of this cache, instead of an object of --store")
-  .option("--namespace <NAME>", "the key's namespace in the cache; repeat it for nested namespaces", collect)
+  .option(...NAMESPACE_OPTION)
   .option(
     "--key <KEY>",
     'get only this entry; repeat it for nested entries. 17 finds the string, or else the number or BigInt; ["DE",17] finds an array',
@@ -90,10 +89,9 @@ export const get = command("get", {
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
 get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
-  const { cache, directory } = options;
-  using store = openMessages(cache === undefined ? storeNameOf(options) : storeOfCache(cache), { directory, ...AS_IS });
+  const { directory } = options;
+  using store = openMessages(storeNameOf(withCacheStore(options)), { directory, ...AS_IS });
   const cacheKey = cacheKeyOf(store, name, options);
-  const lease = await interruptible(signal => leaseOf(store, cacheKey?.name ?? parseTarget(store, name), signal));
   // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
   const output = async (stored: unknown) => {
     const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, directory);
@@ -113,6 +111,9 @@ get.action(async (name: string, options: Options) => {
       }),
     );
   };
+  const structure = cacheKey === undefined ? structureNamed(store, name) : undefined;
+  if (structure !== undefined) return await output(await structureValue(store, structure));
+  const lease = await interruptible(signal => leaseOf(store, cacheKey?.name ?? parseTarget(store, name), signal));
   await lease.use(leased => {
     const message = leased as EncodedValue;
     return withParts(store, message, async parts => output(await decodeObject(message, parts)));
@@ -121,10 +122,8 @@ get.action(async (name: string, options: Options) => {
 
 /** Returns the cache key that `name` stands for, if any. @throws Failure if the options ask for a key that is missing */
 function cacheKeyOf(store: Store, name: string, options: Options): CacheKey | undefined {
-  if (options.cache === undefined && options.namespace === undefined) return CacheKey.find(store, name);
-  const cache = cacheNameOf(store.name);
-  if (cache === undefined) throw new UsageError("--namespace needs --cache NAME");
-  const key = new CacheKey(cache, name, options.namespace);
+  if (!isAboutKeys(options)) return CacheKey.find(store, name);
+  const key = new CacheKey(cacheOf(store), name, options.namespace);
   if (store.contains(key.name)) return key;
   throw key.missing();
 }

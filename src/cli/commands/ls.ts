@@ -5,16 +5,18 @@ import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import { type ObjectInfo, pagesOf, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
-import { UsageError } from "../shared/command.ts";
+import { type CacheOptions, isAboutKeys, NAMESPACE_OPTION, withCacheStore } from "../shared/cache-key.ts";
+import { count, UsageError } from "../shared/command.ts";
 import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
 import { noStores, openStore, type StoreOptions, storeCommand, withEachStore } from "../shared/store-options.ts";
-import { counted, formatAge, objectLabel } from "../shared/text.ts";
+import { counted, formatAge, keyLabel, objectLabel } from "../shared/text.ts";
 
-interface Options extends StoreOptions {
+interface Options extends StoreOptions, CacheOptions {
   stores?: true;
   all?: true;
   prefix?: string;
   sort?: string;
+  limit?: number;
 }
 
 interface Listed extends ObjectInfo {
@@ -36,24 +38,38 @@ const OBJECT_HEADINGS = `${"SIZE".padStart(10)} ${"AGE".padStart(8)} STATE    PI
 
 export const ls = storeCommand("ls", {
   usage: "[STORE]",
-  summary: "list stores, or the objects of a store",
+  summary: "list stores, the objects of a store, or the keys of a cache",
   about:
     "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
     "of the object or refs to it. An object with no pins or holders is evicted when the store needs space. " +
     "On a terminal, lists the named objects in alphabetical order, with a cache's entries under their keys, and " +
-    "summarizes the others. The SIZE of a named version of a collection includes the unnamed parts that it shares.",
-  examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
+    "summarizes the others. The SIZE of a named version of a collection includes the unnamed parts that it shares. " +
+    "With --cache, lists the keys that have a fresh or stale value, in all namespaces, and the time until each " +
+    "expires. That reads their values, which counts as a use for eviction, but not as a hit.",
+  examples: [
+    "plasmid ls",
+    "plasmid ls main --prefix models/ --sort size",
+    "plasmid ls main --json",
+    "plasmid ls --cache pages --prefix /users",
+  ],
 })
   .argument("[store]")
   .option("--stores", "list the stores, even if PLASMID_STORE is set")
   .option("--all", "on a terminal, also list each object that has no name")
-  .option("--prefix <TEXT>", "list only objects whose names start with TEXT")
+  .option("--prefix <TEXT>", "list only the names or keys that start with TEXT")
   .option("--sort <KEY>", "name, size (largest first) or age (oldest first)")
-  .action((name: string | undefined, options: Options) => {
+  .option("--cache <NAME>", "list the keys of this cache")
+  .option(...NAMESPACE_OPTION)
+  .option("--limit <N>", "list at most N keys (default: 1000 on a terminal or with --sort, else all)", count("--limit"))
+  .action(async (name: string | undefined, options: Options) => {
     const store = name ?? options.store ?? process.env.PLASMID_STORE;
     if (options.sort !== undefined && !Object.hasOwn(ORDERS, options.sort))
       throw new UsageError(`--sort needs ${Object.keys(ORDERS).join(", ")}, not "${options.sort}"`);
-    if (options.stores || !store) listStores(options);
+    if (isAboutKeys(options)) {
+      const { printKeys } = await import("../shared/print-keys.ts");
+      await printKeys(withCacheStore({ ...options, store }));
+    } else if (options.limit !== undefined) throw new UsageError("--limit needs --cache NAME");
+    else if (options.stores || !store) listStores(options);
     else listObjects({ ...options, store });
   });
 
@@ -132,7 +148,7 @@ function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Gene
   // In an entry's name, the key follows its namespaces.
   for (const info of listed(store, { patterns: patternsOf(prefix), flags: isCache ? ScanFlag.ANYWHERE : 0 })) {
     const { name = "", structure, bytes } = info;
-    const key = isCache ? keyLabel(name) : undefined;
+    const key = isCache ? entryLabel(name) : undefined;
     if (!name.startsWith(prefix) && !key?.startsWith(prefix)) continue;
     if (name !== "" || structure !== undefined) named.push({ info, label: key ?? objectLabel(info) });
     else if (all) unnamed.push(info);
@@ -152,11 +168,10 @@ function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Gene
 }
 
 /** Labels a cache's entry by its key. Returns undefined for other objects, and if the name is a hash of the key. */
-function keyLabel(name: string): string | undefined {
+function entryLabel(name: string): string | undefined {
   const entry = parseEntryName(name);
   if (entry === undefined || entry.key === null) return undefined;
-  const notes = [...entry.namespaces.map(namespace => `namespace ${namespace}`), ...(entry.isError ? ["error"] : [])];
-  return printable(notes.length === 0 ? entry.key : `${entry.key}  (${notes.join(", ")})`);
+  return keyLabel(entry.key, entry.namespaces, entry.isError);
 }
 
 function objectLine(info: Listed, label = objectLabel(info)): string {

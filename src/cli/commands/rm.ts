@@ -1,30 +1,64 @@
+import {
+  CacheKey,
+  type CacheOptions,
+  cacheOf,
+  isAboutKeys,
+  NAMESPACE_OPTION,
+  withCacheStore,
+} from "../shared/cache-key.ts";
 import { collect, Failure, UsageError } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { printJson } from "../shared/output.ts";
+import { printJson, report } from "../shared/output.ts";
 import { forEachTarget, openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { updateName } from "../shared/update.ts";
 
+interface Options extends StoreOptions, CacheOptions {
+  key?: string[];
+}
+
 export const rm = storeCommand("rm", {
   usage: "NAME...",
-  summary: "remove objects, or entries of a map or set",
+  summary: "remove objects, entries of a map or set, or keys of a cache",
   about:
     "Removes objects, even if they are pinned or in use. Existing views remain readable. NAME may also be a " +
     "ref, as shown by `plasmid ls`. With --key, removes only these entries of a SharedMap or SharedSet, all at once, " +
-    "and the name keeps its pin. If a key is missing, nothing changes and the exit code is 1.",
-  examples: ["plasmid rm results/old --store main", "plasmid rm catalog --key sku-17 --key sku-20 --store main"],
+    "and the name keeps its pin. If a key is missing, nothing changes and the exit code is 1. " +
+    "With --cache, each NAME is a key. As with `cache.delete`, a value that is being computed will not be stored.",
+  examples: [
+    "plasmid rm results/old --store main",
+    "plasmid rm catalog --key sku-17 --key sku-20 --store main",
+    "plasmid rm /users /groups --cache pages",
+  ],
 })
   .argument("<name...>")
   .option("--key <KEY>", "remove only this entry, spelled as for get; repeat it for several entries", collect)
-  .action(async (names: string[], options: StoreOptions & { key?: string[] }) => {
+  .option("--cache <NAME>", "delete keys of this cache, instead of objects of --store")
+  .option(...NAMESPACE_OPTION)
+  .action(async (names: string[], options: Options) => {
+    if (isAboutKeys(options)) return removeKeys(names, withCacheStore(options));
     if (options.key !== undefined) return await removeEntries(names, options.key, options);
     const missing: string[] = [];
-    forEachTarget(options, names, (store, target) => {
-      const isFreed = store.free(target);
+    forEachTarget(options, names, (store, target, text) => {
+      const key = CacheKey.find(store, text);
+      key?.delete(options.directory);
+      const isFreed = key !== undefined || store.free(target);
       if (!isFreed) missing.push(String(target));
       return isFreed;
     });
     if (missing.length > 0) throw new Failure(`there is no object ${missing.map(name => `"${name}"`).join(", ")}`);
   });
+
+function removeKeys(names: string[], options: Options): void {
+  if (options.key !== undefined) throw new UsageError("--key does not apply to a cache: pass its keys as arguments");
+  using store = openStore(options);
+  for (const name of names) {
+    const key = new CacheKey(cacheOf(store), name, options.namespace);
+    if (!key.delete(options.directory)) {
+      report(key.missing().message);
+      process.exitCode = 1;
+    } else if (options.json) printJson({ name });
+  }
+}
 
 async function removeEntries(names: string[], keys: string[], options: StoreOptions): Promise<void> {
   if (names.length > 1) throw new UsageError("--key changes one object: for several keys, repeat --key");

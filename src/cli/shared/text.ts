@@ -31,6 +31,12 @@ export function objectLabel(object: {
   return printable(structure === undefined ? (name ?? ref) : `${structure.kind} ${structure.name}`);
 }
 
+/** Labels a cache's entry by its key, with its namespaces in parentheses. */
+export function keyLabel(key: string, namespaces: readonly string[], isError = false): string {
+  const notes = [...namespaces.map(namespace => `namespace ${namespace}`), ...(isError ? ["error"] : [])];
+  return printable(notes.length === 0 ? key : `${key}  (${notes.join(", ")})`);
+}
+
 /** Formats a table, escaping control characters in the cells. */
 export function printableTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   return formatTable(

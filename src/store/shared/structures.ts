@@ -106,6 +106,13 @@ export class SharedStructures {
     };
   }
 
+  /** Whether a structure of this kind and name exists. @throws as `open` */
+  has(kind: StructureKind, name: string): boolean {
+    const structure = this.open(kind, name, { bytes: 0, isPersistent: false });
+    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer);
+    return structure !== undefined;
+  }
+
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
   exists({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
