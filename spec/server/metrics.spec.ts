@@ -3,7 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import dashboard from "../../deploy/grafana.json";
+import { root } from "../../scripts/paths.ts";
+import { Cache } from "../../src/cache/index.ts";
+import { Channel } from "../../src/channel/index.ts";
 import { Store } from "../../src/index.ts";
+import { failEmails } from "../channel/failed-emails.ts";
 import { TestCluster } from "../cluster/cluster.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
@@ -18,6 +22,8 @@ const OF_CLUSTERS = EXPRESSIONS.filter(({ expr }) => expr.includes("plasmid_clus
 const VARIABLES = dashboard.templating.list.flatMap(({ definition }) => definition ?? []);
 
 async function metricsOf(server: TestServer): Promise<string> {
+  // This waits for the housekeeping thread to start, for which the metrics wait only briefly.
+  await (await server.fetch("/v1/caches")).text();
   const response = await server.fetch("/metrics");
   expect(response.headers.get("content-type")).toStartWith("text/plain; version=0.0.4");
   return await response.text();
@@ -38,8 +44,37 @@ test.skipIf(PROMTOOL === null)("promtool finds no problems in the metrics of two
   expect(text).toContain('plasmid_sealed_objects_total{store="a-second.one"} 0\n');
 });
 
+test("the metrics cover channels, and the caches that other processes use", async () => {
+  await using server = await TestServer.start();
+  const { directory } = server;
+  using store = Store.open("main", { directory });
+  await failEmails(store, [1, 2], new Error("bad"));
+  using odd = Channel.open(store, 'a"} 1\n\\');
+  await odd.send(1, { delay: "1h" });
+  using cache = Cache.open("pages", { directory, capacity: "4MiB" });
+  cache.set("a", 1);
+  cache.get("a");
+  const program = `const { Cache } = await import(${JSON.stringify(join(root, "src/cache/index.ts"))});
+    const cache = Cache.open("pages", ${JSON.stringify({ directory })});
+    for (const key of ["a", "b"]) cache.get(key);`;
+  expect(await Bun.spawn([process.execPath, "-e", program]).exited).toBe(0);
+  const text = await metricsOf(server);
+  expect(text.split("\n")).toContainValues([
+    'plasmid_cache_hits_total{cache="pages"} 2',
+    'plasmid_cache_misses_total{cache="pages"} 1',
+    'plasmid_channel_messages{store="main",channel="failed",state="ready"} 2',
+    'plasmid_channel_dead_letters{store="main",channel="failed"} 2',
+    'plasmid_channel_oldest_message_age_seconds{store="main",channel="emails"} 0',
+    String.raw`plasmid_channel_messages{store="main",channel="a\"} 1\n\\",state="delayed"} 1`,
+  ]);
+  if (PROMTOOL !== null) expect(promtool(["check", "metrics"], text)).toBe("");
+});
+
 test("each query of the Grafana dashboard uses existing metrics and labels", async () => {
   await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  Channel.open(store, "jobs").close();
+  Cache.open("pages", { directory: server.directory, capacity: "4MiB" }).close();
   const queries = EXPRESSIONS.filter(query => !OF_CLUSTERS.includes(query)).map(({ expr }) => expr);
   expect(checkQueries(await metricsOf(server), [...queries, ...VARIABLES])).toBeGreaterThan(10);
 });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { createConfig, lintFromString } from "@redocly/openapi-core";
 import { root } from "../../scripts/paths.ts";
+import { Channel } from "../../src/channel/index.ts";
 import { Store } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { until } from "../support/until.ts";
@@ -52,6 +53,11 @@ const REQUESTS = [
   `DELETE ${STORE}/objects?name=.`,
   `POST ${STORE}/objects/first/evict`,
   `POST ${STORE}/objects/evict?name=second`,
+  `GET ${STORE}/channels`,
+  `GET ${STORE}/channels/jobs`,
+  `POST ${STORE}/channels/jobs/requeue`,
+  `POST ${STORE}/channels/jobs/purge`,
+  `GET ${STORE}/counters`,
   `POST ${STORE}/tasks`,
   `GET ${STORE}/tasks`,
   `GET ${STORE}/tasks/trace`,
@@ -74,6 +80,7 @@ test("every operation of the OpenAPI document answers as described", async () =>
     // Objects that are put over HTTP stay in memory until the server has collected its refs.
     using store = Store.open("main", { directory: server.directory });
     for (const name of ["first", "second"]) store.put(name, { name });
+    Channel.open(store, "jobs").close();
   }
   const asked = new Set<string>();
   for (const line of REQUESTS) {

@@ -5,9 +5,13 @@ import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { root } from "../../scripts/paths.ts";
 import { Cache } from "../../src/cache/index.ts";
+import { Channel } from "../../src/channel/index.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
 import type { HeapMap } from "../../src/store/admin/heap-map.ts";
+import { Counter as SharedCounter } from "../../src/sync/index.ts";
 import { type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import { failEmails } from "../channel/failed-emails.ts";
 import { SECRET, TestNode } from "../cluster/cluster.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../support/directory.ts";
 import { isLong } from "../support/long.ts";
@@ -97,6 +101,22 @@ describe("a preview", () => {
     expect(value.first.slice(0, 3)).toEqual(["0", "1", "2"]);
     expect(value.histogram.low).toBe(0);
     expect(Math.max(...value.histogram.counts) - Math.min(...value.histogram.counts)).toBeLessThanOrEqual(2);
+  });
+
+  test("of one entry looks in all versions of a collection", async () => {
+    await using server = await TestServer.start();
+    using store = Store.open("main", { directory: server.directory });
+    store.put(SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, { i }] as const)), {
+      name: "map",
+      pin: "name",
+    });
+    store.update<SharedMap<number, object>>("map", old => old!.with([[17, { i: "new" }]]));
+    const entry = async (key: string) =>
+      await (await server.fetch(`/v1/stores/main/preview?name=map&key=${key}`)).json();
+    expect((await preview(server, "map")).value.hasKeys).toBe(true);
+    expect(await entry("17")).toMatchObject({ value: { root: { parts: [{ text: "new" }] } } });
+    expect(await entry("4999&key=i")).toMatchObject({ value: { root: { text: "4999" } } });
+    expect(await entry("5000")).toMatchObject({ error: { code: "ERR_PLASMID_NO_KEY" } });
   });
 
   test("does not run code of the value", async () => {
@@ -214,6 +234,10 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     });
     await load.stdout.getReader().read();
     Cache.open("<i>users</i>", { directory: server.directory, capacity: "4MiB" }).close();
+    using store = Store.open("main", { directory: server.directory });
+    new SharedCounter(store, "<i>served</i>").add(1_234_567);
+    const letters = Array.from({ length: 39 }, (_, i) => ({ to: `<b>user${i}</b>@example.com`, order: 1000 + i }));
+    await failEmails(store, letters, new Error("<img src=x onerror=alert(1)>"));
     browser = await chromium.launch({ executablePath: EXECUTABLE!, args: ["--no-sandbox", "--disable-gpu"] });
   }, 60_000);
 
@@ -412,6 +436,50 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("shows dead letters as text, and requeues and purges only with a write token", async () => {
+    await using served = await TestServer.start({ listen: "127.0.0.1:0", "token-file": join(folder.path, "tokens") });
+    using store = Store.open("main", { directory: served.directory });
+    await failEmails(
+      store,
+      Array.from({ length: 21 }, (_, i) => `<b>${i}</b>`),
+      new Error("<i>bad</i>"),
+    );
+    await using opened = await open({}, READ, "#/main/channels", served.addresses[1]);
+    const { page, faults } = opened;
+    const confirm = async (action: string) => {
+      await page.getByRole("button", { name: `${action}…` }).click();
+      await page.getByRole("button", { name: action, exact: true }).click();
+    };
+    await page.getByRole("row", { name: "21 dead letters" }).getByRole("link").click();
+    await page.getByRole("button", { name: "Next" }).click();
+    await page.locator("tr", { hasText: /emails, 1 attempt.*Error: <i>bad<\/i>.*<b>20<\/b>/s }).waitFor();
+    await confirm("Requeue");
+    await page.getByText("this token only permits reading").waitFor();
+    await page.evaluate(`sessionStorage.setItem("plasmid-token", "${WRITE}")`);
+    await confirm("Requeue");
+    await page.getByText("Requeued 21 messages.").waitFor();
+    await page.evaluate('location.hash = "#/main/channel?name=emails"');
+    await page.getByText("1 to 20 of 21").waitFor();
+    await confirm("Purge");
+    await page.getByText("Purged 21 messages.").waitFor();
+    using emails = Channel.open(store, "emails");
+    expect(emails.length).toBe(0);
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("looks up a key of a collection, on a page of limited height", async () => {
+    await using opened = await open({}, READ, "#/main/object?name=catalog");
+    const { page, faults } = opened;
+    const field = page.getByLabel("Look up a key");
+    await field.waitFor();
+    expect(await page.evaluate("document.documentElement.scrollHeight")).toBeLessThan(1400);
+    await field.fill("<i>sku-987</i>");
+    await page.locator(".value .text", { hasText: "987" }).waitFor();
+    await field.fill("<b>none</b>");
+    await page.getByText('the map has no key "<b>none</b>"').waitFor();
+    expect(faults.filter(fault => !fault.includes("status of 404"))).toEqual([]);
+  }, 60_000);
+
   test("marks an actor that runs outdated code", async () => {
     await using opened = await open({}, READ);
     const { page } = opened;
@@ -568,6 +636,9 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         "object?name=tables/cities": "td:text('Quito')",
         "object?name=catalog": "b:text('<i>sku-0</i>')",
         "object?name=models/current": ".tree",
+        channels: "span:text('39 dead letters')",
+        "channel?name=failed": ".messages td",
+        counters: "td:text('1,234,567')",
         caches: "a:text('<i>users</i>')",
         processes: "td:text('page-load')",
         events: "td:text('seal')",

@@ -1,3 +1,5 @@
+import type { CacheStats } from "../cache/stats.ts";
+import type { ChannelReport } from "../channel/tools.ts";
 import type { Message } from "../rpc/dispatch.ts";
 import type { Converted } from "../transfer/convert.ts";
 import type { SpillThresholds, StoreConfig } from "./housekeeper.ts";
@@ -9,11 +11,11 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** A request for a page of a store's objects or cache entries. `list` is the query string. */
+/** A request for a store's channels, or a page of its objects, cache entries or counters. `list` is the query string. */
 interface PageRequest {
   store: string;
   list: string;
-  of: "objects" | "entries";
+  of: "objects" | "entries" | "counters" | "channels";
 }
 
 /** A request for the list of caches. `caches` names the served stores. */
@@ -21,7 +23,18 @@ interface CachesRequest {
   caches: string[];
 }
 
-export type ListRequest = PageRequest | CachesRequest;
+/** The metrics that take a scan or another store to read: the served stores' channels, and all caches. */
+export interface Activity {
+  channels: (ChannelReport & { store: string })[];
+  caches: (Omit<CacheStats, "processes"> & { name: string })[];
+}
+
+/** A request for the `Activity` in the server's directory. `activity` names the served stores. */
+interface ActivityRequest {
+  activity: string[];
+}
+
+export type ListRequest = PageRequest | CachesRequest | ActivityRequest;
 
 /** `memory` is an optional buffer for a large result. */
 export type Listing<Request = ListRequest> = Request & { memory: SharedArrayBuffer | undefined };
@@ -41,6 +54,7 @@ export interface Commands {
   convert: { id: number; store: string; convert: string; format: number };
   list: { id: number } & Listing<PageRequest>;
   caches: { id: number } & Listing<CachesRequest>;
+  activity: { id: number } & Listing<ActivityRequest>;
   /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }

@@ -1,7 +1,8 @@
 /** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
 
 import { startInterval, startTimeout } from "../base/clock.ts";
-import { StoreNotFoundError } from "../base/errors.ts";
+import { PlasmidError, StoreNotFoundError } from "../base/errors.ts";
+import { channelReports } from "../channel/tools.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
@@ -10,11 +11,11 @@ import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Converted, convertMessage, memoryOf } from "../transfer/convert.ts";
 import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
-import type { Commands, Report, Sweep } from "./housekeeping-messages.ts";
+import type { Activity, Commands, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
-import { listCaches } from "./list-caches.ts";
-import { listEntries, listObjects } from "./list-objects.ts";
+import { cacheTotals, listCaches } from "./list-caches.ts";
+import { listCounters, listEntries, listObjects } from "./list-objects.ts";
 import { HOUSEKEEPING_RETRY_MS } from "./timeouts.ts";
 
 declare const self: Worker;
@@ -94,12 +95,37 @@ function runOnStore(
   work: (store: Store, signal: AbortSignal) => Result,
 ): Promise<void> {
   return run(request, async signal => {
-    // Fail if the served store was destroyed. Otherwise this could open an unrelated store with the same name.
-    housekeepers.get(request.store)?.requireStore();
-    using store = openMessages(request.store, { directory, mustExist: true });
+    using store = openServed(request.store);
     return await work(store, signal);
   });
 }
+
+function openServed(name: string): Store {
+  // Fail if the served store was destroyed. Otherwise this could open an unrelated store with the same name.
+  housekeepers.get(name)?.requireStore();
+  return openMessages(name, { directory, mustExist: true });
+}
+
+async function activityOf(served: readonly string[], signal: AbortSignal): Promise<string> {
+  const channels = served.flatMap(name => {
+    try {
+      using store = openServed(name);
+      return channelReports(store).map(info => ({ store: name, ...info }));
+    } catch (error) {
+      // The store is destroyed or locked, which is reported elsewhere.
+      if (error instanceof PlasmidError) return [];
+      throw error;
+    }
+  });
+  return JSON.stringify({ channels, caches: await cacheTotals(directory, signal) } satisfies Activity);
+}
+
+const LISTS = {
+  objects: listObjects,
+  entries: listEntries,
+  counters: listCounters,
+  channels: async (store: Store) => `${JSON.stringify({ channels: channelReports(store) })}\n`,
+};
 
 const dispatch = dispatcher<Commands>({
   configs: ({ configs }) => {
@@ -110,10 +136,9 @@ const dispatch = dispatcher<Commands>({
   thresholds: ({ thresholds }) => {
     for (const housekeeper of housekeepers.values()) housekeeper.setThresholds(thresholds);
   },
-  list: request => {
-    const list = request.of === "entries" ? listEntries : listObjects;
-    return runOnStore(request, (store, signal) => list(store, new URLSearchParams(request.list), signal));
-  },
+  list: request =>
+    runOnStore(request, (store, signal) => LISTS[request.of](store, new URLSearchParams(request.list), signal)),
+  activity: request => run(request, signal => activityOf(request.activity, signal)),
   caches: request => run(request, signal => listCaches(directory, request.caches, signal)),
   // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
   evict: request =>

@@ -2,13 +2,14 @@ import { messageFor } from "../base/advice.ts";
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { isFailedName } from "../cache/names.ts";
-import { cacheStatsOf } from "../cache/stats.ts";
+import { type CacheStats, cacheStatsOf } from "../cache/stats.ts";
 import { pagesOf } from "../store/admin/object-info.ts";
 import { openMessages, Store } from "../store/store.ts";
 import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
 
 export const MAX_LISTED_CACHES = 100;
+const MAX_MONITORED_CACHES = 1000;
 
 /**
  * Returns the statistics of the caches in a directory as JSON. Each cache is open only while it is read, so that the
@@ -19,7 +20,7 @@ export async function listCaches(
   served: string[],
   signal: AbortSignal,
 ): Promise<string> {
-  const names = Store.list({ directory }).filter(name => cacheNameOf(name) !== undefined);
+  const names = cacheStores(directory);
   const listed = names.slice(0, MAX_LISTED_CACHES);
   const caches: object[] = [];
   for (const store of listed) {
@@ -30,12 +31,41 @@ export async function listCaches(
   return `${JSON.stringify({ caches, omitted: names.length - listed.length })}\n`;
 }
 
+type CacheTotals = Omit<CacheStats, "processes"> & { name: string };
+
+/** Returns the totals of the caches in a directory that can be read now. Unlike `listCaches`, scans no entries. */
+export function cacheTotals(directory: string | undefined, signal: AbortSignal): Promise<CacheTotals[]> {
+  return finishInTurns(totalSteps(directory), signal);
+}
+
+function* totalSteps(directory: string | undefined): Generator<void, CacheTotals[]> {
+  const caches: CacheTotals[] = [];
+  for (const name of cacheStores(directory).slice(0, MAX_MONITORED_CACHES)) {
+    try {
+      using store = openCache(name, directory);
+      const stats = cacheStatsOf(store);
+      if (stats !== undefined) caches.push({ name: cacheNameOf(name)!, ...stats });
+    } catch (error) {
+      if (!(error instanceof PlasmidError)) throw error;
+    }
+    yield;
+  }
+  return caches;
+}
+
+function cacheStores(directory: string | undefined): string[] {
+  return Store.list({ directory }).filter(name => cacheNameOf(name) !== undefined);
+}
+
+function openCache(name: string, directory: string | undefined): Store {
+  // Don't convert a cache of an older release, whose application could no longer open it.
+  return openMessages(name, { directory, mustExist: true, convert: false, lockTimeoutMs: CACHE_LIST_LOCK_TIMEOUT_MS });
+}
+
 /** Returns a cache's statistics, the reason why they cannot be read, or undefined if there is no such cache. */
 async function statsOf(name: string, directory: string | undefined, signal: AbortSignal): Promise<object | undefined> {
   try {
-    // Don't convert a cache of an older release, whose application could no longer open it.
-    const options = { directory, mustExist: true, convert: false, lockTimeoutMs: CACHE_LIST_LOCK_TIMEOUT_MS };
-    using store = openMessages(name, options);
+    using store = openCache(name, directory);
     const stats = cacheStatsOf(store);
     if (stats === undefined) return undefined;
     const processes = [...stats.processes].map(([pid, counters]) => ({ pid, ...counters }));

@@ -4,6 +4,8 @@ import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
 import { type ObjectInfo, type ObjectRows, pagesOf, patternsOf, type Scan } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
+import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
+import { counterValueOf } from "../sync/counter-value.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
 import { finishInTurns } from "./turns.ts";
@@ -12,7 +14,11 @@ const MAX_LIMIT = 10_000;
 
 /** Sort keys. Names sort ascending; the others are negated so that the largest and newest come first. */
 const KEYS = {
-  name: (rows: ObjectRows, row: number) => rows.names(row).name ?? "",
+  name(rows: ObjectRows, row: number) {
+    const { name, structure } = rows.names(row);
+    // Structures precede the objects that have a name.
+    return structure === undefined ? (name ?? "") : `\0${structure.name}`;
+  },
   bytes: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.bytes),
   made: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.madeMs),
   pins: (rows: ObjectRows, row: number) => -rows.word(row, ObjectRow.pins),
@@ -71,6 +77,21 @@ export async function listEntries(store: Store, query: URLSearchParams, signal?:
     describe: ({ name, ref, bytes, made }) => ({ ...parseEntryName(name!), ref, bytes, made }),
   };
   return jsonOf("entries", await finishInTurns(pageSteps(store, query, selection), signal));
+}
+
+/** Like `listObjects`, for counters. Values are decimal strings, because JSON parsers round large integers. */
+export async function listCounters(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
+  const prefix = query.get("prefix") ?? "";
+  const selection: Selection = {
+    scan: { patterns: [prefixOfKind(StructureKind.counter)] },
+    matches: (rows, row) => rows.names(row).structure!.name.startsWith(prefix),
+    describe: ({ structure, ref }) => ({
+      name: structure!.name,
+      value: String(counterValueOf(store, structure!.name) ?? 0),
+      ref,
+    }),
+  };
+  return jsonOf("counters", await finishInTurns(pageSteps(store, query, selection), signal));
 }
 
 function jsonOf(field: string, { objects, cursor }: Page): string {

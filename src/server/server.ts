@@ -22,6 +22,7 @@ import { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
 import { CACHE_ROUTES } from "./routes/caches.ts";
+import { CHANNEL_ROUTES } from "./routes/channels.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { DRAIN_ROUTES } from "./routes/drain.ts";
 import { HEALTH_ROUTES } from "./routes/health.ts";
@@ -29,7 +30,7 @@ import { METRICS_ROUTE } from "./routes/metrics.ts";
 import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
-import { HEAP_ROUTE, HISTORY_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
+import { COUNTERS_ROUTE, HEAP_ROUTE, HISTORY_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
@@ -55,6 +56,8 @@ export const ROUTES: readonly ServerRoute[] = [
   ...STORE_ROUTES,
   ...OBJECT_ROUTES,
   ...CACHE_ROUTES,
+  ...CHANNEL_ROUTES,
+  COUNTERS_ROUTE,
   HEAP_ROUTE,
   HISTORY_ROUTE,
   PREVIEW_ROUTE,

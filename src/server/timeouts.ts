@@ -57,3 +57,6 @@ export const HISTORY_SCAN_PAUSE_MS_PER_OBJECT = 0.04;
 
 /** How long the list of caches waits for the lock of each. Housekeeping pauses meanwhile. */
 export const CACHE_LIST_LOCK_TIMEOUT_MS = 250;
+
+/** How long /metrics waits for those of channels and caches, before it responds without them. Prometheus waits 10 s. */
+export const ACTIVITY_TIMEOUT_MS = 5000;

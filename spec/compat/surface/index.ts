@@ -77,7 +77,32 @@ async function metricsOf(checkout: string): Promise<string[]> {
     "server/routes/metrics.ts",
   );
   const zeros = (fields: object = {}) => new Proxy(fields, { get: (known, key) => Reflect.get(known, key) ?? 0 });
+  const activity = {
+    channels: [
+      {
+        store: "main",
+        name: "jobs",
+        capacity: 0,
+        ready: 0,
+        delayed: 0,
+        running: 0,
+        dropped: 0,
+        receivers: 0,
+        deadLetters: 0,
+      },
+    ],
+    caches: [
+      {
+        name: "pages",
+        total: { hits: 0, misses: 0, stale: 0, runs: 0, waits: 0, errors: 0 },
+        evicted: 0,
+        bytes: 0,
+        capacity: 0,
+      },
+    ],
+  };
   const context = {
+    housekeeping: { list: async () => Buffer.from(JSON.stringify(activity)) },
     startedMs: 0,
     stores: { stats: () => [["main", zeros()]], inspect: () => new Map() },
     tasks: { hosts: new Map([["main", { report: zeros({ actors: [] }) }]]) },

@@ -4,8 +4,10 @@ import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import api from "./client/api.ts" with { type: "text" };
 import caches from "./client/caches.ts" with { type: "text" };
+import channels from "./client/channels.ts" with { type: "text" };
 import chart from "./client/chart.ts" with { type: "text" };
 import cluster from "./client/cluster.ts" with { type: "text" };
+import counters from "./client/counters.ts" with { type: "text" };
 import elements from "./client/elements.ts" with { type: "text" };
 import eventStream from "./client/event-stream.ts" with { type: "text" };
 import events from "./client/events.ts" with { type: "text" };
@@ -37,8 +39,10 @@ export default {
   "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),
   "api.ts": api,
   "caches.ts": caches,
+  "channels.ts": channels,
   "chart.ts": chart,
   "cluster.ts": cluster,
+  "counters.ts": counters,
   "elements.ts": elements,
   "event-stream.ts": eventStream,
   "events.ts": events,

@@ -10,7 +10,7 @@ import type { TreePart } from "./types.ts";
 
 /** Maximum children shown per value. */
 const MAX_CHILDREN = 100;
-/** Maximum nodes in the whole tree. */
+/** Default for the maximum nodes in the whole tree. */
 const MAX_NODES = 2000;
 const MAX_ROOT_TEXT_LENGTH = 10_000;
 /** Maximum bytes decoded from the entries of all collections in the tree. More would block the event loop. */
@@ -30,13 +30,13 @@ class Skipped {
 }
 
 /** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
-export function treeOf(value: unknown): TreePart {
+export function treeOf(value: unknown, maxNodes = MAX_NODES): TreePart {
   const root: TreePart =
     typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
   const queue: { part: TreePart; value: unknown }[] = [{ part: root, value }];
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
-  let left = MAX_NODES;
+  let left = maxNodes;
   const budget = { bytes: MAX_DECODED_BYTES };
   for (const { part, value } of queue) {
     const container = containerOf(value);

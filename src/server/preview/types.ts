@@ -21,9 +21,26 @@ export interface Histogram {
   sample: number;
 }
 
+/** The fields of `ChannelReport` that the page uses. */
+export interface ChannelSummary {
+  name: string;
+  capacity: number;
+  mode: string;
+  overflow: string;
+  ended: boolean;
+  ready: number;
+  delayed: number;
+  running: number;
+  dropped: number;
+  deadLetters: number;
+  receivers: number;
+  oldestMs?: number;
+}
+
 /** A truncated description of a value, for display in the web UI. */
 export type Preview =
-  | { kind: "tree"; root: TreePart }
+  /** `hasKeys` is set if one entry of the value can be looked up. */
+  | { kind: "tree"; root: TreePart; hasKeys?: true }
   | {
       kind: "table";
       rows: number;
@@ -38,5 +55,8 @@ export type Preview =
   | { kind: "too-large"; bytes: number }
   /** No preview, because the value is on disk and loading it could push other objects out of memory. */
   | { kind: "on-disk" }
-  /** No preview, because the object is a shared structure, such as a lock, and holds no encoded value. */
+  /** The value is a decimal string, because JSON parsers round large integers. */
+  | { kind: "counter"; value: string }
+  | ({ kind: "channel" } & ChannelSummary)
+  /** No preview, because the object is another shared structure, such as a lock, and holds no encoded value. */
   | { kind: "structure" };

@@ -6,6 +6,7 @@ import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
 import { VERSION_INFO } from "../version.ts";
+import { activityMetrics, type Series } from "./activity-metrics.ts";
 
 type Metric = readonly [stat: keyof StoreStats, name: string, help: string];
 
@@ -33,14 +34,14 @@ const STORE_METRICS: readonly Metric[] = [
 /** Loaded at the first request, because it would take a seventh of the server's start. */
 const promClient = () => require("prom-client") as typeof import("prom-client");
 
-/** Registers a metric with one value, or one per store. By Prometheus convention, a counter's name ends in `_total`. */
-function register(registry: Registry, name: string, help: string, value: number | Map<string, number>): void {
+/** Registers a metric with one value, or with series that have the same labels. By Prometheus convention, a counter's name ends in `_total`. */
+function register(registry: Registry, name: string, help: string, value: number | readonly Series[]): void {
+  const series: readonly Series[] = typeof value === "number" ? [[{}, value]] : value;
+  if (series.length === 0) return;
   const { Counter, Gauge } = promClient();
-  const isSingle = typeof value === "number";
-  const options = { name, help, labelNames: isSingle ? [] : ["store"], registers: [registry] };
+  const options = { name, help, labelNames: Object.keys(series[0]![0]), registers: [registry] };
   const metric = name.endsWith("_total") ? new Counter(options) : new Gauge(options);
-  if (isSingle) metric.inc(value);
-  else for (const [store, amount] of value) metric.inc({ store }, amount);
+  for (const [labels, amount] of series) metric.inc(labels, amount);
 }
 
 /** By Prometheus convention, a version is a label of a gauge that is always 1. */
@@ -97,7 +98,12 @@ function addLineage(registry: Registry, { tasks, bytes, recomputed, refused }: L
 function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
   const reports = [...hosts].map(([store, { report }]) => ({ store, report }));
   const add = (name: string, help: string, read: (report: TaskHost["report"]) => number) =>
-    register(registry, `plasmid_${name}`, help, new Map(reports.map(({ store, report }) => [store, read(report)])));
+    register(
+      registry,
+      `plasmid_${name}`,
+      help,
+      reports.map(({ store, report }) => [{ store }, read(report)]),
+    );
   add("waiting_tasks", "Tasks not yet assigned to a worker", report => report.waiting);
   add("running_tasks", "Tasks assigned to a worker", report => report.running);
   add("finished_tasks_total", "Finished tasks, including failed ones", report => report.done);
@@ -106,11 +112,17 @@ function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): voi
 }
 
 /** Renders all metrics in the Prometheus text format. They are read on demand, so puts and gets pay nothing. */
-export function metricsText({ stores, startedMs, node, tasks }: ServerContext): Promise<string> {
+export async function metricsText(context: ServerContext): Promise<string> {
+  const { stores, startedMs, node, tasks } = context;
   const registry = new (promClient().Registry)();
   const all = [...stores.stats()];
   for (const [stat, name, help] of STORE_METRICS)
-    register(registry, `plasmid_${name}`, help, new Map(all.map(([store, stats]) => [store, stats[stat]])));
+    register(
+      registry,
+      `plasmid_${name}`,
+      help,
+      all.map(([store, stats]) => [{ store }, stats[stat]]),
+    );
   addForcedCollections(
     registry,
     stores.inspect(store => forcedCollectionsOf(store.internals.segment)),
@@ -118,6 +130,8 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   if (node !== undefined) addCluster(registry, node);
   if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
+  for (const [name, help, series] of await activityMetrics(context))
+    register(registry, `plasmid_${name}`, help, series);
   addBuildInfo(registry);
   const add = (name: string, help: string, value: number) => register(registry, `process_${name}`, help, value);
   const { user, system } = process.cpuUsage();
@@ -130,7 +144,7 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
 export const METRICS_ROUTE: ServerRoute = {
   method: "GET",
   path: "/metrics",
-  about: "Returns metrics for all stores.",
+  about: "Returns metrics for the served stores and their channels, and for all caches.",
   access: "read",
   gives: ["text/plain"],
   answers: { 200: "metrics in the Prometheus text format" },

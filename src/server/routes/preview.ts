@@ -1,23 +1,24 @@
 import { processId } from "../../base/process-id.ts";
+import { channelReport } from "../../channel/tools.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import { openMessages, type Store } from "../../store/store.ts";
-import type { StructureName } from "../../store/structure-name.ts";
+import { StructureKind, type StructureName } from "../../store/structure-name.ts";
+import { counterValueOf } from "../../sync/counter-value.ts";
 import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
-import { previewOf } from "../preview/preview.ts";
+import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
+import type { Preview } from "../preview/types.ts";
 import { finishInTurns } from "../turns.ts";
 import { objectValidators } from "./object-tags.ts";
 import { sendReport } from "./send-report.ts";
 
 const MAX_RELATED = 1000;
-/** A preview loads a spilled object larger than this from disk only if the request has `?restore`. */
-const MAX_RESTORED_BYTES = 2 ** 20;
 
 /** An object that contains, or is contained in, the previewed one. */
 export interface Related {
@@ -41,6 +42,7 @@ export const PREVIEW_ROUTE: ServerRoute = {
   access: "read",
   query: [
     { name: "name", about: "the name of the object, or its ref" },
+    { name: "key", about: "preview only this entry, spelled as for a GET of the object; repeat it for nested entries" },
     {
       name: "restore",
       about: "also read a value of over 1 MiB from disk, which uses store memory",
@@ -49,6 +51,7 @@ export const PREVIEW_ROUTE: ServerRoute = {
   ],
   answers: {
     200: "JSON. `object.site` is the source line that created the object. It is present while the creating process has the store open with `callSites`.",
+    404: "the object does not exist, or it has no entry for `key` (ERR_PLASMID_NO_KEY)",
     412: "If-Match is not met",
   },
   handle: call => sendReport(call, () => describe(call)),
@@ -71,7 +74,8 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   const containers = object.contained === 0 ? [] : await finishInTurns(store.internals.server.containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {
-    return { object, holders, contains: [], containedIn, value: { kind: "structure" } };
+    using own = open();
+    return { object, holders, contains: [], containedIn, value: previewStructure(own, object.structure) };
   }
   const staysOnDisk = (info: ObjectInfo | undefined) =>
     info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
@@ -85,11 +89,19 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
     const value = infos.some(staysOnDisk)
       ? { kind: "on-disk" }
-      : await withParts(messages, message, parts => previewOf(message, parts));
+      : await withParts(messages, message, parts => previewOf(message, parts, { keys: query.getAll("key") }));
     return { object: { ...object, ...(partBytes > 0 && { partBytes }) }, holders, contains, containedIn, value };
   } finally {
     lease.finish();
   }
+}
+
+function previewStructure(store: Store, { kind, name }: StructureName): Preview {
+  // A table of failures belongs to the channel with its name, unless release 0.3 has destroyed that.
+  if ((kind === "channel" || kind === "failures") && store.internals.structures.has(StructureKind.channel, name))
+    return { kind: "channel", ...channelReport(store, name) };
+  const value = kind === "counter" ? counterValueOf(store, name) : undefined;
+  return value === undefined ? { kind: "structure" } : { kind: "counter", value: String(value) };
 }
 
 function find(open: () => Store, name: string): ObjectRef {

@@ -11,7 +11,7 @@ import { sendJson } from "../http/send.ts";
 import { HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendEvents } from "./send-events.ts";
-import { sendReport } from "./send-report.ts";
+import { PAGING, sendListing, sendReport } from "./send-report.ts";
 
 const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
 const holderRowsOf = (call: ServerCall) => finishInTurns(holderSteps(storeOf(call).internals.segment));
@@ -70,6 +70,16 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     handle: sendEvents,
   },
 ];
+
+export const COUNTERS_ROUTE: ServerRoute = {
+  method: "GET",
+  path: "/v1/stores/{store}/counters",
+  about: "Lists the store's counters, a page at a time. Their values are decimal strings.",
+  access: "read",
+  query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING],
+  answers: { 200: "the counters, and the cursor of the next page" },
+  handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "counters" }),
+};
 
 const MAX_PARTS = 16_384;
 const DEFAULT_PARTS = 1024;

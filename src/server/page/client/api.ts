@@ -1,4 +1,4 @@
-import { failure } from "./elements.ts";
+import { button, el, failure } from "./elements.ts";
 
 /** The sessionStorage key of the user's token. It has the path prefix, because servers behind a proxy share an origin. */
 const TOKEN = `plasmid-token${location.pathname.slice(0, -1)}`;
@@ -10,6 +10,7 @@ export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
+    readonly code?: string,
   ) {
     super(message);
   }
@@ -32,9 +33,9 @@ export async function request(
     throw new ApiError(0, "the server is not responding");
   });
   if (response.ok) return response;
-  const { error } = (await response.json().catch(() => ({}))) as { error?: { message: string } };
+  const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
   if (response.status === 401) dispatchEvent(new Event(SIGNED_OUT));
-  throw new ApiError(response.status, error?.message ?? response.statusText);
+  throw new ApiError(response.status, error?.message ?? response.statusText, error?.code);
 }
 
 export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
@@ -67,4 +68,30 @@ export async function repeat(pauseMs: number, signal: AbortSignal, work: () => P
 export function poll(pauseMs: number, signal: AbortSignal, status: HTMLElement, work: () => Promise<void>): void {
   const report = (error: unknown) => void (signal.aborted || status.replaceChildren(failure(error)));
   void repeat(pauseMs, signal, () => work().catch(report));
+}
+
+const FOLLOW_MS = 2000;
+
+/** Polls a path, and redraws `element` only when `draw` returns something new, which preserves the focus. */
+export function follow<T>(
+  element: HTMLElement,
+  path: string,
+  signal: AbortSignal,
+  draw: (body: T) => HTMLElement[],
+): void {
+  poll(FOLLOW_MS, signal, element, async () => {
+    const next = el("div", {}, ...draw(await get<T>(path, signal)));
+    if (!next.isEqualNode(element.firstChild)) element.replaceChildren(next);
+  });
+}
+
+/** Shows why a change failed. If the token only permits reading, offers to enter another. */
+export function showRefusal(status: HTMLElement, error: unknown): void {
+  status.replaceChildren(failure(error));
+  if (!(error instanceof ApiError && error.status === 403)) return;
+  const changeToken = () => {
+    useToken(null);
+    dispatchEvent(new Event(SIGNED_OUT));
+  };
+  status.append(button("Use another token", changeToken));
 }

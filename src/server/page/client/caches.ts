@@ -1,4 +1,4 @@
-import { get, poll, storePath } from "./api.ts";
+import { follow, get, storePath } from "./api.ts";
 import { Chart, increaseOf, rateOf } from "./chart.ts";
 import type { CacheCounters, CacheEntry, CacheList, CacheStats, CacheSummary, Sample } from "./data.ts";
 import { button, choice, el, facts, failure, onTyped, table } from "./elements.ts";
@@ -7,7 +7,6 @@ import { ageText, bytesText, countText, percentText, plural, processText, rateTe
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
-const POLL_MS = 2000;
 const PAGE = "1000";
 const ORDERS = { made: "newest first", bytes: "largest first", name: "key" };
 const COUNTERS = { Hits: "hits", Misses: "misses", Stale: "stale", Computed: "runs", Errors: "errors" } as const;
@@ -18,14 +17,6 @@ const lookupsOf = ({ hits, misses, stale }: CacheCounters) => hits + misses + st
 
 function hitRateText(counters: CacheCounters): string {
   return lookupsOf(counters) === 0 ? "–" : percentText(counters.hits / lookupsOf(counters));
-}
-
-/** Polls the list of caches, and redraws `element` when `draw` returns something new, which preserves the focus. */
-function follow(element: HTMLElement, signal: AbortSignal, draw: (list: CacheList) => HTMLElement[]): void {
-  poll(POLL_MS, signal, element, async () => {
-    const next = el("div", {}, ...draw(await get<CacheList>("v1/caches", signal)));
-    if (!next.isEqualNode(element.firstChild)) element.replaceChildren(next);
-  });
 }
 
 function rowOf(store: string, cache: CacheSummary): (Node | string)[] {
@@ -39,10 +30,10 @@ export const caches: View = {
   id: "caches",
   title: "Caches",
   draw({ store, container, signal }) {
-    const list = el("div", { class: "caches" }, el("p", {}, "Loading…"));
+    const list = el("div", { class: "figures" }, el("p", {}, "Loading…"));
     const about = "The caches in the server's directory, with the totals of all processes since each was created.";
     container.append(el("p", { class: "caption" }, about), list);
-    follow(list, signal, ({ caches: found, omitted }) => {
+    follow<CacheList>(list, "v1/caches", signal, ({ caches: found, omitted }) => {
       if (found.length === 0)
         return [el("p", {}, "There are no caches. A program creates one with ", el("code", {}, "Cache.open"), ".")];
       const columns = ["Cache", "Hit rate", "Entries", "Size", ...Object.keys(COUNTERS), "Evicted"];
@@ -154,10 +145,10 @@ export const cache: View = {
   parent: "caches",
   draw(context) {
     const name = context.query.get("name") ?? "";
-    const summary = el("div", { class: "caches" }, el("p", {}, "Loading…"));
+    const summary = el("div", { class: "figures" }, el("p", {}, "Loading…"));
     context.container.append(el("h2", { class: "name" }, name), summary);
     let hasDetails = false;
-    follow(summary, context.signal, list => {
+    follow<CacheList>(summary, "v1/caches", context.signal, list => {
       const found = list.caches.find(each => each.name === name);
       if (found !== undefined && !hasDetails) drawDetails(context, found);
       hasDetails ||= found !== undefined;

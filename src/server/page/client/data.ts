@@ -1,5 +1,5 @@
 /** The parts of the server's responses that the page uses. */
-import type { Preview } from "../../preview/types.ts";
+import type { ChannelSummary, Preview } from "../../preview/types.ts";
 
 export interface ProcessId {
   pid: number;
@@ -102,7 +102,7 @@ export interface Sample {
   evictedTotal: number;
   spilledTotal: number;
   restoredTotal: number;
-  /** Bytes by kind of hold. An object can count under several kinds. */
+  /** Bytes by kind of hold. An object can count under several kinds, but only once under each. */
   held: Record<"lease" | "handle" | "pin" | "containment" | "cache", number>;
   cache?: CacheCounters;
 }
@@ -139,6 +139,28 @@ export interface CacheEntry {
   ref: string;
   bytes: number;
   made: string;
+}
+
+export interface ChannelMessage {
+  state: "ready" | "running" | "delayed";
+  attempts: number;
+  ageMs: number;
+  delayMs: number;
+  bytes: number;
+  /** Set for a dead letter. */
+  failure?: { source: string; attempts: number; error?: string; stack?: string; at?: string };
+  value: Preview;
+}
+
+export interface ChannelDetails {
+  channel: ChannelSummary;
+  messages: ChannelMessage[];
+}
+
+export interface CounterRow {
+  name: string;
+  value: string;
+  ref: string;
 }
 
 /** The heap divided into equal parts, in address order. */

@@ -1,7 +1,9 @@
 /** Entry point of the page. Each view has its own URL: `#/STORE/VIEW?query`. */
 import { ApiError, get, SIGNED_OUT } from "./api.ts";
 import { cache, caches } from "./caches.ts";
+import { channel, channels } from "./channels.ts";
 import { cluster } from "./cluster.ts";
+import { counters } from "./counters.ts";
 import type { StoreSummary } from "./data.ts";
 import { el, failure } from "./elements.ts";
 import { events } from "./events.ts";
@@ -14,8 +16,8 @@ import { signIn } from "./sign-in.ts";
 import { tasks } from "./tasks.ts";
 import { addressOf, type View } from "./view.ts";
 
-const IN_NAVIGATION: readonly View[] = [overview, objects, caches, processes, events];
-const VIEWS: readonly View[] = [...IN_NAVIGATION, tasks, cluster, object, cache, task];
+const IN_NAVIGATION: readonly View[] = [overview, objects, channels, counters, caches, processes, events];
+const VIEWS: readonly View[] = [...IN_NAVIGATION, tasks, cluster, object, channel, cache, task];
 
 const nav = document.getElementById("nav")!;
 const container = document.getElementById("view")!;

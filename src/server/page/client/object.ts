@@ -1,19 +1,12 @@
-import { ApiError, get, request, SIGNED_OUT, storePath, useToken } from "./api.ts";
+import type { Preview } from "../../preview/types.ts";
+import { ApiError, get, request, showRefusal, storePath } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
 import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
-import { button, confirmed, el, facts, failure, table } from "./elements.ts";
+import { button, confirmed, el, facts, failure, onTyped, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
 import { bytesText, countText, processText } from "./units.ts";
 import { valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
-
-const KINDS: Record<string, string> = {
-  lease: "leases",
-  handle: "refs",
-  draft: "draft",
-  pin: "pins",
-  containment: "containing objects",
-};
 
 const MAX_LINKS = 50;
 
@@ -53,17 +46,17 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
     }),
     actions(context, object),
     el("h2", {}, "Value"),
-    ...valueElements(store, value),
+    ...valueSection(context, object, value),
     ...(value.kind === "on-disk" ? [more] : []),
     el("h2", {}, "Holders"),
     holders.length === 0
       ? el("p", {}, "None. The store can evict this object when it needs space.")
       : table(
           "Holders",
-          ["Process", "Hold type", "Count", "Command"],
+          ["Process", "Kind", "Count", "Command"],
           holders.map(({ kind, count, ...holder }) => [
             holder.pid === 0 ? "–" : processText(holder),
-            KINDS[kind] ?? kind,
+            kind,
             countText(count),
             holder.pid === 0 ? "" : (commands.get(processText(holder)) ?? "exited"),
           ]),
@@ -73,6 +66,37 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
     ...related(store, "Contained objects", contains, object.references),
     ...related(store, "Containing objects", containedIn, object.contained),
   );
+}
+
+/** Shows the value in a box of limited height, below a field that looks up one of its entries. */
+function valueSection({ store, query, signal }: ViewContext, { ref }: ObjectRow, whole: Preview): HTMLElement[] {
+  const box = el("div", { class: "value", tabindex: "0", role: "region", "aria-label": "Value" });
+  box.append(...valueElements(store, whole));
+  if (whole.kind !== "tree" || !whole.hasKeys) return [box];
+  const field = el("input", { type: "search", value: query.get("key") ?? "", autocomplete: "off" });
+  const entryOf = async (key: string) => {
+    try {
+      // Use the ref, so that the entry is of the version that the page describes.
+      const { value } = await get<ObjectDetails>(storePath(store, "preview", { name: ref, key }), signal);
+      return valueElements(store, value);
+    } catch (error) {
+      const isGone =
+        error instanceof ApiError && error.code !== "ERR_PLASMID_NO_KEY" && [404, 410].includes(error.status);
+      return [failure(isGone ? "This version is gone. Refresh to look in the current one." : error)];
+    }
+  };
+  const lookUp = async () => {
+    const key = field.value;
+    if (signal.aborted) return;
+    query.set("key", key);
+    history.replaceState(null, "", addressOf(store, "object", Object.fromEntries(query)));
+    const elements = key === "" ? valueElements(store, whole) : await entryOf(key);
+    if (key === field.value) box.replaceChildren(...elements);
+  };
+  onTyped(field, () => void lookUp());
+  if (field.value !== "") void lookUp();
+  const hint = el("span", { class: "caption" }, 'A whole key, such as sku-17, 17 or ["DE",17], or the index in a list');
+  return [el("div", { class: "fields", role: "search" }, el("label", {}, "Look up a key ", field), hint), box];
 }
 
 function withoutSite(): HTMLElement {
@@ -102,8 +126,7 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
       await request(storePath(store, rest, { name: row.ref }), { method });
       return true;
     } catch (error) {
-      status.replaceChildren(failure(error));
-      if (error instanceof ApiError && error.status === 403) status.append(button("Use another token", changeToken));
+      showRefusal(status, error);
       return false;
     }
   };
@@ -142,9 +165,4 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
     ),
     status,
   );
-}
-
-function changeToken(): void {
-  useToken(null);
-  dispatchEvent(new Event(SIGNED_OUT));
 }

@@ -30,7 +30,7 @@ export const processes: View = {
   id: "processes",
   title: "Processes",
   draw({ store, container, signal }) {
-    const headings = ["Process", "Leases", "Refs", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
+    const headings = ["Process", "Leases", "Handles", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
     const list = table("Processes", headings, []);
     list.classList.add("processes");
     const body = list.querySelector("tbody")!;
@@ -39,7 +39,7 @@ export const processes: View = {
       el(
         "p",
         { class: "caption" },
-        "Processes that have the store open, what they hold and wait for, and the garbage collections that Plasmid has forced in them.",
+        "Processes that have the store open, what they hold and wait for, and the garbage collections that Plasmid has forced in them. An object that several processes hold counts for each.",
       ),
       status,
       list,

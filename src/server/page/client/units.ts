@@ -7,7 +7,7 @@ export function bytesText(bytes: number): string {
   return formatBytes(bytes, "short");
 }
 
-export function countText(count: number): string {
+export function countText(count: number | bigint): string {
   return number.format(count);
 }
 
@@ -18,7 +18,12 @@ export function plural(count: number, noun: string, nouns = `${noun}s`): string 
 
 /** Formats the time elapsed since a timestamp, in a single unit. */
 export function ageText(since: string): string {
-  const seconds = Math.max(0, Math.round((Date.now() - Date.parse(since)) / 1000));
+  return spanText(Date.now() - Date.parse(since));
+}
+
+/** Formats a duration of seconds to days, in a single unit. */
+export function spanText(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 120) return `${seconds} s`;
   if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
   return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;

@@ -1,16 +1,19 @@
-import type { Histogram, Preview, TreePart } from "../../preview/types.ts";
-import { el, table } from "./elements.ts";
-import { bytesText, countText } from "./units.ts";
+import type { ChannelSummary, Histogram, Preview, TreePart } from "../../preview/types.ts";
+import { el, facts, table } from "./elements.ts";
+import { bytesText, countText, plural, spanText } from "./units.ts";
 import { addressOf } from "./view.ts";
 
 /** Number of tree levels expanded initially. */
 const OPEN_LEVELS = 2;
+/** The children of a value that has more than this many start collapsed. */
+const MAX_OPEN_SIBLINGS = 12;
+const MAX_SUMMARY_LENGTH = 100;
 
 /** Renders a value preview. Its contents are only ever inserted as text. */
-export function valueElements(store: string, value: Preview): HTMLElement[] {
+export function valueElements(store: string, value: Preview, openLevels = OPEN_LEVELS): HTMLElement[] {
   switch (value.kind) {
     case "tree":
-      return [el("div", { class: "tree" }, partElement(store, value.root, 0))];
+      return [el("div", { class: "tree" }, partElement(store, value.root, openLevels))];
     case "table": {
       const { rows, width, columns, cells } = value;
       const about = `Table of ${countText(rows)} rows and ${countText(width)} columns; here are the first ${cells.length} rows`;
@@ -38,12 +41,37 @@ export function valueElements(store: string, value: Preview): HTMLElement[] {
       return [el("p", {}, `The value is too large to be shown here: ${bytesText(value.bytes)} of encoded values.`)];
     case "on-disk":
       return [el("p", {}, "The value is on disk. Showing it loads it into memory.")];
+    case "counter":
+      return [el("p", { class: "elements" }, value.value)];
+    case "channel":
+      return [
+        channelFacts(value),
+        el("p", {}, el("a", { href: addressOf(store, "channel", { name: value.name }) }, "Show the messages")),
+      ];
     case "structure":
       return [el("p", {}, "This is a shared structure that is modified in place, so it has no preview.")];
   }
 }
 
-function partElement(store: string, part: TreePart, level: number): HTMLElement {
+export function channelFacts(channel: ChannelSummary): HTMLElement {
+  const { ready, delayed, running, capacity, receivers, dropped, oldestMs, mode, overflow, ended } = channel;
+  return facts({
+    Messages: `${countText(ready)}\u00a0ready, ${countText(delayed)}\u00a0delayed, ${countText(running)}\u00a0running`,
+    Oldest: oldestMs === undefined ? "–" : spanText(oldestMs),
+    Receivers: countText(receivers),
+    Dropped: plural(dropped, "message"),
+    Settings: `${mode} of ${countText(capacity)}, overflow: ${overflow}${ended ? ", ended" : ""}`,
+  });
+}
+
+/** Summarizes the children of a value on one line. */
+function summaryOf({ parts = [], more = 0 }: TreePart): string {
+  const texts = parts.map(({ key, text, type }) => `${key}: ${text ?? `(${type})`}`);
+  const line = texts.join(", ").replace(/\s+/g, " ");
+  return line.length > MAX_SUMMARY_LENGTH || more > 0 ? `${line.slice(0, MAX_SUMMARY_LENGTH)}…` : line;
+}
+
+function partElement(store: string, part: TreePart, openLevels: number): HTMLElement {
   const { key, type, text, ref, parts = [], more = 0 } = part;
   const label: (Node | string)[] = key === undefined ? [] : [el("b", {}, key), " "];
   if (ref !== undefined)
@@ -51,9 +79,15 @@ function partElement(store: string, part: TreePart, level: number): HTMLElement 
   if (text !== undefined) label.push(el("span", { class: "text" }, text), " ");
   label.push(el("small", {}, type));
   if (parts.length === 0 && more === 0) return el("div", { class: "leaf" }, ...label);
-  const inner = el("details", {}, el("summary", {}, ...label));
-  inner.open = level < OPEN_LEVELS;
-  inner.append(...parts.map(child => partElement(store, child, level + 1)));
+  const title = el("summary", {}, ...label);
+  const inner = el("details", {}, title);
+  const summary = el("span", { class: "summary" }, ` ${summaryOf(part)}`);
+  const update = () => (inner.open ? summary.remove() : title.append(summary));
+  inner.open = openLevels > 0;
+  update();
+  inner.addEventListener("toggle", update);
+  const below = parts.length > MAX_OPEN_SIBLINGS ? 0 : openLevels - 1;
+  inner.append(...parts.map(child => partElement(store, child, below)));
   if (more > 0) inner.append(el("div", { class: "leaf" }, el("small", {}, `${countText(more)} more`)));
   return inner;
 }

@@ -1,0 +1,103 @@
+import { channelReport, convertMessages, openExistingChannel } from "../../channel/tools.ts";
+import { openMessages, type Store } from "../../store/store.ts";
+import { withParts } from "../../transfer/stored-parts.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
+import { badRequest } from "../http/http-error.ts";
+import { wholeNumber } from "../http/query.ts";
+import { sendJson } from "../http/send.ts";
+import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
+import { sendListing, sendReport } from "./send-report.ts";
+
+const PATH = "/v1/stores/{store}/channels";
+const STATES = ["ready", "running", "delayed"] as const;
+const DEFAULT_LIMIT = 20;
+const MAX_LIMIT = 100;
+const MAX_NODES_PER_MESSAGE = 200;
+const MISSING = "the store or channel does not exist";
+
+export const CHANNEL_ROUTES: readonly ServerRoute[] = [
+  {
+    method: "GET",
+    path: PATH,
+    about: "Lists the store's channels, with their message counts, receivers, and the age of the oldest message.",
+    access: "read",
+    answers: { 200: "the channels, by name" },
+    handle: call => sendListing(call, { store: storeNameOf(call), list: "", of: "channels" }),
+  },
+  {
+    method: "GET",
+    path: `${PATH}/{name}`,
+    about: "Describes a channel and previews its messages, without consuming them. No stored code is run.",
+    access: "read",
+    query: [
+      { name: "state", about: `only messages in this state: ${STATES.join(", ")}` },
+      { name: "limit", about: `number of messages, at most ${MAX_LIMIT} (default ${DEFAULT_LIMIT})`, type: "integer" },
+      { name: "offset", about: "number of messages to skip", type: "integer" },
+    ],
+    answers: { 200: "the channel, and its messages; a dead letter has a `failure`", 404: MISSING },
+    handle: call => sendReport(call, () => describe(call)),
+  },
+  {
+    method: "POST",
+    path: `${PATH}/{name}/requeue`,
+    about: "Moves the channel's dead letters back to the channels that they came from.",
+    access: "write",
+    query: [
+      { name: "to", about: "move them to this channel instead" },
+      { name: "limit", about: "move at most this many", type: "integer" },
+    ],
+    answers: { 200: "the numbers `requeued` and `left`", 404: MISSING },
+    handle: requeue,
+  },
+  {
+    method: "POST",
+    path: `${PATH}/{name}/purge`,
+    about: "Deletes the channel's ready and delayed messages.",
+    access: "write",
+    answers: { 200: "the number `purged`", 404: MISSING },
+    handle: purge,
+  },
+];
+
+function storeNameOf({ context, path }: ServerCall): string {
+  return context.stores.get(path.store!).name;
+}
+
+/** Opens a separate Store, so that closing it releases all that the request has touched. */
+function openOwn(call: ServerCall): Store {
+  return openMessages(storeNameOf(call), { directory: call.context.settings.directory, mustExist: true });
+}
+
+async function describe(call: ServerCall): Promise<object> {
+  const { path, query } = call;
+  const state = STATES.find(state => state === query.get("state"));
+  if (state === undefined && query.has("state"))
+    throw badRequest(`state is ${query.get("state")}: expected one of ${STATES.join(", ")}`);
+  const limit = wholeNumber(query, "limit", DEFAULT_LIMIT, MAX_LIMIT);
+  const offset = wholeNumber(query, "offset", 0, Number.MAX_SAFE_INTEGER, 0);
+  using store = openOwn(call);
+  const channel = channelReport(store, path.name!);
+  const options = { state, limit, offset, maxRestoredBytes: MAX_RESTORED_BYTES };
+  const messages = await convertMessages(store, channel.name, options, message =>
+    withParts(store, message, parts => previewOf(message, parts, { maxNodes: MAX_NODES_PER_MESSAGE })),
+  );
+  return { channel, messages: messages.map(message => ({ ...message, value: message.value ?? { kind: "on-disk" } })) };
+}
+
+async function requeue(call: ServerCall): Promise<void> {
+  const { path, query, response } = call;
+  const to = query.get("to") ?? undefined;
+  const limit = query.has("limit") ? wholeNumber(query, "limit", 0, Number.MAX_SAFE_INTEGER) : undefined;
+  using store = openOwn(call);
+  using channel = openExistingChannel(store, path.name!);
+  if (to !== undefined) openExistingChannel(store, to).close();
+  sendJson(response, 200, await channel.requeue({ to, limit }));
+}
+
+function purge(call: ServerCall): void {
+  // Ignoring a parameter such as `state` would delete more than the client meant.
+  if (call.query.size > 0) throw badRequest("a purge has no parameters: it deletes all ready and delayed messages");
+  using store = openOwn(call);
+  using channel = openExistingChannel(store, call.path.name!);
+  sendJson(call.response, 200, { purged: channel.purge() });
+}
