@@ -24,13 +24,12 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
   #private;
   /** The name passed to `open`. */
   readonly name: string;
-  /** The options that the channel was created with. */
-  readonly options: Readonly<Required<ChannelOptions>>;
   private constructor();
   /**
-   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`.
+   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`. An existing
+   * channel adopts the options that nobody has chosen yet, or warns if it cannot.
    *
-   * @throws ChannelOptionsError if it exists with different options; InvalidArgumentError, BadNameError,
+   * @throws ChannelOptionsError if different options were chosen for it; InvalidArgumentError, BadNameError,
    * StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
@@ -42,6 +41,8 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean;
+  /** The channel's current options. One that nobody has chosen changes when a process states it. */
+  get options(): Readonly<Required<ChannelOptions>>;
   /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
   get length(): number;
   /** The number of messages whose delay has not expired yet. */
@@ -178,7 +179,7 @@ export interface ChannelInfo extends Required<ChannelOptions> {
   oldestMs: number | undefined;
 }
 
-/** The settings of a channel. They are fixed by the process that creates it. */
+/** The settings of a channel. Each is set by the first process that states it, even if the channel already exists. */
 export interface ChannelOptions {
   /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
@@ -192,9 +193,13 @@ export interface ChannelOptions {
 }
 
 /**
- * The channel already exists with different options. Open it without options to accept them.
+ * Different options were already chosen for the channel. Open it without options to accept them.
  *
- * @example `Channel.open(store, jobs.name, { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
+ * @example
+ * ```ts
+ * using frames = Channel.open(store, "frames", { capacity: 4 });
+ * Channel.open(store, "frames", { capacity: 8 }); // throws a ChannelOptionsError
+ * ```
  */
 export declare class ChannelOptionsError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";

@@ -1388,8 +1388,12 @@ enum plasmid_channel_overflow {
 	PLASMID_CHANNEL_ERROR = 2
 };
 
+/* Byte offsets in a channel; see plasmid_channel_adopt. */
+#define PLASMID_CHANNEL_UNCHOSEN_AT 104u
+#define PLASMID_CHANNEL_SUCCESSOR_AT 108u
+
 typedef struct plasmid_channel {
-	uint32_t capacity;        /* 0: maximum number of queued messages; never changes, nor do the next two */
+	uint32_t capacity;        /* 0: maximum number of queued messages; see plasmid_channel_adopt, also for the next two */
 	uint32_t mode;            /* 4: enum plasmid_channel_mode */
 	uint32_t overflow;        /* 8: enum plasmid_channel_overflow */
 	uint32_t changing;        /* 12: 1 until the channel is initialized, and while a process is modifying it */
@@ -1494,6 +1498,14 @@ PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t struct
  * `is_fallback`, a failure that the message already has takes precedence. */
 PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                          uint32_t target, const plasmid_ref *failure, uint32_t is_fallback);
+
+/* Sets the options that nobody has chosen yet, as far as possible. Bits 0 to 2 of `stated` say which of the three the caller
+ * has chosen; those of the word at PLASMID_CHANNEL_UNCHOSEN_AT are the ones that still yield. Changes nothing if one of them
+ * conflicts with a chosen value. A larger capacity moves the channel to another structure, whose plasmid_ref is then at
+ * PLASMID_CHANNEL_SUCCESSOR_AT in the old one. Calls with the old token still work, but `state_at` refers to the new
+ * structure, so open the name again. */
+PLASMID_API int32_t plasmid_channel_adopt(plasmid_store *store, uint32_t structure, uint32_t capacity, uint32_t mode,
+                                          uint32_t overflow, uint32_t stated);
 
 /* Ends the channel, so that no more messages can be sent. */
 PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure);

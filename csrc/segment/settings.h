@@ -28,7 +28,7 @@ bool pm_settings_read(const pm_superblock *super, pm_settings *settings);
 void pm_settings_write(pm_superblock *super, const pm_settings *settings);
 
 static inline bool pm_settings_are_stale(const pm_client *client) {
-	return pm_load_relaxed(&client->super->settings) != pm_load_relaxed(&client->settings_word);
+	return pm_load_relaxed(&client->super->settings) != pm_load(&client->settings_word);
 }
 
 /* Returns whether the store ends with its last client. It reads the shared record, so it needs no lock. */

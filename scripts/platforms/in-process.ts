@@ -51,6 +51,7 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** Individual tests that do not apply to in-process stores, by file and reason. */
 const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...names: string[]])[]>> = {
+  "spec/channel/start-order.spec.ts": [[OTHERS, "in another process"]],
   "spec/store/start-order.spec.ts": [
     [OTHERS, "a process that opened the store first", "a process is refused", "two processes that race"],
     [DISK, "an open that fails chooses nothing"],

@@ -408,7 +408,7 @@ test.each(["queue", "fanout"] as const)(
 
 test("a channel keeps its options and messages when it is opened with other options", async () => {
   const store = freshStore();
-  using channel = Channel.open<number>(store, "jobs", { capacity: 5, overflow: "error" });
+  using channel = Channel.open<number>(store, "jobs", { capacity: 5, mode: "queue", overflow: "error" });
   await channel.send(1);
   expect(() => Channel.open(store, "jobs", { capacity: 6 })).toThrow(ChannelOptionsError);
   expect(() => Channel.open(store, "jobs", { capacity: 6 })).toThrow('"jobs" has the capacity 5, not 6');

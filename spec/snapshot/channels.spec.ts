@@ -227,11 +227,20 @@ test("saved messages and counts are added to newer ones, and a channel in use is
   jobs.end();
   new Counter(store, "served").add(40);
   const next = await restored(store, async next => {
-    await Channel.open(next, "jobs", { capacity: 2000 }).send(0);
+    await Channel.open(next, "jobs").send(0);
     new Counter(next, "served").add(2);
   });
   expect([await valuesIn(next, "jobs"), new Counter(next, "served").value]).toEqual([numbers(2000), 42n]);
   expect(listChannels(next)).toMatchObject([{ capacity: 2000, ended: false }]);
+});
+
+test("the saved options of a channel yield to those that are stated after the load", async () => {
+  const store = freshStore();
+  await Channel.open(store, "jobs", { capacity: 8, overflow: "error" }).sendMany(numbers(3));
+  const next = await restored(store);
+  using jobs = Channel.open(next, "jobs", { capacity: 2000 });
+  expect(jobs.options).toEqual({ capacity: 2000, mode: "queue", overflow: "error" });
+  expect(await valuesIn(next, "jobs")).toEqual(numbers(3));
 });
 
 test("messages that find no room become dead letters of an overflow channel, and none is dropped", async () => {

@@ -508,7 +508,7 @@ export class SystemError extends StoreError {
 }
 
 /**
- * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one. Open it
+ * A different capacity was already chosen for the store, or `Store.resize` cannot provide the requested one. Open it
  * without `capacity` to accept the existing one.
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
@@ -522,9 +522,13 @@ export class CapacityError extends StoreError {
 }
 
 /**
- * The store already exists with different spill directories or limits. Open it without `spill` to accept them.
+ * The store already spills, with different directories or limits. Open it without `spill` to accept them.
  *
- * @example `Store.open(store.name, { spill: "/mnt/spill" }); // throws a SpillOptionsError if the store does not spill there`
+ * @example
+ * ```ts
+ * using media = Store.open("media", { capacity: "1MiB", lifetime: "last-close", spill: "/tmp" });
+ * Store.open("media", { spill: "/mnt/spill" }); // throws a SpillOptionsError
+ * ```
  */
 export class SpillOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_SPILL_OPTIONS";

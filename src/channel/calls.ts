@@ -1,11 +1,22 @@
+import { StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
 import { Code, POSTPONED } from "../native/code.ts";
-import { CHANNEL_LEAD_AT, ChannelHeader, ChannelLoad, ChannelState, QueuedRow, setU64, u64 } from "../native/layout.ts";
+import {
+  CHANNEL_LEAD_AT,
+  CHANNEL_SUCCESSOR_AT,
+  CHANNEL_UNCHOSEN_AT,
+  ChannelHeader,
+  ChannelLoad,
+  ChannelState,
+  QueuedRow,
+  setU64,
+  u64,
+} from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
-import { type ChannelOptions, channelBytes, rowsIn, wordsOf } from "./options.ts";
+import { type ChannelOptions, channelBytes, initialBytes, optionsOf, rowsIn, statedBits, wordsOf } from "./options.ts";
 
 /** `PLASMID_CHANNEL_ENDED`: the result of a send or receive on a channel that has ended. */
 export const ENDED = 0x7fffffff;
@@ -23,6 +34,8 @@ const MAX_RECEIVERS = 64;
 /** A channel this large or larger wakes blocked senders only when three quarters empty (`BATCHED_WAKE_CAPACITY`). */
 const SMALL_CAPACITY = 64;
 
+const SUCCESSOR = CHANNEL_SUCCESSOR_AT / 4;
+
 const NO_REF = new Int32Array(5);
 
 function wasHeld(code: number): boolean {
@@ -34,34 +47,57 @@ export class ChannelCalls {
   readonly name: string;
   readonly structures: SharedStructures;
   readonly segment: Segment;
-  readonly token: number;
+  /** This and `words` change if the channel moves to a larger structure. */
+  token!: number;
   /** The channel's shared memory. Receivers update the state of their messages in it directly. */
-  readonly words: Int32Array;
-  readonly #structure: SharedStructure;
+  words!: Int32Array;
+  #structure!: SharedStructure;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
   /** Reading its fake time advances the channel's clock, so calls that depend on the time do that first. */
-  readonly #clock: SharedClock;
+  #clock!: SharedClock;
+  /** The options when they were last read, for after `close`. */
+  #options!: Required<ChannelOptions>;
 
   constructor(structures: SharedStructures, structure: SharedStructure, name: string) {
     this.name = name;
     this.structures = structures;
     this.segment = structures.segment;
+    this.#core = this.segment.core;
+    this.#at = this.segment.at;
+    this.#use(structure);
+  }
+
+  #use(structure: SharedStructure): void {
     this.token = structure.token;
     this.words = new Int32Array(structure.buffer);
     this.#structure = structure;
-    this.#core = this.segment.core;
-    this.#at = this.segment.at;
+    this.#options = optionsOf(this.words);
     const lead = new Uint32Array(structure.buffer, CHANNEL_LEAD_AT, 1);
     this.#clock = new SharedClock(structure.ref.join(), () => this.#core.plasmid_clock_ms(), lead);
   }
 
-  /** Opens a channel, or creates it with `options`. @throws InvalidArgumentError, BadNameError, StoreFullError. */
-  static open(structures: SharedStructures, name: string, options: ChannelOptions | undefined): ChannelCalls {
-    const [capacity, mode, overflow] = wordsOf(options);
-    const initial = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
-    const layout = { bytes: channelBytes(capacity), references: capacity, initial, isPersistent: true };
-    return new ChannelCalls(structures, structures.open(StructureKind.channel, name, layout)!, name);
+  /**
+   * Opens a channel and makes it adopt `options` as far as it can, or creates it. `defaults` apply to a new channel, and
+   * still yield. @throws InvalidArgumentError, BadNameError, StoreFullError.
+   */
+  static open(
+    structures: SharedStructures,
+    name: string,
+    options: ChannelOptions | undefined,
+    defaults?: ChannelOptions,
+  ): ChannelCalls {
+    const words = wordsOf(options, defaults);
+    const initial = initialBytes(words, statedBits(options));
+    const layout = { bytes: channelBytes(words[0]), references: words[0], initial, isPersistent: true };
+    const calls = new ChannelCalls(structures, structures.open(StructureKind.channel, name, layout)!, name);
+    try {
+      calls.adopt(options);
+      return calls;
+    } catch (error) {
+      calls.close();
+      throw error;
+    }
   }
 
   /** Opens a channel if it exists, even in a full store. The result cannot receive, or wait to send. */
@@ -70,18 +106,65 @@ export class ChannelCalls {
     return structure && new ChannelCalls(structures, structure, name);
   }
 
+  /** Chooses those of the options that nobody has chosen yet: see `plasmid_channel_adopt`. */
+  adopt(options: ChannelOptions | undefined): void {
+    this.#followMove();
+    const stated = statedBits(options);
+    if ((stated & this.words[CHANNEL_UNCHOSEN_AT / 4]!) === 0) return;
+    this.check(this.#core.plasmid_channel_adopt(this.#at, this.token, ...wordsOf(options), stated));
+    this.#followMove();
+  }
+
+  /** The current options. */
+  get options(): Required<ChannelOptions> {
+    this.#tryFollowMove();
+    if (this.words.length > 0) this.#options = optionsOf(this.words);
+    return this.#options;
+  }
+
+  get fansOut(): boolean {
+    return this.words[ChannelHeader.mode / 4] === 1;
+  }
+
+  // The core follows a move by itself. But `words` must too, and the successor could be spilled without a lease.
+  #followMove(): void {
+    if (this.words[SUCCESSOR]) this.#openSuccessor();
+  }
+
+  // For callers that must not throw. The next call to the core reports the same error.
+  #tryFollowMove(): void {
+    try {
+      this.#followMove();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+    }
+  }
+
+  #openSuccessor(): void {
+    const found = this.structures.open(StructureKind.channel, this.name, { bytes: 0, isPersistent: true });
+    if (found === undefined) return;
+    // Otherwise the move has not taken effect, or the channel was destroyed and created again.
+    const isSuccessor = found.ref.every((word, i) => word === this.words[SUCCESSOR + i]);
+    const unused = isSuccessor ? this.#structure : found;
+    if (isSuccessor) this.#use(found);
+    this.segment.detachAndRelease(unused.buffer);
+  }
+
   /** The number of messages that the channel's memory has rows for. */
   get rows(): number {
+    this.#tryFollowMove();
     return rowsIn(this.words.byteLength);
   }
 
   /** Releases this handle. The channel stays in the store. */
   close(): void {
+    if (this.words.length > 0) this.#options = optionsOf(this.words);
     this.segment.detachAndRelease(this.words.buffer as ArrayBuffer);
   }
 
   /** Registers a receiver or a waiting sender, and returns its table row. A sender gets 0 if the table is full. */
   join(role: Role): number {
+    this.#followMove();
     const row = this.#core.plasmid_channel_join(this.#at, this.token, role);
     if (row !== Code.TABLE_FULL) return this.check(row);
     if (role === Role.SENDER) return 0;
@@ -96,18 +179,23 @@ export class ChannelCalls {
 
   /** Sends `count` messages that start at offset `from` of the exchange area, the buffer shared with native code. */
   send(sender: number, from: number, count: number, delayMs: number): number {
+    this.#tryFollowMove();
     if (delayMs > 0) this.#clock.fakeTime();
     return this.#core.plasmid_channel_send_after(this.#at, this.token, sender, from, count, delayMs);
   }
 
   sendObject(sender: number, { slot, a, b, c, d }: ObjectRef, delayMs: number): number {
+    this.#tryFollowMove();
     if (delayMs > 0) this.#clock.fakeTime();
     return this.#core.plasmid_channel_send_object_after(this.#at, this.token, sender, slot, a, b, c, d, delayMs);
   }
 
   receive(receiver: number, limit: number, waits: boolean): number {
     this.#clock.fakeTime();
-    return this.check(this.#core.plasmid_channel_receive(this.#at, this.token, receiver, limit, waits ? 1 : 0));
+    this.#followMove();
+    const count = this.check(this.#core.plasmid_channel_receive(this.#at, this.token, receiver, limit, waits ? 1 : 0));
+    this.#followMove();
+    return count;
   }
 
   /**
@@ -182,6 +270,7 @@ export class ChannelCalls {
   }
 
   state(): Record<Exclude<keyof typeof ChannelState, "size">, number> {
+    this.#followMove();
     this.#clock.fakeTime();
     this.check(this.#core.plasmid_channel_look(this.#at, this.token));
     const { dataWords } = this.segment;
@@ -209,6 +298,9 @@ export class ChannelCalls {
   }
 
   get hasEnded(): boolean {
+    // A structure that the channel has left counts as ended.
+    if (this.words[ChannelHeader.ended / 4] !== 1) return false;
+    this.#followMove();
     return this.words[ChannelHeader.ended / 4] === 1;
   }
 

@@ -4,6 +4,7 @@ import {
   checkOptionsStrict,
   showValue,
   throwPrivateConstructor,
+  warnNotAdopted,
 } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
@@ -25,13 +26,14 @@ import { Job, type Loop } from "./job.ts";
 import {
   type ChannelOptions,
   checkSendOptions,
+  chosenOptions,
   type DelayOptions,
   delayOf,
   LEASE_NAMES,
   type LeaseLimits,
   type LeaseOptions,
   limitsOf,
-  optionsOf,
+  OPTION_KEYS,
 } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import type { MessageInfo, PeekOptions } from "./peek.ts";
@@ -75,8 +77,6 @@ const TRY_SEND_OPTION_NAMES = new OptionNames<DelayOptions>("trySend", { delay: 
 export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   /** The name passed to `open`. */
   readonly name: string;
-  /** The options that the channel was created with. */
-  readonly options: Readonly<Required<ChannelOptions>>;
   /** @internal */
   readonly [LOCATION]: string;
   readonly #store: Store;
@@ -89,27 +89,32 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     if (!(calls instanceof ChannelCalls)) throwPrivateConstructor('call Channel.open(store, "jobs")');
     this.name = name;
     this[LOCATION] = store[LOCATION];
-    this.options = optionsOf(calls.words);
     this.#store = store;
     this.#calls = calls;
-    this.#outbox = new Outbox(store, calls, this.options.overflow === "error");
+    this.#outbox = new Outbox(store, calls);
   }
 
   /**
-   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`.
+   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`. An existing
+   * channel adopts the options that nobody has chosen yet, or warns if it cannot.
    *
-   * @throws ChannelOptionsError if it exists with different options; InvalidArgumentError, BadNameError,
+   * @throws ChannelOptionsError if different options were chosen for it; InvalidArgumentError, BadNameError,
    * StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
     const calls = ChannelCalls.open(checkStore(store).internals.structures, name, options);
-    const actual = optionsOf(calls.words);
-    for (const key of ["capacity", "mode", "overflow"] as const) {
-      if (options?.[key] === undefined || options[key] === actual[key]) continue;
+    const [chosen, actual] = [chosenOptions(calls.words), calls.options];
+    const differing = OPTION_KEYS.filter(key => options?.[key] !== undefined && options[key] !== actual[key]);
+    const conflict = differing.find(key => key in chosen);
+    if (conflict !== undefined) {
       calls.close();
-      const what = `the channel ${JSON.stringify(name)} has the ${key} ${actual[key]}, not ${options[key]}`;
+      const what = `the channel ${JSON.stringify(name)} has the ${conflict} ${actual[conflict]}, not ${options![conflict]}`;
       throw new ChannelOptionsError(what, { store: store.name });
+    }
+    if (differing.length > 0) {
+      const unmet = differing.map(key => `${key} is ${actual[key]}, not ${options![key]}`).join("; ");
+      warnNotAdopted(`the channel ${JSON.stringify(name)} of the store "${store.name}"`, unmet);
     }
     return new Channel<T>(store, name, calls);
   }
@@ -127,6 +132,11 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       calls.end();
       new FailureTable(calls).destroy();
     });
+  }
+
+  /** The channel's current options. One that nobody has chosen changes when a process states it. */
+  get options(): Readonly<Required<ChannelOptions>> {
+    return this.#calls.options;
   }
 
   /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
@@ -333,8 +343,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   #receive(limits: LeaseLimits | undefined): Inbox {
     this.#open();
-    const fansOut = this.options.mode === "fanout";
-    const inbox = new Inbox(this.#store, this.#calls, fansOut, limits, ended => this.#inboxes.delete(ended));
+    const inbox = new Inbox(this.#store, this.#calls, limits, ended => this.#inboxes.delete(ended));
     this.#inboxes.add(inbox);
     return inbox;
   }

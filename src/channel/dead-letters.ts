@@ -7,11 +7,14 @@ import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
 import { encodeFailure, FailureTable } from "./failures.ts";
-import { type ChannelOptions, type LeaseLimits, optionsOf } from "./options.ts";
+import { type ChannelOptions, chosenOptions, type LeaseLimits } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 
 /** The error of a message that has used up its attempts without any being recorded. */
 const UNSETTLED = "the last attempt reported no error; its worker probably died or hung";
+
+/** Dead letters move between queues, so using them chooses that mode for both channels. */
+const QUEUE = { mode: "queue" } as const;
 
 /** Takes the messages that have used up their attempts out of a queue, and records why they failed. */
 export class DeadLetters {
@@ -33,7 +36,8 @@ export class DeadLetters {
     this.#sourceFailures = new FailureTable(source);
     const name = limits?.deadLetter;
     if (name === undefined) return;
-    if (optionsOf(source.words).mode === "fanout")
+    source.adopt(QUEUE);
+    if (source.fansOut)
       throw this.#invalid("a fanout channel cannot have a deadLetter", "handle the last failure in the loop");
     if (name === source.name) throw this.#invalid("deadLetter is the channel itself", "name another channel");
     this.#target = this.#open(name, undefined);
@@ -102,7 +106,7 @@ export class DeadLetters {
     const former = this.#target;
     try {
       if (!former?.isDestroyed) return;
-      this.#target = this.#open(former.name, optionsOf(former.words));
+      this.#target = this.#open(former.name, chosenOptions(former.words));
       this.#targetFailures![Symbol.dispose]();
       this.#targetFailures = new FailureTable(this.#target);
       former.close();
@@ -113,8 +117,8 @@ export class DeadLetters {
   }
 
   #open(name: string, options: ChannelOptions | undefined): ChannelCalls {
-    const target = ChannelCalls.open(this.#source.structures, name, options);
-    if (optionsOf(target.words).mode === "queue") return target;
+    const target = ChannelCalls.open(this.#source.structures, name, { ...options, ...QUEUE });
+    if (!target.fansOut) return target;
     target.close();
     throw this.#invalid(`the deadLetter ${JSON.stringify(name)} is a fanout channel`, 'use the mode "queue"');
   }

@@ -25,9 +25,13 @@ export class ChannelEndedError extends StoreError {
 }
 
 /**
- * The channel already exists with different options. Open it without options to accept them.
+ * Different options were already chosen for the channel. Open it without options to accept them.
  *
- * @example `Channel.open(store, jobs.name, { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
+ * @example
+ * ```ts
+ * using frames = Channel.open(store, "frames", { capacity: 4 });
+ * Channel.open(store, "frames", { capacity: 8 }); // throws a ChannelOptionsError
+ * ```
  */
 export class ChannelOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";

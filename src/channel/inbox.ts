@@ -80,7 +80,8 @@ export class Inbox {
   readonly #maxAttempts: number;
   readonly #timeoutMs: number;
   readonly #deadLetters: DeadLetters;
-  readonly #fansOut: boolean;
+  /** The mode at the last fetch. A queue can still adopt "fanout" while no message is leased. */
+  #fansOut: boolean;
   readonly #row: number;
   #batch: Received[] = [];
   #next = 0;
@@ -111,16 +112,10 @@ export class Inbox {
   readonly #onClose: (inbox: Inbox) => void;
 
   /** With `limits`, the messages are leased. Without, they are taken. */
-  constructor(
-    store: Store,
-    calls: ChannelCalls,
-    fansOut: boolean,
-    limits: LeaseLimits | undefined,
-    onClose: (inbox: Inbox) => void,
-  ) {
+  constructor(store: Store, calls: ChannelCalls, limits: LeaseLimits | undefined, onClose: (inbox: Inbox) => void) {
     this.#store = store;
     this.#calls = calls;
-    this.#fansOut = fansOut;
+    this.#fansOut = calls.fansOut;
     this.#leases = limits !== undefined;
     this.#maxAttempts = limits?.maxAttempts ?? Infinity;
     this.#timeoutMs = limits?.timeoutMs ?? Infinity;
@@ -479,6 +474,7 @@ export class Inbox {
     this.#next = 0;
     this.#batch = [];
     const count = this.#calls.receive(this.#row, MAX_BATCH, waits);
+    this.#fansOut = this.#calls.fansOut;
     this.#isEnded = count === ENDED;
     this.#nextTimerMs = count === 0 ? this.#calls.nextTimerMs : 0;
     if (!this.#isEnded) this.#batch = this.#decode(count);

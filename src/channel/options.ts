@@ -3,6 +3,7 @@ import { MAX_TIMER_MS } from "../base/clock.ts";
 import { type Duration, parseDuration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { CHANNEL_UNCHOSEN_AT, ChannelHeader } from "../native/layout.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
 /** A channel's fixed size and its size per message (`PLASMID_CHANNEL_FIXED` and `PLASMID_CHANNEL_ROW_BYTES` in C). */
@@ -16,7 +17,10 @@ const DEFAULT_CAPACITY = 1024;
 const MODES = ["queue", "fanout"] as const;
 const OVERFLOWS = ["wait", "drop-oldest", "error"] as const;
 
-/** The settings of a channel. They are fixed by the process that creates it. */
+/** The options in the order of their words, and of their bits in the word of unchosen ones. */
+export const OPTION_KEYS = ["capacity", "mode", "overflow"] as const;
+
+/** The settings of a channel. Each is set by the first process that states it, even if the channel already exists. */
 export interface ChannelOptions {
   /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
@@ -106,9 +110,16 @@ export function limitsOf(options: LeaseOptions | undefined): LeaseLimits {
 }
 
 /** Validates the options and encodes them as the first words of the shared structure. */
-export function wordsOf(options: ChannelOptions | undefined): [capacity: number, mode: number, overflow: number] {
+export function wordsOf(
+  options: ChannelOptions | undefined,
+  defaults?: ChannelOptions,
+): [capacity: number, mode: number, overflow: number] {
   checkOptionsStrict(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
-  const { capacity = DEFAULT_CAPACITY, mode = "queue", overflow = "wait" } = options ?? {};
+  const {
+    capacity = defaults?.capacity ?? DEFAULT_CAPACITY,
+    mode = defaults?.mode ?? "queue",
+    overflow = defaults?.overflow ?? "wait",
+  } = options ?? {};
   checkInteger(capacity, "capacity", 1, MAX_CAPACITY);
   return [capacity, indexOf(MODES, mode, "mode"), indexOf(OVERFLOWS, overflow, "overflow")];
 }
@@ -116,6 +127,28 @@ export function wordsOf(options: ChannelOptions | undefined): [capacity: number,
 /** Decodes the options from the shared structure. */
 export function optionsOf(words: Int32Array): Required<ChannelOptions> {
   return { capacity: words[0]!, mode: MODES[words[1]!]!, overflow: OVERFLOWS[words[2]!]! };
+}
+
+/** Returns the bits of the options that are stated. */
+export function statedBits(options: ChannelOptions | undefined): number {
+  return OPTION_KEYS.reduce((bits, key, i) => bits | (options?.[key] === undefined ? 0 : 1 << i), 0);
+}
+
+/** Returns the first bytes of a new channel. */
+export function initialBytes(words: readonly number[], stated: number): Uint8Array {
+  const header = new Uint32Array(CHANNEL_UNCHOSEN_AT / 4 + 1);
+  header.set(words);
+  header[ChannelHeader.changing / 4] = 1;
+  header[CHANNEL_UNCHOSEN_AT / 4] = ~stated & ((1 << OPTION_KEYS.length) - 1);
+  return new Uint8Array(header.buffer);
+}
+
+/** Like `optionsOf`, but leaves out the options that nobody has chosen. */
+export function chosenOptions(words: Int32Array): ChannelOptions {
+  // In this order, because a value is written before it counts as chosen.
+  const unchosen = Atomics.load(words, CHANNEL_UNCHOSEN_AT / 4);
+  const options = optionsOf(words);
+  return Object.fromEntries(OPTION_KEYS.filter((_, i) => ((unchosen >> i) & 1) === 0).map(key => [key, options[key]]));
 }
 
 /** Returns the bytes of shared memory for a channel that holds `capacity` messages. */

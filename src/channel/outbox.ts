@@ -208,16 +208,14 @@ export class Outbox {
   /** This thread's row in the channel's table of waiting senders; 0 if it is not waiting, or the table was full. */
   #row = 0;
   readonly #target: Uint8Array;
-  readonly #throwsWhenFull: boolean;
   readonly #slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
 
-  constructor(store: Store, calls: ChannelCalls, throwsWhenFull: boolean) {
+  constructor(store: Store, calls: ChannelCalls) {
     this.calls = calls;
     this.segment = calls.segment;
     this.codec = calls.structures.codec;
     this.#store = store;
     this.#target = this.segment.data.subarray(TARGET_AT);
-    this.#throwsWhenFull = throwsWhenFull;
   }
 
   /** Sends a value if the channel has room. May block briefly if the store is full. */
@@ -421,5 +419,9 @@ export class Outbox {
 
   #failure(code: number): unknown {
     return code === ENDED ? this.calls.ended("has ended") : this.calls.failure(code);
+  }
+
+  get #throwsWhenFull(): boolean {
+    return this.calls.options.overflow === "error";
   }
 }

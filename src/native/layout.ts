@@ -310,6 +310,10 @@ export const ChannelHeader = {
 /** Byte offset of the word that says how far fake timers have moved a channel's clock ahead. */
 export const CHANNEL_LEAD_AT = 19584;
 
+/** `PLASMID_CHANNEL_UNCHOSEN_AT` and `PLASMID_CHANNEL_SUCCESSOR_AT`: see `plasmid_channel_adopt`. */
+export const CHANNEL_UNCHOSEN_AT = 104;
+export const CHANNEL_SUCCESSOR_AT = 108;
+
 /** Byte offsets of the fields of the C struct `plasmid_message`, and its total `size`. */
 export const Message = {
   bytes: 0,

@@ -185,6 +185,7 @@ export const SIGNATURES = {
   plasmid_channel_move: { args: ["ptr", "i32", "ptr", "i32"], returns: "i32" },
   plasmid_channel_purge: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_channel_restore: { args: ["ptr", "i32", "ptr", "ptr", "i32"], returns: "i32" },
+  plasmid_channel_adopt: { args: ["ptr", "u32", "u32", "u32", "u32", "u32"], returns: "i32" },
   plasmid_channel_end: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_channel_look: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_trim: { args: ["ptr"], returns: "i32" },

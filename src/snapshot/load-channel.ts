@@ -4,6 +4,7 @@ import { unixMs } from "../base/stopped-clocks.ts";
 import { BUNDLE_HEAD_BYTES, bundleOf } from "../channel/bundle.ts";
 import { ChannelCalls } from "../channel/calls.ts";
 import { encodeFailure, FailureTable } from "../channel/failures.ts";
+import { OPTION_KEYS } from "../channel/options.ts";
 import { listAtOnce } from "../channel/queued.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { QueuedRow, setU64 } from "../native/layout.ts";
@@ -53,7 +54,10 @@ export class ChannelLoader implements Disposable {
     const existing = onlyIfMissing ? ChannelCalls.find(structures, name) : undefined;
     existing?.close();
     if (existing !== undefined) return;
-    this.#target = new Target(store, ChannelCalls.open(structures, name, options), record, signal);
+    // The saved options yield to those of a new release. An existing channel can only get them by choosing them.
+    const channel = ChannelCalls.open(structures, name, undefined, options);
+    for (const key of OPTION_KEYS) if (options[key] !== channel.options[key]) channel.adopt({ [key]: options[key] });
+    this.#target = new Target(store, channel, record, signal);
     const overflow = ChannelCalls.find(structures, this.#overflowName);
     this.#overflow = overflow && new Target(store, overflow, record, signal);
   }

@@ -14,6 +14,7 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 #include "segment/entry.h"
+#include "object/holders/holder_bits.h"
 
 /* a woken sender loses the space reserved for its message if it does not retry within this time */
 #define WAKE_MS 200u
@@ -21,12 +22,36 @@
 #define CHECK_MS 50u    /* interval between checks for dead receivers while messages are flowing */
 #define AHEAD 2u        /* prefetch distance, in messages */
 
+static int32_t not_a_channel(void) {
+	return pm_fail(PLASMID_E_INVALID, "the structure is not a channel");
+}
+
+/* Replaces *channel by its successor; see api/channel_adopt.c. */
+static __attribute__((noinline, cold)) int32_t follow_move(pm_channel *channel) {
+	pm_client *client = channel->client;
+	plasmid_ref *successor = &channel->header->successor;
+	uint32_t slot;
+	if (pm_entry_at(client, channel->slot)->name_bytes != 0) {
+		pm_store(&successor->slot, 0); /* the process died before the move took effect */
+		return 0;
+	}
+	if (pm_locate_sealed(client, successor->slot, successor->id, &slot) != 0)
+		return PLASMID_E_FREED;
+	if (pm_state_of(pm_entry_at(client, slot)) != PLASMID_SEALED)
+		return PLASMID_E_SPILLED;
+	if (!pm_leased(client, slot))
+		pm_structure_invalidate_copies(client, slot);
+	return pm_channel_at(client, slot, channel) ? 0 : not_a_channel();
+}
+
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel) {
 	int32_t r;
 	uint32_t slot = pm_structure_slot(store, structure, &r);
 	if (slot == 0)
 		return r;
-	return pm_channel_at(store->client, slot, channel) ? 0 : pm_fail(PLASMID_E_INVALID, "the structure is not a channel");
+	if (!pm_channel_at(store->client, slot, channel))
+		return not_a_channel();
+	return __builtin_expect(channel->header->successor.slot == 0, 1) ? 0 : follow_move(channel);
 }
 
 /* ---- sending ------------------------------------------------------------------------------------------- */
@@ -82,16 +107,18 @@ static uint32_t find_space(const plasmid_store *store, pm_channel *channel, uint
 		pm_party_at(channel, sender, true)->woken_ms = 0;
 	if (channel->fans_out && header->present == 0)
 		return PM_CHANNEL_DISCARDED;
-	if (header->used == channel->capacity) {
+	const uint32_t limit = pm_channel_limit(channel);
+	if (header->used >= limit) {
 		pm_channel_remove_taken(channel);
-		if (header->used == channel->capacity)
+		if (header->used >= limit)
 			pm_channel_remove_exited(channel, sender != 0 ? PM_PROBE_NONE : PM_PROBE_HOLDERS);
-		if (header->used == channel->capacity && header->shared.overflow == PLASMID_CHANNEL_DROP && !drop_oldest(channel)) {
-			header->dropped++;
-			return PM_CHANNEL_DISCARDED;
-		}
+		while (header->used >= limit && header->shared.overflow == PLASMID_CHANNEL_DROP)
+			if (!drop_oldest(channel)) {
+				header->dropped++;
+				return PM_CHANNEL_DISCARDED;
+			}
 	}
-	uint32_t space = channel->capacity - header->used;
+	uint32_t space = header->used < limit ? limit - header->used : 0;
 	if (space == 0 || header->shared.waiting_senders == 0)
 		return space;
 	uint32_t reserved = reserved_rows(store, channel, sender);
@@ -406,11 +433,10 @@ static int32_t find_free_row(pm_channel *channel) {
 	if (channel->header->shared.ended != 0)
 		return PLASMID_CHANNEL_ENDED;
 	pm_channel_begin(channel);
-	if (channel->header->used >= channel->header->shared.capacity)
+	if (channel->header->used >= pm_channel_limit(channel))
 		pm_channel_remove_taken(channel);
 	pm_channel_finish(channel);
-	return channel->header->used < channel->header->shared.capacity && channel->header->free != 0 ? 1
-	                                                                                              : PLASMID_CHANNEL_FULL;
+	return channel->header->used < pm_channel_limit(channel) ? 1 : PLASMID_CHANNEL_FULL;
 }
 
 /* Returns true if the message in a row is READY, after taking it back if a receiver has only fetched it. */

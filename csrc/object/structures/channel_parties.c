@@ -71,11 +71,12 @@ void pm_channel_wake_after_return(pm_channel *channel) {
 
 void pm_channel_wake_senders(pm_channel *channel) {
 	pm_channel_header *header = channel->header;
-	uint32_t space = channel->capacity - header->used;
-	if (header->shared.waiting_senders == 0 || space == 0)
+	if (header->shared.waiting_senders == 0)
 		return;
-	if (channel->capacity >= BATCHED_WAKE_CAPACITY && header->shared.ready > channel->capacity / 4)
+	const uint32_t limit = pm_channel_limit(channel);
+	if (header->used >= limit || (limit >= BATCHED_WAKE_CAPACITY && header->shared.ready > limit / 4))
 		return;
+	uint32_t space = limit - header->used;
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint64_t after = 0; space > 0; space--) {
 		pm_channel_party *next = NULL;
@@ -184,6 +185,9 @@ int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, uint32_
 		 * them. */
 		if (!sends && !channel->fans_out)
 			pm_channel_return_others(channel, index, 0);
+		/* Without receivers, a fan-out channel has only the messages from when it was a queue. */
+		if (!sends && channel->fans_out && channel->header->present == pm_receiver_bit(index))
+			pm_channel_offer_all(channel);
 	}
 	pm_channel_finish(channel);
 	return index != 0 ? (int32_t)index
@@ -208,6 +212,10 @@ void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t 
 
 void pm_channel_end(pm_channel *channel) {
 	pm_store(&channel->header->shared.ended, 1);
+	pm_channel_wake_all(channel);
+}
+
+void pm_channel_wake_all(pm_channel *channel) {
 	pm_channel_begin(channel);
 	pm_channel_wake_receivers(channel, PLASMID_CHANNEL_PARTIES);
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();

@@ -14,6 +14,9 @@ void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t 
 /* Ends the channel, and wakes all parties. */
 void pm_channel_end(pm_channel *channel);
 
+/* Wakes all parties. Unlike the other functions that wake some, it calls pm_channel_begin itself. */
+void pm_channel_wake_all(pm_channel *channel);
+
 bool pm_party_exists(const pm_client *client, const pm_channel_party *party);
 
 pm_channel_party *pm_party_at(const pm_channel *channel, uint32_t index, bool sends);

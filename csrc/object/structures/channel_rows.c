@@ -323,6 +323,14 @@ static void remove_unneeded(pm_channel *channel) {
 	}
 }
 
+void pm_channel_offer_all(pm_channel *channel) {
+	const pm_channel_header *header = channel->header;
+	for (uint32_t index = header->first; index != 0; index = pm_channel_row_at(channel, index)->next)
+		pm_channel_row_at(channel, index)->pending = header->present;
+	for (uint64_t left = header->present; left != 0; left &= left - 1)
+		channel->memory->receivers[__builtin_ctzll(left)].next = header->first;
+}
+
 void pm_channel_fetch(pm_channel *channel, uint32_t index, uint32_t receiver) {
 	pm_channel_row *row = pm_channel_row_at(channel, index);
 	row->due_ms = 0;

@@ -87,7 +87,10 @@ typedef struct pm_channel_header {
 	uint32_t next_ready; /* row at which the search for the next READY message starts */
 	uint32_t waiting_receivers;
 	uint32_t checked_ms; /* monotonic time of the last search for dead receivers */
-	uint32_t reserved[11];
+	uint32_t reserved[5];
+	/* Primary again; see api/channel_adopt.c. */
+	uint32_t unchosen;     /* one bit per option that nobody has chosen */
+	plasmid_ref successor; /* the channel has moved there if this object has lost its name; slot 0: none */
 } pm_channel_header;
 
 /* The state of delays, time limits and dead letters. All zero in a channel that has never used them. */
@@ -127,13 +130,15 @@ typedef struct pm_channel_memory {
 
 _Static_assert(sizeof(pm_channel_memory) == PLASMID_CHANNEL_FIXED, "channel");
 _Static_assert(offsetof(pm_channel_memory, delivery.lead_ms) == PLASMID_CHANNEL_LEAD_AT, "lead");
+_Static_assert(offsetof(pm_channel_header, unchosen) == PLASMID_CHANNEL_UNCHOSEN_AT, "unchosen");
+_Static_assert(offsetof(pm_channel_header, successor) == PLASMID_CHANNEL_SUCCESSOR_AT, "successor");
 _Static_assert(sizeof(pm_channel_row) == PLASMID_CHANNEL_ROW_BYTES, "message");
 
 /* Pointers into a channel's shared memory, valid only while the lock is held. */
 typedef struct pm_channel {
 	pm_client *client;
-	uint32_t slot; /* slot of the channel's structure */
-	uint32_t capacity;
+	uint32_t slot;     /* slot of the channel's structure */
+	uint32_t capacity; /* number of rows; see pm_channel_limit */
 	bool fans_out;
 	pm_channel_memory *memory;
 	pm_channel_header *header;
@@ -142,6 +147,12 @@ typedef struct pm_channel {
 
 /* Fills *channel from the structure in `slot`. Returns false if that does not have the size of a channel. */
 bool pm_channel_at(pm_client *client, uint32_t slot, pm_channel *channel);
+
+/* Returns how many messages the channel may hold. It has more rows if it has adopted a smaller capacity. */
+static inline uint32_t pm_channel_limit(const pm_channel *channel) {
+	const uint32_t limit = channel->header->shared.capacity;
+	return limit - 1 < channel->capacity ? limit : channel->capacity;
+}
 
 /* Returns a receiver's bit in the masks of receivers. */
 static inline uint64_t pm_receiver_bit(uint32_t receiver) {
@@ -192,6 +203,9 @@ void pm_channel_promote(pm_channel *channel);
 
 /* Removes the message in a row. Of the DELAYED ones, only the one that is due first can be removed. */
 void pm_channel_remove(pm_channel *channel, uint32_t index);
+
+/* Makes all messages pending for all receivers, as in a fan-out channel. They must be READY. */
+void pm_channel_offer_all(pm_channel *channel);
 
 /* Assigns a READY message to a receiver. */
 void pm_channel_fetch(pm_channel *channel, uint32_t index, uint32_t receiver);

@@ -77,7 +77,9 @@ PM_FROZEN_FIELD(pm_channel_header, last, 68, 4);
 PM_FROZEN_FIELD(pm_channel_header, next_ready, 72, 4);
 PM_FROZEN_FIELD(pm_channel_header, waiting_receivers, 76, 4);
 PM_FROZEN_FIELD(pm_channel_header, checked_ms, 80, 4);
-PM_FROZEN_FIELD(pm_channel_header, reserved, 84, 44);
+PM_FROZEN_FIELD(pm_channel_header, reserved, 84, 20);
+PM_FROZEN_FIELD(pm_channel_header, unchosen, 104, 4);
+PM_FROZEN_FIELD(pm_channel_header, successor, 108, 20);
 
 PM_FROZEN_SIZE(pm_channel_delivery, 640);
 PM_FROZEN_FIELD(pm_channel_delivery, lead_ms, 0, 4);
