@@ -2,6 +2,9 @@
 declare global {
   interface AbortSignal {}
 }
+declare global {
+  interface URL {}
+}
 
 import type { Cache } from "./cache.js";
 

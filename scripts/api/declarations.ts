@@ -5,8 +5,9 @@ import { type EntryApi, type PublicApi, statementOf } from "./model.ts";
 const GLOBALS: [name: RegExp, reference: string][] = [
   [/\b(Async)?Disposable\b/, '/// <reference lib="esnext.disposable" />'],
   [/\bFloat16Array\b/, '/// <reference lib="esnext.float16" />'],
-  // This empty interface merges with the full declaration from Bun, Node.js or the DOM.
+  // These empty interfaces merge with the full declarations from Bun, Node.js or the DOM.
   [/\bAbortSignal\b/, "declare global { interface AbortSignal {} }"],
+  [/\| URL\b/, "declare global { interface URL {} }"],
 ];
 
 /** Returns the unformatted source of an entry's declaration file. */

@@ -213,5 +213,5 @@ export function useCollections(products: { sku: string; price: { net: number }; 
 
 export async function snapshots(store: Store, cache: Cache<string>): Promise<void> {
   expectType<boolean>()((await load(store, "shop.save", { once: true })).loaded);
-  await save(cache, new URL("file:///pages.save"), { onProgress: ({ bytes }) => expectType<number>()(bytes) });
+  await save(cache, "pages.save", { onProgress: ({ bytes }) => expectType<number>()(bytes) });
 }

@@ -2,6 +2,9 @@ import type { ByteReader } from "./bytes.ts";
 import { type Pace, PIECE_BYTES } from "./pace.ts";
 import { Checksum, decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
 
+/** Enough for an object with 50 million refs. Without a limit, a damaged length would read the whole file into memory. */
+const MAX_HEADER_BYTES = 2 ** 28;
+
 /** Reads the records of a saved file: `header`, then the message if it has one, then `end`. @throws SaveFileError */
 export class RecordReader {
   readonly #from: ByteReader;
@@ -23,6 +26,7 @@ export class RecordReader {
     this.at = this.#from.position;
     this.#sum = new Checksum();
     const length = readWord(this.#buffered(4) ?? (await this.#take(4)));
+    if (length > MAX_HEADER_BYTES) throw new SaveFileError(`the record at byte ${this.at} is damaged`);
     return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
   }
 
