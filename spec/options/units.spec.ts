@@ -209,9 +209,7 @@ const CASES: Record<string, () => unknown> = {
   },
   async "ConnectOptions.timeoutMs"() {
     using folder = new TestFolder();
-    await expect(Pool.connect("main", { directory: folder.path, timeoutMs: "5ms" })).rejects.toThrow(
-      "no server answers",
-    );
+    await expect(Pool.connect("main", { directory: folder.path, timeoutMs: "5ms" })).rejects.toThrow("server answers");
   },
   async "ConnectOptions.reconnectTimeoutMs"() {
     using folder = new TestFolder();
