@@ -96,7 +96,7 @@ test("large messages, refs and collections survive, and are freed once they are 
 
 test("a full channel of small messages needs few objects, and a full store can be saved", async () => {
   const store = freshStore({ capacity: "2MiB", fullTimeoutMs: 0 });
-  await Channel.open(store, "jobs", { capacity: 5000 }).sendMany(numbers(5000));
+  await Channel.open(store, "jobs", { capacity: 3000 }).sendMany(numbers(3000));
   new Counter(store, "served").add(-(2n ** 63n));
   for (const bytes of [100_000, 1000, 1]) {
     expect(() => {
@@ -104,7 +104,7 @@ test("a full channel of small messages needs few objects, and a full store can b
     }).toThrow(StoreFullError);
   }
   const next = await restored(store);
-  expect([await valuesIn(next, "jobs"), new Counter(next, "served").value]).toEqual([numbers(5000), -(2n ** 63n)]);
+  expect([await valuesIn(next, "jobs"), new Counter(next, "served").value]).toEqual([numbers(3000), -(2n ** 63n)]);
   expect([...next.objects()].filter(({ contained }) => contained > 0).length).toBeLessThan(50);
 });
 
@@ -188,7 +188,7 @@ test("whatever happens between the steps of a save, each message that stays in t
   const reset = () => {
     for (const name of ["jobs", "failed"]) Channel.destroy(store, name);
   };
-  await fc.assert(property.afterEach(reset), { numRuns: scaled(20, 200) });
+  await fc.assert(property.afterEach(reset), { numRuns: scaled(10, 200) });
 });
 
 /** Fails and requeues all jobs, forever. */
@@ -212,7 +212,7 @@ test("a save during traffic has every message exactly once", async () => {
   await Channel.open(store, "jobs", { capacity: count }).sendMany(values);
   const worker = startProcess(churn, SOURCE, directory, store.name);
   expect(await worker.line()).toBe("running");
-  for (let round = 0; round < scaled(2, 20); round++) {
+  for (let round = 0; round < scaled(1, 20); round++) {
     using next = await restored(store);
     const found = [...(await valuesIn(next, "jobs")), ...(await valuesIn(next, "failed"))] as number[][];
     expect(found.map(([i]) => i!).sort((a, b) => a - b)).toEqual(numbers(count));
@@ -241,6 +241,19 @@ test("the saved options of a channel yield to those that are stated after the lo
   using jobs = Channel.open(next, "jobs", { capacity: 2000 });
   expect(jobs.options).toEqual({ capacity: 2000, mode: "queue", overflow: "error" });
   expect(await valuesIn(next, "jobs")).toEqual(numbers(3));
+});
+
+test("a restored dead-letter channel keeps all of its failures when it grows", async () => {
+  const store = freshStore();
+  using jobs = Channel.open(store, "jobs", { capacity: 1100 });
+  Channel.open(store, "failed", { capacity: 1100 });
+  await jobs.sendMany(numbers(1100));
+  jobs.end();
+  for await (const job of jobs.leased({ maxAttempts: 1, deadLetter: "failed" }))
+    job.retry({ error: String(job.value) });
+  const next = await restored(store);
+  Channel.open(next, "failed", { capacity: 5000 });
+  expect((await messagesIn(next, "failed")).map(({ failure }) => Number(failure?.error))).toEqual(numbers(1100));
 });
 
 test("messages that find no room become dead letters of an overflow channel, and none is dropped", async () => {

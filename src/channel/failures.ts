@@ -68,8 +68,7 @@ export class FailureTable implements Disposable {
   /** Opens the parts that the channel needs now. Never waits for space. */
   open({ creates }: { creates: boolean }): this {
     const { structures, name, rows } = this.#channel;
-    let start = 0;
-    for (const end of rows > CHANNEL_FAILURE_ROWS ? [CHANNEL_FAILURE_ROWS, rows] : [CHANNEL_FAILURE_ROWS]) {
+    for (let start = 0, end = CHANNEL_FAILURE_ROWS; start < rows; start = end, end *= 2) {
       try {
         const open = this.#parts.get(end);
         if (open !== undefined && !structures.exists(open)) this.#close(end);
@@ -86,7 +85,6 @@ export class FailureTable implements Disposable {
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
       }
-      start = end;
     }
     return this;
   }

@@ -13,17 +13,18 @@
 static uint32_t find_table(const pm_client *client, uint32_t channel, uint32_t index, uint32_t *position) {
 	const pm_entry *entry = pm_entry_at(client, channel);
 	const uint32_t bytes = entry->name_bytes + SUFFIX_BYTES;
-	const bool is_first = index <= PLASMID_CHANNEL_FAILURE_ROWS;
 	uint8_t name[PLASMID_NAME_BYTES];
 	if (entry->name_bytes < 2 || bytes > sizeof name)
 		return 0;
 	memcpy(name, pm_name_of(client, entry), entry->name_bytes);
 	name[1] = 'F';
 	name[entry->name_bytes] = 0;
-	uint32_t last = is_first ? PLASMID_CHANNEL_FAILURE_ROWS : entry->references;
+	uint32_t before = 0, last = PLASMID_CHANNEL_FAILURE_ROWS;
+	for (; last < index && last <= UINT32_MAX / 2; last *= 2)
+		before = last;
 	for (uint32_t i = 1; i < SUFFIX_BYTES; i++, last /= 10)
 		name[bytes - i] = (uint8_t)('0' + last % 10);
-	*position = index - 1 - (is_first ? 0 : PLASMID_CHANNEL_FAILURE_ROWS);
+	*position = index - 1 - before;
 	const uint32_t slot = pm_index_find_name(client, name, bytes, pm_name_hash(client, name, bytes));
 	const pm_entry *table = pm_entry_at(client, slot);
 	return slot != 0 && pm_state_of(table) == PLASMID_SEALED && *position < table->linked ? slot : 0;

@@ -4,8 +4,9 @@
  * structure with the channel's name refers to it: the *failure table*, with one reference per row. Earlier releases
  * reuse rows without updating the table, so each reference is tagged with a hash of its message.
  *
- * The table has two parts, because a channel can grow once: the first PLASMID_CHANNEL_FAILURE_ROWS rows, and the rest.
- * Callers create them. A row whose part is missing or on disk has no failure. All functions require the lock. */
+ * A channel can grow, so the table has parts: the first covers PLASMID_CHANNEL_FAILURE_ROWS rows, and each later one
+ * doubles the total. Callers create them. A row whose part is missing or on disk has no failure.
+ * All functions require the lock. */
 #ifndef PM_OBJECT_CHANNEL_FAILURES_H
 #define PM_OBJECT_CHANNEL_FAILURES_H
 
