@@ -6,6 +6,7 @@ import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { STRUCTURES } from "../../src/snapshot/structures.ts";
 import { openMessages } from "../../src/store/store.ts";
+import { StructureKind } from "../../src/store/structure-name.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { SaveFileError } from "../../src/transfer/save-format.ts";
 import { advanceClock, HOUR } from "../channel/clock.ts";
@@ -296,7 +297,8 @@ test("nothing is doubled by repeated or concurrent loads, a later file of the sa
   await load(next, path.file);
   for (const each of [store, next]) expect(await stateOf(each)).toEqual([numbers(600), 5n]);
   Channel.destroy(store, "jobs");
-  expect(await load(store, path.file)).toMatchObject({ messages: 600 });
+  store.internals.structures.destroy(StructureKind.counter, "served", () => {});
+  expect(await load(store, path.file)).toMatchObject({ counters: 1, messages: 600 });
   expect(await stateOf(store)).toEqual([numbers(600), 5n]);
 });
 

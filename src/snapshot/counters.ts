@@ -1,12 +1,10 @@
-import type { StructureLayout } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT } from "../sync/counter.ts";
+import { counterValueOf } from "../sync/counter-value.ts";
 import type { StructureRecord } from "../transfer/structures.ts";
 import { namesOfKind } from "./find-structures.ts";
 import type { CounterRecord } from "./records.ts";
-
-const IF_IT_EXISTS = { ...COUNTER_LAYOUT, bytes: 0, isPassive: true };
 
 /** Indexes of the journal's words. `STEP` is twice the number of the last added record, or one less while it is being added. */
 const STEP = 0;
@@ -14,7 +12,7 @@ const BEFORE = 1;
 
 export function* counterRecords(store: Store, save: number): Generator<StructureRecord | undefined, void> {
   for (const name of namesOfKind(store, "counter")) {
-    const value = name && withCounter(store, name, IF_IT_EXISTS, cell => String(Atomics.load(cell, 0)));
+    const value = name && counterValueOf(store, name)?.toString();
     yield value ? { fields: { type: "counter", name, save, value } satisfies CounterRecord } : undefined;
   }
 }
@@ -24,16 +22,18 @@ export function addCounter(store: Store, record: CounterRecord, number: number, 
   const value = BigInt(record.value);
   const done = 2n * BigInt(number);
   if (Atomics.load(journal, STEP) >= done) return false;
-  return withCounter(store, record.name, COUNTER_LAYOUT, cell => {
-    const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
-    if (!wasAdded) {
-      Atomics.store(journal, BEFORE, Atomics.load(cell, 0));
-      Atomics.store(journal, STEP, done - 1n);
-      Atomics.add(cell, 0, value);
-    }
-    Atomics.store(journal, STEP, done);
-    return true;
-  })!;
+  const { structures, segment } = store.internals;
+  const { buffer } = structures.open(StructureKind.counter, record.name, COUNTER_LAYOUT)!;
+  const cell = new BigInt64Array(buffer, 0, 1);
+  const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
+  if (!wasAdded) {
+    Atomics.store(journal, BEFORE, Atomics.load(cell, 0));
+    Atomics.store(journal, STEP, done - 1n);
+    Atomics.add(cell, 0, value);
+  }
+  Atomics.store(journal, STEP, done);
+  segment.detachAndRelease(buffer);
+  return true;
 }
 
 /**
@@ -48,24 +48,9 @@ function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean
 
 /** Creates the counter with its saved value. Returns false if it exists. */
 export function createCounter(store: Store, { name, value }: CounterRecord): boolean {
-  if (withCounter(store, name, IF_IT_EXISTS, () => true)) return false;
-  const initial = new Uint8Array(BigInt64Array.of(BigInt(value)).buffer);
-  return withCounter(store, name, { ...COUNTER_LAYOUT, initial }, () => true)!;
-}
-
-// A `Counter` would hold its lease until it is garbage collected.
-function withCounter<R>(
-  store: Store,
-  name: string,
-  layout: StructureLayout,
-  work: (cell: BigInt64Array) => R,
-): R | undefined {
+  if (counterValueOf(store, name) !== undefined) return false;
   const { structures, segment } = store.internals;
-  const structure = structures.open(StructureKind.counter, name, layout);
-  if (structure === undefined) return undefined;
-  try {
-    return work(new BigInt64Array(structure.buffer, 0, 1));
-  } finally {
-    segment.detachAndRelease(structure.buffer);
-  }
+  const initial = new Uint8Array(BigInt64Array.of(BigInt(value)).buffer);
+  segment.detachAndRelease(structures.open(StructureKind.counter, name, { ...COUNTER_LAYOUT, initial })!.buffer);
+  return true;
 }

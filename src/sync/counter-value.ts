@@ -4,7 +4,7 @@ import type { Store } from "../store/store.ts";
 /** Returns a counter's value without creating the counter, or undefined if it does not exist. @throws BadNameError */
 export function counterValueOf(store: Store, name: string): bigint | undefined {
   const { structures, segment } = store.internals;
-  const structure = structures.open(StructureKind.counter, name, { bytes: 0, isPersistent: false });
+  const structure = structures.open(StructureKind.counter, name, { bytes: 0, isPersistent: false, isPassive: true });
   if (structure === undefined) return undefined;
   const value = Atomics.load(new BigInt64Array(structure.buffer, 0, 1), 0);
   segment.detachAndRelease(structure.buffer);
