@@ -229,15 +229,16 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     }
     pool = await Pool.connect("main", { directory: server.directory });
     await Counter.create({ name: "<i>visits</i>" });
+    // Do this before the load fills the store, which could leave no space for the failures.
+    using store = Store.open("main", { directory: server.directory });
+    new SharedCounter(store, "<i>served</i>").add(1_234_567);
+    const letters = Array.from({ length: 39 }, (_, i) => ({ to: `<b>user${i}</b>@example.com`, order: 1000 + i }));
+    await failEmails(store, letters, new Error("<img src=x onerror=alert(1)>"));
     load = Bun.spawn([process.execPath, join(import.meta.dir, "page-load.ts"), server.directory], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     await load.stdout.getReader().read();
     Cache.open("<i>users</i>", { directory: server.directory, capacity: "4MiB" }).close();
-    using store = Store.open("main", { directory: server.directory });
-    new SharedCounter(store, "<i>served</i>").add(1_234_567);
-    const letters = Array.from({ length: 39 }, (_, i) => ({ to: `<b>user${i}</b>@example.com`, order: 1000 + i }));
-    await failEmails(store, letters, new Error("<img src=x onerror=alert(1)>"));
     browser = await chromium.launch({ executablePath: EXECUTABLE!, args: ["--no-sandbox", "--disable-gpu"] });
   }, 60_000);
 
