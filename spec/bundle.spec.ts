@@ -128,7 +128,7 @@ test("bun compile has no warning for a program that uses every subpath, and the 
     await save(pool.store, file);
     pool.store.free("half");
     await load(pool.store, file);
-    console.log(count, below("a"), await pool.get(double.submit(pool.store.peek("half"))));`,
+    console.log(count, below("a"), await pool.get(double.submit(pool.store.peek<number>("half")!)));`,
   );
   const compile = [await installHostBun(NEWER_BUN), "compile", "main.ts", "--outfile", "app"];
   const { exitCode, stderr } = Bun.spawnSync(compile, { cwd: folder.path });
