@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Channel, type Job } from "../../src/channel/index.ts";
-import { AbortedError, InvalidArgumentError, Store, TimedOutError } from "../../src/index.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { AbortedError, InvalidArgumentError, TimedOutError } from "../../src/index.ts";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { until } from "../support/until.ts";
 
 cleanUpAfterEach();
@@ -54,24 +54,21 @@ test("no job starts after stop, in whichever microtask it is called", async () =
   }
 });
 
-test("a stopped loop with a running job does not keep new messages from its successor", async () => {
-  const store = freshStore();
-  using channel = Channel.open<number>(store, "jobs");
-  await channel.send(1);
+test("while a stopped loop finishes a job, its successor gets the prefetched and the new messages", async () => {
+  using channel = Channel.open<number>(freshStore(), "jobs");
+  await channel.sendMany([1, 2]);
   const { jobs, work, open } = gatedWork();
-  const old = channel.each(work, { concurrency: 2 });
+  const old = channel.each(work);
   await until(() => jobs.length === 1);
-  // With another Store, only the channel's wake-up reaches the successor.
-  using other = Store.open(store.name, { directory });
-  const received: unknown[] = [];
-  const successor = Channel.open(other, "jobs").each(value => received.push(value));
-  await Bun.sleep(1);
   const stopped = old.stop();
-  await channel.send(2);
+  const received: string[] = [];
+  const successor = channel.each((value, job) => received.push(`${value}, attempt ${job.attempts}`));
   await until(() => received.length === 1);
+  await channel.send(3);
+  await until(() => received.length === 2);
   open();
   await Promise.all([stopped, successor.stop()]);
-  expect([received, channel.length]).toEqual([[2], 0]);
+  expect([received, channel.length]).toEqual([["2, attempt 1", "3, attempt 1"], 0]);
 });
 
 test("a job that fails during the stop returns to the channel", async () => {

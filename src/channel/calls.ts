@@ -198,14 +198,6 @@ export class ChannelCalls {
     return count;
   }
 
-  /**
-   * Returns a receiver's unstarted messages, and takes it out of the line of waiting receivers, where it would use up a
-   * wake-up. If this fails, `leave` does the same later.
-   */
-  withdraw(receiver: number): void {
-    this.#core.plasmid_channel_receive(this.#at, this.token, receiver, 0, 0);
-  }
-
   /** Right after a `receive` that returned 0: the milliseconds until a delay or lease expires, or 0 if none can. */
   get nextTimerMs(): number {
     return this.segment.dataWords[0]!;

@@ -1,11 +1,11 @@
 import { inspect } from "node:util";
-import { checkOptions, showValue } from "../base/arguments.ts";
-import { type Duration, parseDuration } from "../base/duration.ts";
+import { showValue } from "../base/arguments.ts";
+import type { Duration } from "../base/duration.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { race, whenAborted } from "../base/race.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-import { checkSignal } from "../store/wait/wait-options.ts";
+import { checkSignal, checkWaitOptions, timeoutOf } from "../store/wait/wait-options.ts";
 import type { Inbox } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import type { LeaseLimits, LeaseOptions } from "./options.ts";
@@ -55,8 +55,8 @@ const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeoutMs: 1 })
 export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) => void = () => {}): Consumer {
   const stop = (options?: StopOptions) => {
     try {
-      checkOptions(options, '{ timeoutMs: "30s" }', STOP_OPTION_NAMES);
-      onStop(parseDuration(options?.timeoutMs ?? Infinity, "timeoutMs"));
+      checkWaitOptions(options, undefined, STOP_OPTION_NAMES);
+      onStop(timeoutOf(options));
       return finished;
     } catch (error) {
       return Promise.reject(error);

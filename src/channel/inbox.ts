@@ -324,9 +324,7 @@ export class Inbox {
     this.#isStopped = true;
     this.#dropBatch();
     this.#closeIfDrained();
-    if (this.#isClosed) return;
-    if (!this.#fansOut && !this.#store.closed) this.#calls.withdraw(this.#row);
-    this.#calls.structures.poll();
+    if (!this.#isClosed) this.#calls.structures.poll();
   }
 
   /** Closes the inbox, returning all unsettled messages to the other receivers. */
