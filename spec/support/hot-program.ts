@@ -10,9 +10,11 @@ export function saveAtomically(path: string, text: string): void {
 /** Collects what a running process prints. */
 export class Transcript {
   text = "";
+  /** Resolves when the process has closed both streams. */
+  readonly ended: Promise<unknown>;
 
   constructor({ stdout, stderr }: Bun.Subprocess<"ignore", "pipe", "pipe">) {
-    for (const stream of [stdout, stderr]) void this.#collect(stream);
+    this.ended = Promise.all([this.#collect(stdout), this.#collect(stderr)]);
   }
 
   async #collect(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
@@ -26,9 +28,14 @@ export class Transcript {
   }
 
   /** Waits until `count` lines start with `prefix`. */
-  async has(prefix: string, count = 1): Promise<void> {
-    await until(() => this.lines(prefix).length >= count).catch(() => {
-      throw new Error(`the process did not print "${prefix}" ${count} times:\n${this.text}`);
+  has(prefix: string, count = 1): Promise<void> {
+    return this.until(() => this.lines(prefix).length >= count, `printed "${prefix}" ${count} times`);
+  }
+
+  /** Like the function `until`, but a failure shows the output. */
+  async until(holds: () => boolean, what = `reached ${holds}`): Promise<void> {
+    await until(holds).catch(() => {
+      throw new Error(`the process has not ${what}:\n${this.text}`);
     });
   }
 }
