@@ -6,6 +6,7 @@
 import { inNextTurn, startInterval } from "../base/clock.ts";
 
 const { Module } = process.getBuiltinModule("node:module");
+// bun-ignore TS100096: a compiled program does not run under `--hot`, so it never loads this module.
 const { cache } = Module.createRequire(Bun.main);
 
 const POLL_MS = 50;
@@ -35,7 +36,7 @@ export class Reloads {
 
   /** Whether the top-level code of the application is still running. */
   get isLoading(): boolean {
-    return !(Bun.main in cache);
+    return !isCached(Bun.main);
   }
 
   /** Whether an outdated loop is still finishing its jobs. */
@@ -95,7 +96,8 @@ export class Reloads {
 
   /** Returns whether there has been a reload since the last call. */
   noticeReload(): boolean {
-    if (this.#marker in cache) return false;
+    if (isCached(this.#marker)) return false;
+    // bun-ignore TS100092
     cache[this.#marker] = new Module(this.#marker);
     for (const resource of this.#current) this.#outdated.add(resource);
     this.#current.clear();
@@ -121,6 +123,11 @@ export class Reloads {
     };
     return { isLoop: true, key, isActive: () => !isStopped && weak.deref() !== undefined, onOutdated };
   }
+}
+
+function isCached(path: string): boolean {
+  // bun-ignore TS100093
+  return path in cache;
 }
 
 function isPlain(value: unknown): value is object {
