@@ -25,7 +25,7 @@ interface Options extends StoreOptions {
   once?: true;
 }
 
-export const load = command("load", {
+export const loadCommand = command("load", {
   usage: "FILE [STORE]",
   summary: "restore a store from a saved file",
   about:

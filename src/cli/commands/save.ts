@@ -13,7 +13,7 @@ interface Options extends StoreOptions {
   format2?: boolean;
 }
 
-export const save = storeCommand("save", {
+export const saveCommand = storeCommand("save", {
   usage: "[STORE] FILE",
   summary: "write a store to a file that survives a reboot",
   about:
