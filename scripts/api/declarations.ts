@@ -59,14 +59,14 @@ export default ${defaultName};
 `;
   const values = names.length === 0 ? "" : `export const { ${names.join(", ")} } = `;
   return `${notice}
-import { load } from "./needs-bun.js";
+import { loadSource } from "./needs-bun.js";
 
-${values}load("../${source}");
+${values}loadSource("../${source}");
 `;
 }
 
 /**
- * Returns the source of the module whose `load` function loads an entry in Bun, and throws an explanation elsewhere.
+ * Returns the source of the module whose `loadSource` function loads an entry in Bun, and throws an explanation elsewhere.
  */
 export function loaderOf(bun: string): string {
   return `// \`bun run types\` writes this file.
@@ -79,7 +79,7 @@ const needsBun = \`plasmid-store needs Bun ${bun} or newer, but this is \${runti
 
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 
-export function load(source) {
+export function loadSource(source) {
   if (typeof Bun !== "object") throw new Error(needsBun);
   // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
@@ -89,8 +89,8 @@ export function load(source) {
 // The build of Nitro and Nuxt usually runs on Node.js. It creates the drivers that its configuration names, so there
 // the error has to wait until such a driver is used.
 export function loadDriver(source) {
-  if (typeof Bun === "object") return load(source).default;
-  const fail = () => load(source);
+  if (typeof Bun === "object") return loadSource(source).default;
+  const fail = () => loadSource(source);
   const methods = { hasItem: fail, getItem: fail, setItem: fail, removeItem: fail, getKeys: fail, clear: fail };
   return options => (options?.driver === undefined ? fail() : { name: "plasmid", ...methods });
 }

@@ -3,9 +3,9 @@
 ":" //; echo 'plasmid needs Bun 1.4.5 or newer: install it with "npm install --global bun".' >&2; exit 1
 
 if (typeof Bun === "undefined") {
-  const { load } = await import("../../types/needs-bun.js");
+  const { loadSource } = await import("../../types/needs-bun.js");
   try {
-    load();
+    loadSource();
   } catch ({ message }) {
     console.error(message);
   }
