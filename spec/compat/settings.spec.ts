@@ -29,7 +29,7 @@ describe.skipIf(!release.runs)("0.3 and adopted settings", () => {
       const open = () => (store ??= Store.open(${JSON.stringify(name)}, { directory: ${JSON.stringify(directory)} }));
       for await (const line of console) try { console.log(String(eval(line))); } catch (error) { console.log(error.name); }`;
     const child = new Child([process.execPath, "-e", program], env);
-    return code => (child.send(code), child.line());
+    return code => child.ask(code);
   }
 
   test("a store that it created adopts nothing", async () => {

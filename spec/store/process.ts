@@ -64,6 +64,12 @@ export class Child {
     writeTo(this.#process.stdin, `${line}\n`);
   }
 
+  /** Sends a line, and returns the next one that it prints. */
+  ask(line: string): Promise<string> {
+    this.send(line);
+    return this.line();
+  }
+
   signal(name: NodeJS.Signals): void {
     process.kill(this.pid, name);
   }

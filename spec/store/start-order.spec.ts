@@ -160,7 +160,7 @@ const peer: Body<[string, string]> = async ({ plasmid, say, hear }, name, option
 async function startPeer(name: string, options: OpenOptions = {}) {
   const child = startProcess(peer, name, JSON.stringify({ directory, ...options }));
   await child.line();
-  const ask = (code: string) => (child.send(code), child.line());
+  const ask = (code: string) => child.ask(code);
   return { child, ask };
 }
 

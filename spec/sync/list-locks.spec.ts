@@ -69,12 +69,18 @@ test("lists of objects, events and commands show the kind and name of a structur
   expect(copied).toMatchObject({ code: 1, err: expect.stringContaining("counter hits") });
 
   // A saved file contains the objects and counters, but no locks.
+  using _ = await Lock.acquire(store, "held");
   const file = `${directory}/saved`;
   expect(await run(["save", store.name, file, "--directory", directory])).toMatchObject({ code: 0 });
   expect(await run(["load", file, `${store.name}-loaded`, "--directory", directory])).toMatchObject({ code: 0 });
   const loaded = freshStore({ mustExist: true, capacity: undefined }, `${store.name}-loaded`);
-  expect([...loaded.objects()].map(({ name, structure }) => name ?? structure?.kind).sort()).toEqual([
-    "counter",
+  expect(
+    [...loaded.objects()].map(({ name, structure }) => name ?? `${structure?.kind} ${structure?.name}`).sort(),
+  ).toEqual([
+    "counter hits\u{1f600}",
+    // The loader's own lock and its record of the load.
+    "lock plasmid load channels and counters",
+    expect.stringMatching(/^snapshot origin /),
     "value",
   ]);
 });
