@@ -156,9 +156,8 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     }, 60_000);
 
-    test.skipIf(!release.hasThisLayout)(
-      "the release receives dead letters as plain values, and reuses their rows",
-      async () => {
+    if (release.hasThisLayout)
+      test("the release receives dead letters as plain values, and reuses their rows", async () => {
         const [old, peer] = [await startPeer(sharing.path, "dead"), await openPeer(root, directory, "dead")];
         await peer.fail(1);
         await peer.fail(2);
@@ -170,9 +169,7 @@ for (const release of LATER_RELEASES) {
         ]);
         await old.close();
         await peer.close();
-      },
-      60_000,
-    );
+      }, 60_000);
 
     test.each(["this version", "the release"])(
       "a server of %s has workers, actors and clients of the other",
