@@ -142,7 +142,8 @@ test("top-level permits pass to the new code, and old waiters get none", async (
   busy.release();
   await hot.output.has("busy v3");
   expect([hot.output.lines("busy"), hot.output.lines("tried undefined")]).toEqual([["busy v3"], []]);
-  await hot.save("delete globalThis.lock");
+  // Nothing else wakes the process after this timer.
+  await hot.save("setTimeout(() => setImmediate(() => delete globalThis.lock), 100)");
   await until(() => listLocks(hot.store).every(({ owners }) => owners.length === 0));
 }, 60_000);
 

@@ -3,7 +3,7 @@
  * reload empties `require.cache`, even if the new code throws or no longer imports this package. Only loaded
  * under `--hot`. Canary: spec/engine/hot-reload.spec.ts.
  */
-import { inNextTurn, startInterval } from "../base/clock.ts";
+import { inNextTurn, startInterval, type Timeout } from "../base/clock.ts";
 
 const { Module } = process.getBuiltinModule("node:module");
 // bun-ignore TS100096: a compiled program does not run under `--hot`, so it never loads this module.
@@ -29,10 +29,8 @@ export class Reloads {
   /** For each key, the newest copy of the package that has started a loop. */
   readonly #newest = new Map<string, number>();
   #stoppingCount = 0;
-
-  constructor() {
-    startInterval(() => this.check(), POLL_MS).unref();
-  }
+  /** Runs while there are resources. It is referenced, because an idle process under `--hot` fires no other timers. */
+  #poll: Timeout | undefined;
 
   /** Whether the top-level code of the application is still running. */
   get isLoading(): boolean {
@@ -53,6 +51,7 @@ export class Reloads {
   add(resource: Resource): void {
     this.noticeReload();
     this.#current.add(resource);
+    this.#poll ??= startInterval(() => this.check(), POLL_MS);
   }
 
   /**
@@ -92,6 +91,9 @@ export class Reloads {
       for (const resource of resources) if (!resource.isActive()) resources.delete(resource);
     const { loops = [], others = [] } = Object.groupBy(this.#outdated, each => ("isLoop" in each ? "loops" : "others"));
     for (const resource of [...loops, ...others]) resource.onOutdated();
+    if (this.#current.size + this.#outdated.size > 0) return;
+    this.#poll?.cancel();
+    this.#poll = undefined;
   }
 
   /** Returns whether there has been a reload since the last call. */
