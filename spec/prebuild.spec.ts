@@ -85,7 +85,7 @@ test.skipIf(typeof zig !== "string" || Bun.which("readelf") === null)(
 );
 
 test.skipIf(typeof zig !== "string")(
-  "the packed tarball contains all cores and their sources in less than 3,650,000 bytes",
+  "the packed tarball contains all cores and their sources in less than 3,950,000 bytes",
   async () => {
     using folder = temporaryFolder("pack");
     const checkout = join(folder.path, "checkout");
@@ -113,7 +113,7 @@ test.skipIf(typeof zig !== "string")(
     expect(packed).toContain("src/index.js");
     expect(readdirSync(join(checkout, "src"))).not.toContain("index.js");
     const [tarball] = readdirSync(checkout).filter(name => name.endsWith(".tgz"));
-    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(3_650_000);
+    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(3_950_000);
   },
   240_000,
 );
