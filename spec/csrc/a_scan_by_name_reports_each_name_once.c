@@ -2,6 +2,7 @@
  * rebuilds shrink it. */
 #include "support.h"
 
+#include "object/table/name_index.h"
 #include "recovery/rebuild.h"
 #include "segment/lock.h"
 
@@ -71,6 +72,22 @@ static int32_t count_of(uint32_t flags, const char *patterns) {
 	return total;
 }
 
+/* Fills the first and the last bucket of the scan with more names than a page has rows. */
+static void long_chains_are_reported_whole(void) {
+	const int32_t added = 6 * PLASMID_SCAN_ROWS;
+	for (int32_t number = 0, count = 0; count < added; number++) {
+		char name[16];
+		const uint32_t bytes = (uint32_t)snprintf(name, sizeof name, "c/%d", number);
+		const uint32_t bucket = pm_name_hash(store->client, (const uint8_t *)name, bytes) % 512;
+		if (bucket == 0 || bucket == 511) {
+			put('c', (uint32_t)number);
+			count++;
+		}
+	}
+	CHECK(count_of(PLASMID_SCAN_BY_NAME, "\2c/") == added && count_of(PLASMID_SCAN_BY_NAME, "") == STABLE + added);
+	stable_names_are_reported_once(4);
+}
+
 int main(void) {
 	plasmid_options options = {.capacity = 16u << 20};
 	const char *name = fresh_name();
@@ -88,6 +105,7 @@ int main(void) {
 		CHECK(count_of(order, "\3s/") == PLASMID_E_INVALID);
 	}
 	CHECK(plasmid_scan(store, PLASMID_SCAN_BY_NAME, NULL, 0, &(uint32_t){0}, rows, 1) == PLASMID_E_INVALID);
+	long_chains_are_reported_whole();
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));
 	return 0;

@@ -249,6 +249,23 @@ static uint32_t next_cursor(uint32_t cursor, uint32_t buckets) {
 	return (cursor | ~reversed(is_split ? mask : mask >> 1)) + 1;
 }
 
+/* Appends the slots of a chain whose reversed hashes are in [first, last]. Returns false if they don't all fit. */
+static bool collect(const pm_client *client, uint32_t head, uint32_t first, uint32_t last,
+                    uint32_t slots[PLASMID_SCAN_ROWS], uint32_t *count) {
+	for (uint32_t slot = head, steps = 0; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
+		PM_VERIFY(steps++ < pm_slots_used(client));
+		const pm_entry *entry = pm_entry_linked(client, slot);
+		pm_prefetch_read(entry);
+		const uint32_t position = reversed(entry->name_hash);
+		if (position < first || position > last)
+			continue;
+		if (*count == PLASMID_SCAN_ROWS)
+			return false;
+		slots[(*count)++] = slot;
+	}
+	return true;
+}
+
 uint32_t pm_index_scan(const pm_client *client, uint32_t *cursor, uint32_t slots[PLASMID_SCAN_ROWS]) {
 	uint32_t heads[SCAN_CHAINS], ends[SCAN_CHAINS], chains = 0, at = *cursor, count = 0;
 	do {
@@ -258,19 +275,20 @@ uint32_t pm_index_scan(const pm_client *client, uint32_t *cursor, uint32_t slots
 	for (uint32_t i = 0; i < chains; i++)
 		if (heads[i] != 0)
 			pm_prefetch_read(&pm_entry_linked(client, heads[i])->name_next);
-	for (uint32_t i = 0; i < chains; *cursor = ends[i++]) {
+	for (uint32_t i = 0; i < chains; i++) {
 		const uint32_t before = count;
-		for (uint32_t slot = heads[i], steps = 0; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
-			/* There is about one name per bucket and the hash is keyed, so only corruption makes a chain this long. */
-			PM_VERIFY(steps++ < PLASMID_SCAN_ROWS);
-			if (count == PLASMID_SCAN_ROWS && i > 0)
+		uint32_t last = ends[i] - 1;
+		/* Under a few keys, similar short names form chains that are longer than a page. Return such a chain in parts. */
+		while (!collect(client, heads[i], *cursor, last, slots, &count)) {
+			if (i > 0)
 				return before;
-			const pm_entry *entry = pm_entry_linked(client, slot);
-			pm_prefetch_read(entry);
-			/* A rebuild may have shrunk the index, so that the cursor is in the middle of a bucket. */
-			if (reversed(entry->name_hash) >= *cursor)
-				slots[count++] = slot;
+			PM_VERIFY(last != *cursor);
+			last = *cursor + (last - *cursor) / 2;
+			count = 0;
 		}
+		*cursor = last + 1;
+		if (*cursor != ends[i])
+			break;
 	}
 	return count;
 }

@@ -53,7 +53,7 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 /* Like pm_index_find_name_optimistic, but compares only the hash and length, so it may find a different name. */
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
 
-/* Writes the slots of the next few whole chains, and returns their number. Requires the lock. *cursor starts at 0, and
+/* Writes the slots of the next few chains, or of part of a long one, and returns their number. Requires the lock. *cursor starts at 0, and
  * is 0 again at the end.
  *
  * The cursor is a hash with its bits reversed. In that order, each bucket covers one range of hashes, whatever the size
