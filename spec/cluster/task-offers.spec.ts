@@ -304,6 +304,21 @@ test("a task waits for the only node that can run it while that restarts, but no
   expect(second.node).toBe("other");
 });
 
+test("a task that no node can run waits for one to join, but not beyond its timeout or the limit", () => {
+  const net = new Net();
+  Object.assign(net.home.state.config, { scaleUpMs: 10_000 });
+  net.home.emit({ type: "left", node: "other" });
+  const [timed, first] = [net.home.submit("home", { ...GPU, timeoutMs: 1000 }), net.home.submit("home", GPU)];
+  net.run(9000, 50);
+  expect([timed.state, first.state]).toEqual(["failed", "away"]);
+  const second = net.home.submit("home", GPU);
+  net.run(3000, 50);
+  expect(net.home.causes.get(first)).toMatchObject({ message: expect.stringContaining("which no live node has") });
+  net.home.emit({ type: "member", member: net.other.member });
+  net.run();
+  expect(second.node).toBe("other");
+});
+
 test("tasks for a listed node that cannot reach this one run at home, or fail with the reason", () => {
   const net = new Net();
   net.loses = ({ from }) => (from.startsWith("other") ? "request" : undefined);

@@ -25,6 +25,8 @@ export interface TaskParts {
   readonly host: TaskHost;
   readonly rules: ModuleRules;
   readonly texts: ModuleTexts;
+  /** How long a task that no node can run waits for one to join, in milliseconds. */
+  readonly scaleUpMs: number;
 }
 
 /** This node cannot load a task's module. */

@@ -54,6 +54,7 @@ export class TaskQueue {
       silentMs: timeouts.fetchSilenceMs,
       lostMs: Math.max(MIN_SESSION_LOSS_MS, 2 * node.nodeTimeoutMs, 2 * timeouts.fetchSilenceMs),
       settleMs: node.nodeTimeoutMs,
+      scaleUpMs: parts.scaleUpMs,
     };
     this.#state = new State(config, host.scheduler.state);
     this.#guests = new Guests(parts, held, this.emit);

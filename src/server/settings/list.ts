@@ -124,6 +124,12 @@ const DEFINITIONS = {
     about: "a named resource that tasks share, such as gpu=2; can be repeated",
     defaultValue: [],
   },
+  "scale-up-wait": {
+    kind: "seconds",
+    value: "SECONDS",
+    about: "in a cluster, how long a task that no node can run waits for an autoscaler to start one",
+    defaultValue: "0",
+  },
   "worker-tasks": {
     kind: "text",
     value: "COUNT",

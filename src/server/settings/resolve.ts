@@ -138,6 +138,7 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
     if (!/^[^=]+=\d+(\.\d+)?$/.test(resource))
       fail(`${from("resources")} has "${resource}": expected NAME=AMOUNT, such as gpu=2`);
   if (settings.restartGrace > MAX_WAIT_S) fail(`${from("restart-grace")} must be at most a day`);
+  if (settings.scaleUpWait > MAX_WAIT_S) fail(`${from("scale-up-wait")} must be at most a day`);
   if (settings.shutdownTimeout > MAX_WAIT_S) fail(`${from("shutdown-timeout")} must be at most a day`);
   if (settings.snapshotEvery > MAX_WAIT_S) fail(`${from("snapshot-every")} must be at most a day`);
   if (settings.snapshot === undefined && given.get("snapshot-every")!.from !== "default")

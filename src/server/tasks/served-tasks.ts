@@ -43,6 +43,7 @@ export class ServedTasks {
   readonly #stores: ServedStores;
   readonly #rules: ModuleRules;
   readonly #texts = new ModuleTexts();
+  readonly #scaleUpMs: number;
   #cluster: ClusterTasks | undefined;
   #taskNode: TaskNode | undefined;
   #lineage: Lineage | undefined;
@@ -56,6 +57,7 @@ export class ServedTasks {
   constructor(stores: ServedStores, settings: ServeSettings) {
     const { workers, modules, allowCode, directory, cluster, resources, workerTasks, workerMemory } = settings;
     this.#stores = stores;
+    this.#scaleUpMs = settings.scaleUpWait * 1000;
     this.#rules = rulesOf(modules, allowCode);
     if (workers === 0) return;
     const program = programOf(modules);
@@ -105,7 +107,7 @@ export class ServedTasks {
     if (host === undefined) return;
     node.expectSpaceWhile(() => host.scheduler.isComputing);
     const parts = { node, store: this.#stores.get(store), host, rules: this.#rules, texts: this.#texts };
-    this.#cluster = new ClusterTasks(parts, this.#taskNode, log);
+    this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode, log);
     host.placement = this.#cluster;
   }
 

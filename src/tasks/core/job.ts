@@ -90,6 +90,10 @@ export class Job {
   node: string | undefined;
   /** The job has ended with its results pending, because another server or node will run it. The host sets it. */
   hasLeftResults = false;
+  /** Since when the job could have started. Undefined while it waits for other results. The host sets it. */
+  queuedAt: number | undefined;
+  /** Who has cancelled the job, unless that was its caller. The host sets it. */
+  cancelledBy: string | undefined;
 
   /** `parent` is the number of the submitting job, and `parentJob` that job if it is still unfinished. */
   constructor(number: number, call: TaskCall, owner: number, parent?: number, parentJob?: Job) {

@@ -66,7 +66,8 @@ export type Message =
   | { type: "print"; client: number; lines: Printed }
   // From the owner.
   | { type: "grant"; grants: readonly Grant[] }
-  | { type: "cancel"; number: number }
+  /** `by` is the job's `cancelledBy`, which the hosts add and read. Earlier releases ignore it. */
+  | { type: "cancel"; number: number; by?: string | undefined }
   /** The owner expects no report. With `isKept`, the task goes on and its results are fetched like any object. */
   | { type: "forget"; number: number; isKept: boolean }
   | { type: "disconnect"; client: number };

@@ -96,16 +96,20 @@ function laneFor(state: State, job: Job, nodes: readonly string[], isMovable: bo
   return state.lanes.getOrInsert(name, new Lane(name, requirements, nodes, isMovable));
 }
 
-// Lets a task wait for a node that should come back, or fails it if there is none or it has waited too long.
+// Lets a task wait for a node that should come back or join, or fails it if there is none or it has waited too long.
 function park(state: State, task: Task): void {
   const { job } = task;
+  const { timeoutMs = Number.POSITIVE_INFINITY } = job.call.options;
+  if (state.now - task.since < Math.min(timeoutMs, state.config.scaleUpMs ?? 0)) {
+    state.transition(task, "parked");
+    return;
+  }
   const awaited = state.members.values().find(member => isCapable(state, member, job));
   if (awaited === undefined && (state.problem !== undefined || isListComplete(state, task))) {
     giveToScheduler(state, task, { kind: "task", message: noNodeFor(state, job), pid: 0 });
     return;
   }
   state.transition(task, "parked");
-  const { timeoutMs = Number.POSITIVE_INFINITY } = job.call.options;
   const limitMs = Math.min(timeoutMs, PARKED_TASK_TIMEOUT_MS);
   if (state.now - task.since < limitMs) return;
   const what = state.isUp && awaited !== undefined ? `node ${awaited.name}` : "the cluster directory";

@@ -17,6 +17,8 @@ export interface Config {
   readonly lostMs: number;
   /** How long nodes may take to register again after Redis has returned, in milliseconds. */
   readonly settleMs: number;
+  /** How long a task that no node can run waits for one to join, in milliseconds. Default: 0. */
+  readonly scaleUpMs?: number;
 }
 
 /** The stream of tasks that any idle node may take. */
