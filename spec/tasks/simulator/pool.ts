@@ -28,6 +28,10 @@ export interface Call extends Future {
   thrown: number;
   /** How often its worker or node has crashed under it. */
   crashes: number;
+  /** How many workers have crashed while they read its arguments. */
+  poisoned?: number;
+  /** Its arguments were freed to make room for its result. */
+  isSpent?: boolean;
 }
 
 /** A fault to plant, by changing what passes between the state machine and its host. */
@@ -71,6 +75,33 @@ export abstract class Pool<C extends Call = Call> {
   protected abstract fetch(job: Job): void;
   protected abstract withdraw(job: Job): void;
   protected abstract settle(settlement: Settlement): void;
+
+  /** Takes the space for a call's result. If the store is full, returns a future for when to try again. */
+  reserve(_call: C): Future | undefined {
+    return undefined;
+  }
+
+  /** Frees the arguments of a call whose result has waited for space. */
+  spend(_call: C): void {}
+
+  /** Called if a result has waited for space in vain. */
+  onStoreFull(_call: C): void {}
+
+  /** Returns how long a worker takes to import a module, or what goes wrong. */
+  importOf(module: string): number | "crash" {
+    return this.scenario.importMs[module]!;
+  }
+
+  protected spawn(worker: Worker): void {
+    this.workers.set(worker, new SimulatedWorker(this, worker, worker.id <= this.scenario.failedStarts));
+  }
+
+  /** Passes an event to the state machine. */
+  protected apply(event: Event): Effect[] {
+    const effects = handle(this.state, event, this.now);
+    if (event.type !== "dispatch" || effects.length > 0) validate(this.state);
+    return effects;
+  }
 
   get now(): number {
     return this.clock.now;
@@ -122,8 +153,10 @@ export abstract class Pool<C extends Call = Call> {
       .flatMap(({ running }) => [...running])
       .filter(({ stage, call }) => stage === "started" && call.result === undefined)
       .map(({ call }) => call.job);
-    const gpus = started.reduce((sum, { call }) => sum + (call.options.resources?.gpu ?? 0), 0);
-    check(gpus <= 1.000001, () => `over budget: ${gpus} GPUs`);
+    for (const [name, total] of Object.entries(this.scenario.config.resources)) {
+      const used = started.reduce((sum, { call }) => sum + (call.options.resources?.[name] ?? 0), 0);
+      check(used <= total + 1e-6, () => `over budget: ${used} of "${name}"`);
+    }
     const cpus = started.reduce((sum, { cpus }) => sum + cpus, 0);
     check(this.hasBlocked || cpus <= this.scenario.config.slots, () => `over budget: ${cpus} slots`);
   }
@@ -149,11 +182,9 @@ export abstract class Pool<C extends Call = Call> {
   }
 
   #handle(event: Event): void {
-    const effects = handle(this.state, event, this.now);
-    if (event.type !== "dispatch" || effects.length > 0) {
-      validate(this.state);
+    const effects = this.apply(event);
+    if (event.type !== "dispatch" || effects.length > 0)
       for (const { state } of this.state.jobs.values()) this.seen.add(state);
-    }
     if (this.#effects !== undefined) {
       this.#effects.push(...effects);
       return;
@@ -177,9 +208,9 @@ export abstract class Pool<C extends Call = Call> {
 
   #command(effect: Extract<Effect, { worker: Worker }>): void {
     const { type, worker } = effect;
-    const simulated = this.workers.get(worker)!;
-    if (type === "spawn")
-      this.workers.set(worker, new SimulatedWorker(this, worker, worker.id <= this.scenario.failedStarts));
+    const simulated = this.workers.get(worker);
+    if (type === "spawn") this.spawn(worker);
+    else if (simulated === undefined) return;
     else if (type === "run") simulated.run(effect.jobs);
     else if (type === "abort") simulated.abort(effect.job);
     else if (type === "probe") simulated.probe();

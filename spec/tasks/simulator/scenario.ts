@@ -10,7 +10,9 @@ export type Step =
   /** Submits subtasks and waits for them, with `getSync` if `isSync`. */
   | { type: "children"; programs: Program[]; isSync: boolean; catches: boolean }
   /** Waits in a cache for a value that an earlier top-level task is making. */
-  | { type: "cache"; maker: number };
+  | { type: "cache"; maker: number }
+  /** Crashes the process, in the first `times` attempts. */
+  | { type: "crash"; times: number };
 
 /** What a task does. */
 export interface Program {
@@ -25,6 +27,14 @@ export interface Program {
   readonly inputs: readonly number[];
   /** How many attempts throw an error that `retryOn` accepts. */
   readonly throws: number;
+  /** The size of its result. */
+  readonly bytes?: number;
+  /** It stops sleeping and waiting when its signal is aborted. */
+  readonly obeys?: boolean;
+  /** The bytes of private memory that it leaves in its worker. */
+  readonly leaks?: number;
+  /** How many workers crash while they read its arguments. */
+  readonly poisons?: number;
 }
 
 export interface Scenario {

@@ -1,10 +1,16 @@
 /** A worker on virtual time. It follows the rules of src/tasks/worker/runner.ts, and its messages take time. */
 
+import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import type { Event, Inspection, Outcome } from "../../../src/tasks/core/events.ts";
 import type { Job } from "../../../src/tasks/core/job.ts";
 import type { Worker } from "../../../src/tasks/core/worker.ts";
+import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS } from "../../../src/tasks/timeouts.ts";
+import type { Timer } from "./clock.ts";
 import type { Call, Future, Pool } from "./pool.ts";
 import { combine, expectedOf } from "./scenario.ts";
+
+/** As in runner.ts. */
+const MAX_UNSTORED = 8;
 
 /** A job in a worker. `stage` is in memory that the host shares. */
 export interface Attempt {
@@ -13,8 +19,10 @@ export interface Attempt {
   readonly mayRetry: boolean;
   stage: "queued" | "taken" | "started" | "revoked";
   isAborted: boolean;
-  /** Ends the wait for arguments. */
+  /** Ends a wait that respects the signal. */
   wake?: () => void;
+  /** When the function started. */
+  startedAt?: number;
 }
 
 /** Yields functions that arrange for it to be resumed. */
@@ -34,16 +42,35 @@ export class SimulatedWorker {
   #finishedMs = 0;
   #waits = 0;
   #blocked = 0;
+  /** The number of results that wait for space, and of those that the host has been told about. */
+  #unstored = 0;
+  #longUnstored = 0;
+  #rss = 0;
   #inboxAt = 0;
   #outboxAt = 0;
   isAlive = true;
   hasCrashed = false;
   isHeldForever = false;
+  /** The last time at which the thread was free. */
+  heldSince = 0;
 
   constructor(pool: Pool, worker: Worker, failsToStart: boolean) {
     this.#pool = pool;
     this.#worker = worker;
     pool.after(5 + pool.random(20), () => (failsToStart ? this.exit() : this.#send({ type: "ready", worker })));
+  }
+
+  /** The module that is being imported. */
+  get importing(): string | undefined {
+    return this.#importing.at(-1);
+  }
+
+  get isHeld(): boolean {
+    return this.#deferred !== undefined;
+  }
+
+  attemptOf(job: Job): Attempt | undefined {
+    return this.#sent.get(job);
   }
 
   // The host's side.
@@ -73,7 +100,7 @@ export class SimulatedWorker {
   inspect(jobs: readonly Job[]): Inspection {
     const finished = jobs.filter(job => this.#sent.get(job)?.call.result !== undefined);
     const running = jobs.filter(job => this.#sent.get(job)?.stage === "started" && !finished.includes(job));
-    return { running, finished, importing: this.#importing.at(-1) };
+    return { running, finished, importing: this.importing };
   }
 
   abort(job: Job): void {
@@ -97,7 +124,9 @@ export class SimulatedWorker {
     // Messages that are under way may be lost.
     this.#pool.after(this.#pool.random(2), () => {
       const worker = this.#worker;
-      this.#pool.emit({ type: "exited", worker, spent: [], ...this.inspect([...worker.jobs.values()]) });
+      const jobs = [...worker.jobs.values()];
+      const spent = jobs.filter(job => this.#pool.callOf(job).isSpent);
+      this.#pool.emit({ type: "exited", worker, spent, ...this.inspect(jobs) });
     });
   }
 
@@ -135,14 +164,15 @@ export class SimulatedWorker {
     else if (this.isAlive) work();
   }
 
-  #after(ms: number, work: () => void): void {
-    this.#pool.after(ms, () => this.#do(work));
+  #after(ms: number, work: () => void): Timer {
+    return this.#pool.after(ms, () => this.#do(work));
   }
 
   // Blocks the thread until `arrange` calls back. `resume` then runs before anything else.
   #hold(arrange: (release: () => void) => void, resume = () => {}): void {
     const deferred: (() => void)[] = [];
     this.#deferred = deferred;
+    this.heldSince = this.#pool.now;
     arrange(() => {
       this.#deferred = undefined;
       for (const work of [resume, ...deferred]) this.#do(work);
@@ -158,7 +188,12 @@ export class SimulatedWorker {
     const isAlone = this.running.values().some(({ isAlone }) => isAlone);
     const mustWait = this.#queue[0]?.isAlone && this.#queue[0].stage === "queued" && this.running.size > 0;
     const isFree = !isAlone && this.#heavy <= this.#blocked && !mustWait;
-    const [attempt] = light >= 0 || isFree ? this.#queue.splice(Math.max(0, light), 1) : [];
+    const takesConsumer = this.#longUnstored > 0 && !isAlone && this.#heavy > this.#blocked;
+    const consumer = takesConsumer
+      ? this.#queue.findIndex(({ call, isAlone }) => call.job.call.consumes && !isAlone)
+      : -1;
+    const at = light >= 0 ? light : isFree ? 0 : consumer;
+    const [attempt] = at >= 0 ? this.#queue.splice(at, 1) : [];
     if (attempt === undefined) return;
     if (attempt.stage === "queued") this.#start(attempt);
     this.#do(() => this.#next());
@@ -187,7 +222,7 @@ export class SimulatedWorker {
   }
 
   #flush(): void {
-    const [finished, ms, worker] = [this.#finished, this.#finishedMs, this.#worker];
+    const [finished, ms, rss, worker] = [this.#finished, this.#finishedMs, this.#rss, this.#worker];
     if (finished.length === 0) return;
     this.#finished = [];
     this.#finishedMs = 0;
@@ -195,7 +230,7 @@ export class SimulatedWorker {
       for (const { job, attempt, outcome } of finished)
         if (this.#sent.get(job) === attempt && this.#sent.delete(job))
           this.#pool.emit({ type: "finished", worker, job, outcome });
-      this.#pool.emit({ type: "reported", worker, count: finished.length, ms, rss: 0 });
+      this.#pool.emit({ type: "reported", worker, count: finished.length, ms, rss });
     });
   }
 
@@ -203,7 +238,7 @@ export class SimulatedWorker {
     // Inline, tasks count as blocked only if all of them are.
     const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
     const canGoOn = this.#pool.scenario.config.isInline && this.#waits < unfinished.length;
-    const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits);
+    const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits - Math.max(0, this.#unstored - MAX_UNSTORED));
     if (count === this.#blocked) return;
     this.#blocked = count;
     this.#pool.hasBlocked = true;
@@ -243,29 +278,96 @@ export class SimulatedWorker {
     report(false);
   }
 
+  *#sleep(ms: number, abortable: Attempt | undefined): Body<void> {
+    yield resume => {
+      let isResumed = false;
+      const wake = () => {
+        if (isResumed) return;
+        isResumed = true;
+        timer.work = undefined;
+        resume();
+      };
+      const timer = this.#after(ms, wake);
+      if (abortable !== undefined) abortable.wake = wake;
+    };
+  }
+
+  *#crash(): Body<void> {
+    yield () => this.crash();
+  }
+
+  // Stores a result as src/tasks/worker/fulfil.ts does.
+  *#fulfil({ call, mayRetry }: Attempt, value: number): Body<Outcome> {
+    const pool = this.#pool;
+    let change = pool.reserve(call);
+    if (change === undefined) return pool.store(call, value);
+    const report = (isFull: boolean) => this.#send({ type: "full", worker: this.#worker, isFull });
+    let [isLong, isOver, isLate] = [false, false, false];
+    const after = (ms: number, work: () => void) => this.#after(ms, () => isOver || work());
+    const keptMs = mayRetry && call.program.options.idempotent ? DEFAULT_TIMEOUTS.keptArgumentsMs : 0;
+    const wake: Future = { waiters: [] };
+    const notify = () => {
+      wake.result = 0;
+      for (const waiter of wake.waiters.splice(0)) waiter();
+    };
+    const timers = [
+      after(SPACE_WAIT_REPORT_DELAY_MS, () => {
+        isLong = true;
+        if (++this.#longUnstored === 1) report(true);
+        this.#next();
+      }),
+      after(SPACE_WAIT_REPORT_DELAY_MS + keptMs, () => pool.spend(call)),
+      after(RESULT_SPACE_TIMEOUT_MS, () => {
+        isLate = true;
+        notify();
+      }),
+    ];
+    this.#unstored++;
+    for (; change !== undefined && !isLate; change = pool.reserve(call)) {
+      wake.result = undefined;
+      pool.whenStored([change], notify);
+      yield* this.#wait([wake]);
+    }
+    this.#unstored--;
+    isOver = true;
+    for (const timer of timers) timer.work = undefined;
+    if (isLong && --this.#longUnstored === 0) report(false);
+    if (change !== undefined) pool.onStoreFull(call);
+    return pool.store(call, change === undefined ? value : "failure");
+  }
+
   *#body(attempt: Attempt): Body<Outcome> {
     const pool = this.#pool;
     const { call } = attempt;
-    const { module, steps, id, throws } = call.program;
+    const { module, steps, id, throws, obeys, leaks = 0, poisons = 0 } = call.program;
+    const abortable = obeys ? attempt : undefined;
     if (!this.#modules.has(module)) {
       this.#importing.push(module);
-      yield resume => this.#after(pool.scenario.importMs[module]!, resume);
+      const ms = pool.importOf(module);
+      yield* ms === "crash" ? this.#crash() : this.#sleep(ms, undefined);
       this.#importing.splice(this.#importing.indexOf(module), 1);
       this.#modules.add(module);
+    }
+    if ((call.poisoned ?? 0) < poisons) {
+      call.poisoned = (call.poisoned ?? 0) + 1;
+      yield* this.#crash();
     }
     if (!attempt.isAborted) yield* this.#wait(call.needs, true, attempt);
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
     if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.stage = "started";
+    attempt.startedAt = pool.now;
+    this.#rss += leaks;
     pool.onStart(call, this.#worker);
     let value = call.needs.map(({ result }) => result as number).reduce(combine, id);
     for (const step of steps) {
       if (step.type === "cache") {
-        yield* this.#wait([pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits);
+        yield* this.#wait([pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits, abortable);
       } else if (step.type === "children") {
         const children = step.programs.map(program => pool.createCall(program));
         this.#send(() => pool.submit(children, 0, call.job));
-        yield* step.isSync ? this.#waitSync(children) : this.#wait(children);
+        yield* step.isSync ? this.#waitSync(children) : this.#wait(children, true, abortable);
+        if (obeys && attempt.isAborted) return "cancelled";
         for (const { result, program } of children) {
           if (result === "failure" && !step.catches) return pool.store(call, "failure");
           value = combine(value, result === "failure" ? expectedOf(pool.scenario, program) : result!);
@@ -273,11 +375,14 @@ export class SimulatedWorker {
       } else if (step.type === "compute") {
         this.isHeldForever = step.ms === Infinity;
         yield resume => this.#hold(release => pool.after(step.ms, release), resume);
+      } else if (step.type === "crash") {
+        if (call.crashes < step.times) yield* this.#crash();
       } else {
-        yield resume => this.#after(step.ms, resume);
+        yield* this.#sleep(step.ms, abortable);
       }
+      if (obeys && attempt.isAborted) return "cancelled";
     }
-    if (call.thrown >= throws) return pool.store(call, value);
+    if (call.thrown >= throws) return yield* this.#fulfil(attempt, value);
     call.thrown++;
     if (attempt.isAborted) return "cancelled";
     return attempt.mayRetry ? "retry" : pool.store(call, "failure");
