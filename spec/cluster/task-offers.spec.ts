@@ -14,6 +14,7 @@ import { Job } from "../../src/tasks/core/job.ts";
 import { handle as schedule } from "../../src/tasks/core/machine.ts";
 import { State as Scheduler } from "../../src/tasks/core/state.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
+import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
 import { until } from "../support/until.ts";
 
 const LIMITS = { orderMs: 1000, silentMs: 5000, lostMs: 30_000, settleMs: 3000 };
@@ -252,6 +253,29 @@ test("a refused task is returned even while the bundle of another task gets no r
     guest.grant.number === 1 && net.other.emit({ type: "rejected", guest, reason: "refused", detail: "no" });
   net.run();
   expect([refused.state, bundled.node]).toEqual(["assigned", "other"]);
+});
+
+test("a task whose version its node lacks runs only on a node that has it, or fails with the reason", () => {
+  const net = new Net(1);
+  net.other.prepare = guest =>
+    (guest.grant.call as TaskCall).version === "v1"
+      ? net.other.emit({ type: "rejected", guest, reason: "refused", detail: "it has v2" })
+      : net.other.emit({ type: "prepared", guest });
+  const submit = (version: string, node: string) => {
+    const call = { module: "module.ts", task: "task", options: {}, version, lacksCode: true };
+    const job = new Job(net.home.causes.size + net.home.scheduler.jobs.size + 1, call as never, 7);
+    net.home.schedule({ type: "submit", job, isAway: true });
+    net.home.emit({ type: "submit", job, node });
+    net.run(500);
+    return job;
+  };
+  expect(net.home.causes.get(submit("v1", "home"))).toMatchObject({
+    kind: "version",
+    message: expect.stringContaining('it has v2. Task "task" needs version v1 of module.ts'),
+  });
+  expect(submit("v2", "home").node).toBe("other");
+  // It waits for the busy node, although its own is idle.
+  expect(submit("v2", "other").state).toBe("away");
 });
 
 test("tasks keep their order while they wait for several bundle messages", () => {

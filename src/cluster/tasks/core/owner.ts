@@ -5,7 +5,7 @@ import { MODULE_REFUSAL_TTL_MS } from "../../timeouts.ts";
 import type { Message } from "./events.ts";
 import { overflowJobs, retract } from "./offers.ts";
 import { MAX_CLAIM } from "./room.ts";
-import { canTake, giveToScheduler, reroute, route } from "./routing.ts";
+import { canTake, codeOf, giveToScheduler, reroute, route } from "./routing.ts";
 import { send } from "./sessions.ts";
 import { nodeStream, type Session, type State, type Task } from "./state.ts";
 
@@ -111,10 +111,10 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
   for (const number of numbers.toReversed()) {
     const task = session.granted.get(number);
     if (task === undefined) continue;
-    const { module, options } = task.job.call;
+    const { options } = task.job.call;
     if (reason === "refused") {
       const refusal = { why: detail, until: state.now + MODULE_REFUSAL_TTL_MS };
-      state.refusals.getOrInsert(module, new Map()).set(session.node, refusal);
+      state.refusals.getOrInsert(codeOf(task.job.call), new Map()).set(session.node, refusal);
       state.transition(task, "parked");
     } else if (reason === "unfetched") {
       onUnfetched(state, task, `node ${name} could not fetch the arguments of task "${task.job.call.task}": ${detail}`);
@@ -162,8 +162,8 @@ export function expireGrants(state: State, session: Session): void {
 }
 
 export function expireRefusals({ refusals, now }: State): void {
-  for (const [module, byNode] of refusals) {
+  for (const [code, byNode] of refusals) {
     for (const [node, { until }] of byNode) if (until <= now) byNode.delete(node);
-    if (byNode.size === 0) refusals.delete(module);
+    if (byNode.size === 0) refusals.delete(code);
   }
 }

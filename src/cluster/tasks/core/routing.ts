@@ -37,19 +37,24 @@ function obstacleOf(state: State, { id, problem, isActive }: Member, { call }: J
   if (call.file !== undefined) return "the task's module is a bundle from another node, which cannot be passed on";
   if (state.problem !== undefined) return `this node exchanges no tasks, because ${state.problem}`;
   if (isActive && isSilent(state, id, state.config.lostMs)) return "it and this node cannot reach each other";
-  return problem ?? state.refusals.get(call.module)?.get(id)?.why;
+  return problem ?? state.refusals.get(codeOf(call))?.get(id)?.why;
+}
+
+/** Identifies the code that a call needs. A node that refuses one version of a module may have another. */
+export function codeOf({ module, version }: Job["call"]): string {
+  return version === undefined ? module : `${module} ${version}`;
 }
 
 /** Moves a task to where it should wait now. `isFirst` queues it at the front. */
 export function route(state: State, task: Task, isFirst = false): void {
   const { job } = task;
-  const { options, near } = job.call;
+  const { options, near, lacksCode } = job.call;
   const preferred = state.members.get(task.preferred);
-  const canRunHere = fits({ workers: state.scheduler.config.slots, resources: state.resources }, options);
+  const canRunHere = !lacksCode && fits({ workers: state.scheduler.config.slots, resources: state.resources }, options);
   if (job.state !== "away") {
     giveToScheduler(state, task);
   } else if (canTake(state, preferred, job)) {
-    const isMovable = near === undefined && isPlain(job.call);
+    const isMovable = near === undefined && !lacksCode && isPlain(job.call);
     state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable), isFirst);
   } else if (canRunHere) {
     giveToScheduler(state, task);
@@ -106,7 +111,11 @@ function park(state: State, task: Task): void {
   }
   const awaited = state.members.values().find(member => isCapable(state, member, job));
   if (awaited === undefined && (state.problem !== undefined || isListComplete(state, task))) {
-    giveToScheduler(state, task, { kind: "task", message: noNodeFor(state, job), pid: 0 });
+    giveToScheduler(state, task, {
+      kind: job.call.lacksCode ? "version" : "task",
+      message: noNodeFor(state, job),
+      pid: 0,
+    });
     return;
   }
   state.transition(task, "parked");
@@ -141,5 +150,6 @@ function noNodeFor(state: State, job: Job): string {
 function needsOf({ call }: Job): string {
   const { cpus = 1, resources = {} } = call.options;
   const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
-  return [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
+  const code = call.lacksCode ? [`version ${call.version?.slice(-12)} of ${call.module}`] : [];
+  return [...code, ...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
 }

@@ -152,7 +152,7 @@ export class State {
   backlogSince = Number.POSITIVE_INFINITY;
   /** When the overflow is next examined. */
   overflowAt = 0;
-  /** Why nodes have refused a module, by module and node. */
+  /** Why nodes have refused a version of a module, by `codeOf` and node. */
   readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
   /** How often other nodes have failed to fetch a job's arguments. */
   readonly failedFetches = new WeakMap<Job, number>();
