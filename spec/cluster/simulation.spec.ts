@@ -33,7 +33,7 @@ const EXPECTED = [
   ...DEFECTS,
   ...["expelled", "drained", "recomputed", "input lost"],
   ...Object.entries(TRANSITIONS).flatMap(([from, states]) => states.map(to => `task ${from} ${to}`)),
-  ...["any", "node", "resource"].map(kind => `stream ${kind}`),
+  ...["any", "node"].map(kind => `stream ${kind}`),
   ...["dropped", "delayed", "duplicated"].map(fate => `message ${fate}`),
   ...["ping", "pong", "claim", "grant", "streaming", "done", "cancel", "forget", "disconnect"].map(
     type => `message ${type}`,

@@ -49,6 +49,7 @@ export const isOffer = is.object<Offer>({
   priority: is.number,
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.number)),
+  isOverflow: is.optional(is.boolean),
 });
 
 /** The call in a `Grant`. See `TaskCall` for the fields. */

@@ -31,6 +31,8 @@ export interface Offer extends Requirements {
   readonly lane: string;
   /** The highest priority in the lane. */
   readonly priority: number;
+  /** The tasks wait for a busy node, so only an idle one should claim them. Release 0.3 omits it. */
+  readonly isOverflow?: boolean | undefined;
 }
 
 /** One attempt of a task. The state machine reads only these fields of the call, and the host adds what it needs. */

@@ -1,6 +1,7 @@
 import { HEARTBEAT_MS, OFFER_DELAY_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import type { Effect, Event, Message } from "./events.ts";
 import { updateOffers } from "./offers.ts";
+import { updateOverflow } from "./overflow.ts";
 import * as owner from "./owner.ts";
 import { reroute, route, routeParked } from "./routing.ts";
 import * as runner from "./runner.ts";
@@ -79,11 +80,13 @@ function dispatch(state: State): void {
   runner.start(state, state.arriving.expire(state.now));
   if (state.isDraining) runner.giveBackSurplus(state);
   runner.announceStreams(state);
+  updateOverflow(state);
   updateOffers(state);
   runner.pull(state);
   flush(state);
   if (!state.locating.isEmpty || !state.arriving.isEmpty) state.wakeIn(OFFER_DELAY_MS);
-  if (state.guests.size > state.slots) state.wakeIn(PREFETCH_HOLD_MS);
+  const { ready, light } = state.scheduler;
+  if (state.guests.size > 0 && ready.size + light.size > 0) state.wakeIn(PREFETCH_HOLD_MS);
   const { tasks, guests, claiming, refusals, sessions } = state;
   const isWatching = () => sessions.values().some(({ silentMs }) => silentMs !== undefined);
   if (state.tickAt === Number.POSITIVE_INFINITY)

@@ -3,7 +3,8 @@
 import type { Job } from "../../../tasks/core/job.ts";
 import { MODULE_REFUSAL_TTL_MS } from "../../timeouts.ts";
 import type { Message } from "./events.ts";
-import { overflowJobs, retract } from "./offers.ts";
+import { retract } from "./offers.ts";
+import { overflowJobs } from "./overflow.ts";
 import { MAX_CLAIM } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, reroute, route } from "./routing.ts";
 import { send } from "./sessions.ts";
@@ -60,9 +61,10 @@ export function disconnect(state: State, client: number): void {
 }
 
 export function onClaim(state: State, session: Session, { lane: name, offer, room }: MessageOf<"claim">): void {
-  const lane = name === state.overflow.name ? state.overflow : state.lanes.get(name);
+  const overflow = state.overflows.get(name);
+  const lane = overflow ?? state.lanes.get(name);
   const member = state.members.get(session.node);
-  const waiting = lane === state.overflow ? overflowJobs(state) : lane?.jobs.plainJobs();
+  const waiting = overflow === undefined ? lane?.jobs.plainJobs() : overflowJobs(state, overflow);
   const jobs: Job[] = [];
   // A grant that cannot be delivered would count as a lost attempt, so the first one is empty and tests the way.
   const count = session.isConfirmed ? Math.min(room, MAX_CLAIM) : 0;
@@ -74,7 +76,7 @@ export function onClaim(state: State, session: Session, { lane: name, offer, roo
   // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
   const isKept = jobs.length === room && lane?.offers.get(offer)?.stream === nodeStream(session.node);
   if (lane !== undefined && !isKept) retract(state, lane, offer);
-  if (lane !== undefined && (session.isConfirmed || room === 0)) {
+  if (lane !== undefined && overflow === undefined && (session.isConfirmed || room === 0)) {
     lane.busySince = Math.min(lane.busySince, state.now);
     // Clients take turns.
     if (jobs.length > 0) lane.jobs.levels[0]!.rotate(jobs[0]!.owner);

@@ -1,9 +1,10 @@
 /** How many tasks this node may pull. */
 
 import { TOLERANCE } from "../../../tasks/core/budgets.ts";
+import { isPlain } from "../../../tasks/core/job.ts";
 import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
-import type { Guest } from "./events.ts";
-import { ANY_STREAM, type HeldOffer, type State } from "./state.ts";
+import type { Guest, Requirements } from "./events.ts";
+import { type HeldOffer, isOverflow, type State } from "./state.ts";
 
 /** The maximum number of tasks in one claim. */
 export const MAX_CLAIM = 512;
@@ -20,26 +21,35 @@ const BRIEF_TASKS_PER_WORKER = 4;
 /** The slots that no job here and no claim is about to use. Negative if jobs are queued. */
 export function freeSlots(state: State): number {
   const { usedSlots, ready, resources } = state.scheduler;
-  let queued = ready.plainCount;
+  let needed = ready.plainCount + claimed(state, slotsOf);
   for (const { special } of ready.levels)
-    for (const lane of special.values()) if (resources.fits(lane.first!)) queued += lane.size;
-  for (const guest of state.preparing)
-    if (!isPreparing(guest) || state.now - guest.since >= ARGUMENT_ARRIVAL_MS) state.preparing.delete(guest);
-  return state.slots - usedSlots - queued - state.preparing.size - claimedCount(state);
+    for (const { first, size } of special.values()) if (resources.fits(first!)) needed += size * first!.cpus;
+  for (const guest of state.preparing) {
+    if (isPreparing(guest) && state.now - guest.since < ARGUMENT_ARRIVAL_MS)
+      needed += slotsOf(guest.grant.call.options);
+    else state.preparing.delete(guest);
+  }
+  return state.slots - usedSlots - needed;
 }
 
-/** How much of a resource is neither in use nor needed by a guest. */
-export function freeAmount(
-  { scheduler: { resources }, guestResources, guests, preparing }: State,
-  name: string,
-): number {
-  let needed = guestResources.used.get(name) ?? 0;
-  // A guest that has long been waiting for its arguments may depend on a task that needs the same resource.
-  for (const guest of needed > 0 ? guests : [])
-    if (guest.job?.state === "waiting" && !preparing.has(guest))
-      needed -= guest.grant.call.options.resources?.[name] ?? 0;
-  const used = Math.max(resources.used.get(name) ?? 0, needed);
-  return resources.totalOf(name) * (1 + TOLERANCE) - used;
+/** How much of a resource is neither in use nor needed by a guest or a claim. */
+export function freeAmount(state: State, name: string): number {
+  const { resources } = state.scheduler;
+  const amountOf = (requirements: Requirements) => requirements.resources?.[name] ?? 0;
+  let needed = (resources.used.get(name) ?? 0) + claimed(state, amountOf);
+  for (const guest of state.guestResources.used.get(name) ? state.guests : []) {
+    // A guest that has long been waiting for its arguments may depend on a task that needs the same resource.
+    const isStuck = guest.job?.state === "waiting" && !state.preparing.has(guest);
+    if (!isStuck && !guest.job?.worker) needed += amountOf(guest.grant.call.options);
+  }
+  return resources.totalOf(name) * (1 + TOLERANCE) - needed;
+}
+
+/** How many tasks with these requirements could start now in `slots`. */
+export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirements, slots = freeSlots(state)): number {
+  let room = cpus === 0 ? MAX_CLAIM : slots / cpus;
+  for (const [name, amount] of Object.entries(resources)) room = Math.min(room, freeAmount(state, name) / amount);
+  return Math.max(0, Math.floor(room));
 }
 
 /** Whether this node may take the overflow of others. A slot that has just become free may get a task of its own. */
@@ -48,44 +58,54 @@ export function isIdle({ idleSince, isHelping, now }: State): boolean {
 }
 
 /** The number of tasks to claim for an offer. */
-export function roomFor(state: State, { offer, stream, since }: HeldOffer): number {
-  const { guests, scheduler, slots } = state;
-  const taken = guests.size + claimedCount(state);
+export function roomFor(state: State, { offer, since }: HeldOffer): number {
   // A throttled job shows that the byte budget is used up.
-  if (scheduler.throttled.size > 0 || slots === 0) return 0;
-  const isOverflow = offer.lane === state.overflow.name;
-  if (isOverflow && !isIdle(state)) return 0;
-  const { cpus = 1, resources = {} } = offer;
-  let room = cpus === 0 ? MAX_CLAIM : Math.ceil(freeSlots(state) / cpus);
+  if (state.scheduler.throttled.size > 0 || state.slots === 0) return 0;
+  const cpus = slotsOf(offer);
+  if (isOverflow(offer) && cpus > 0 && !isIdle(state)) return 0;
+  let slots = freeSlots(state);
   // Without a turn in the local queue, tasks that need this node would starve behind those of its own clients.
-  if (room <= 0 && stream !== ANY_STREAM && !isOverflow && state.now - since >= BUSY_NODE_TURN_MS)
-    room = slots - taken + guests.values().reduce((count, { grant }) => count + Number(mostlyWaits(grant.call)), 0);
-  for (const [name, amount] of Object.entries(resources))
-    room = Math.min(room, Math.floor(freeAmount(state, name) / amount));
-  return Math.max(0, Math.min(Math.max(room, prefetchRoom(state, taken)), MAX_CLAIM, MAX_GUESTS - taken));
+  if (slots < cpus && !isOverflow(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
+  const taken = state.guests.size + claimed(state, () => 1);
+  const room = Math.max(freeRoom(state, offer, slots), prefetchRoom(state, offer, taken));
+  return Math.max(0, Math.min(room, MAX_CLAIM, MAX_GUESTS - taken));
+}
+
+// Generators mostly wait, so they don't count. Neither do narrower guests, behind which a wide task would starve.
+function slotsForTurn(state: State, cpus: number): number {
+  let slots = state.slots - claimed(state, slotsOf);
+  for (const { grant } of state.guests) {
+    const { stream, options } = grant.call;
+    if (!stream && slotsOf(options) >= cpus) slots -= slotsOf(options);
+  }
+  return slots;
 }
 
 // A round trip takes longer than many short tasks. Their claims start small and double while they are filled.
-function prefetchRoom({ scheduler, lastGrantSize, guests }: State, taken: number): number {
-  if (scheduler.ready.size > guests.size) return 0;
+function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requirements, taken: number): number {
+  if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;
-  for (const { ahead } of scheduler.workers.values())
+  for (const { ahead, jobs } of scheduler.workers.values()) {
+    // A resource limits how many workers run these tasks. The pace of the other workers says nothing about them.
+    if (offer.resources !== undefined && jobs.values().every(({ call }) => isPlain(call))) continue;
     if (ahead > 1) depth += ahead > 2 ? PREFETCH_FACTOR * ahead : BRIEF_TASKS_PER_WORKER;
+  }
   return 2 * taken > depth ? 0 : Math.min(depth - taken, 2 * lastGrantSize);
 }
 
-// A claim that its owner does not answer must not block this node for long.
-function claimedCount({ claiming, now }: State): number {
-  let count = 0;
+// What the unanswered claims reserve. One that its owner does not answer must not block this node for long.
+function claimed({ claiming, now }: State, amountOf: (requirements: Requirements) => number): number {
+  let sum = 0;
   for (const { claims } of claiming)
-    for (const { room, since } of claims) if (now - since < ARGUMENT_ARRIVAL_MS) count += room;
-  return count;
+    for (const { held, room, since } of claims)
+      if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(held.offer);
+  return sum;
+}
+
+function slotsOf({ cpus = 1 }: Requirements): number {
+  return cpus;
 }
 
 function isPreparing({ state, job }: Guest): boolean {
   return state === "arriving" || job?.state === "waiting" || job?.state === "fetching";
-}
-
-function mostlyWaits({ stream, options }: Guest["grant"]["call"]): boolean {
-  return stream === true || options.cpus === 0;
 }

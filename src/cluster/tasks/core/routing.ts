@@ -1,11 +1,11 @@
 /** Decides where a task waits: in the local scheduler, in a lane, or parked until a node is available. */
 
 import type { JobFailure } from "../../../tasks/core/events.ts";
-import { isPlain, type Job } from "../../../tasks/core/job.ts";
+import type { Job } from "../../../tasks/core/job.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
 import type { Member, Requirements } from "./events.ts";
 import { isSilent } from "./sessions.ts";
-import { Lane, type State, type Task } from "./state.ts";
+import { Lane, overflowName, type State, type Task } from "./state.ts";
 
 /** An error message explains at most this many nodes. */
 const MAX_EXPLAINED_NODES = 3;
@@ -15,6 +15,20 @@ export function fits(node: Pick<Member, "workers" | "resources">, { cpus = 1, re
   // Even a task that takes no slot needs a worker.
   if (Math.max(1, cpus) > node.workers) return false;
   return resources === undefined || Object.entries(resources).every(([name, n]) => n <= (node.resources[name] ?? 0));
+}
+
+export function canRunHere({ scheduler, resources }: State, { call }: Job): boolean {
+  return !call.lacksCode && fits({ workers: scheduler.config.slots, resources }, call.options);
+}
+
+/** Whether a job of this node may run on any node that fits. */
+function isUnpinned({ unpinned }: State, job: Job): boolean {
+  return !job.call.isGuest && (job.call.near === undefined || unpinned.has(job));
+}
+
+/** Whether a job may leave the queue of a busy node. One that needs neither a slot nor a resource never waits there. */
+export function isMovable(state: State, job: Job): boolean {
+  return isUnpinned(state, job) && (job.cpus > 0 || job.call.options.resources !== undefined);
 }
 
 /** Whether a node reads its streams and answers. */
@@ -48,15 +62,15 @@ export function codeOf({ module, version }: Job["call"]): string {
 /** Moves a task to where it should wait now. `isFirst` queues it at the front. */
 export function route(state: State, task: Task, isFirst = false): void {
   const { job } = task;
-  const { options, near, lacksCode } = job.call;
+  const { options, near } = job.call;
   const preferred = state.members.get(task.preferred);
-  const canRunHere = !lacksCode && fits({ workers: state.scheduler.config.slots, resources: state.resources }, options);
+  const fitsHere = canRunHere(state, job);
+  if (near !== undefined && !(preferred === undefined ? fitsHere : fits(preferred, options))) state.unpinned.add(job);
   if (job.state !== "away") {
     giveToScheduler(state, task);
   } else if (canTake(state, preferred, job)) {
-    const isMovable = near === undefined && !lacksCode && isPlain(job.call);
-    state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable), isFirst);
-  } else if (canRunHere) {
+    state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable(state, job)), isFirst);
+  } else if (fitsHere) {
     giveToScheduler(state, task);
   } else {
     const nodes = nodesFor(state, job);
@@ -65,8 +79,8 @@ export function route(state: State, task: Task, isFirst = false): void {
   }
 }
 
-/** The nodes that may be granted the job now. */
-export function nodesFor(state: State, job: Job): string[] {
+// The nodes that may be granted the job now.
+function nodesFor(state: State, job: Job): string[] {
   return [...state.members.values()].filter(member => canTake(state, member, job)).map(({ id }) => id);
 }
 
@@ -91,14 +105,14 @@ export function giveToScheduler(state: State, task: Task, failure?: JobFailure):
   state.effects.push({ type: "schedule", event: { type: "returned", job, isFirst, failure } });
 }
 
-function laneFor(state: State, job: Job, nodes: readonly string[], isMovable: boolean): Lane {
-  const { cpus, resources } = job.call.options;
-  const needs = isPlain(job.call) ? isMovable : JSON.stringify([cpus, resources]);
-  const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${needs}`;
-  const known = state.lanes.get(name);
-  if (known !== undefined) return known;
-  const requirements = { ...(cpus !== undefined && { cpus }), ...(resources !== undefined && { resources }) };
-  return state.lanes.getOrInsert(name, new Lane(name, requirements, nodes, isMovable));
+function laneFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): Lane {
+  const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${mayMove} ${overflowName(job)}`;
+  return state.lanes.get(name) ?? state.lanes.getOrInsert(name, new Lane(name, requirementsOf(job), nodes, mayMove));
+}
+
+export function requirementsOf({ call: { options } }: Job): Requirements {
+  const { cpus, resources } = options;
+  return { ...(cpus !== undefined && { cpus }), ...(resources !== undefined && { resources }) };
 }
 
 // Lets a task wait for a node that should come back or join, or fails it if there is none or it has waited too long.

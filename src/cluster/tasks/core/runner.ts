@@ -15,13 +15,22 @@ import {
 import { retract } from "./offers.ts";
 import { freeAmount, freeSlots, isIdle, roomFor } from "./room.ts";
 import { send, sessionWith } from "./sessions.ts";
-import { ANY_STREAM, type HeldOffer, nodeStream, resourceStream, type Session, type State } from "./state.ts";
+import {
+  ANY_STREAM,
+  type HeldOffer,
+  isOverflow,
+  nodeStream,
+  resourceStream,
+  type Session,
+  type State,
+} from "./state.ts";
 
 export function onOffers(state: State, stream: string, offers: readonly Offer[]): void {
   state.reading.delete(stream);
   for (const offer of offers) {
     if (offer.owner === state.config.node) {
-      retract(state, state.overflow, offer.id);
+      const lane = state.overflows.get(offer.lane);
+      if (lane !== undefined) retract(state, lane, offer.id);
       continue;
     }
     const key = keyOf(offer);
@@ -52,7 +61,7 @@ export function pull(state: State): void {
 }
 
 function claim(state: State): void {
-  const rank = ({ lane }: Offer) => Number(lane === state.overflow.name);
+  const rank = (offer: Offer) => Number(isOverflow(offer));
   const sorted = [...state.held].sort(
     ([, { offer: a }], [, { offer: b }]) => b.priority - a.priority || rank(a) - rank(b),
   );
@@ -71,7 +80,7 @@ function claim(state: State): void {
     if (room === 0) continue;
     session.claims.push({ held, room, since: state.now });
     state.claiming.add(session);
-    state.isHelping = lane === state.overflow.name;
+    state.isHelping = isOverflow(held.offer);
   }
   if (state.held.size > 0) state.wakeIn(OFFER_DELAY_MS);
 }
@@ -193,16 +202,21 @@ export function recall(state: State): void {
   state.effects.push({ type: "recall", jobs: attached.flatMap(({ job }) => (job?.retries === 0 ? job : [])) });
 }
 
-/** Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain. */
+/**
+ * Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain, or
+ * whose resources another task has taken.
+ */
 export function giveBackSurplus(state: State): void {
-  if (!state.isDraining && state.guests.size <= state.slots) return;
-  const isStale = ({ job, since }: Guest) => job?.state === "ready" && state.now - since >= PREFETCH_HOLD_MS;
+  const isStale = ({ job, since }: Guest, index: number) =>
+    job?.state === "ready" &&
+    state.now - since >= PREFETCH_HOLD_MS &&
+    (index >= state.slots || !state.scheduler.resources.fits(job));
   for (const { guests, claims } of state.sessions.values()) {
     // The answer to a claim would overtake the returned tasks.
     if (claims.length > 0 && !state.isDraining) continue;
     const all = [...guests.values()];
     // Later guests go too, or they would overtake.
-    const first = state.isDraining ? 0 : all.findIndex((guest, i) => i >= state.slots && isStale(guest));
+    const first = state.isDraining ? 0 : all.findIndex(isStale);
     const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
     if (surplus.length > 0) state.lastGrantSize = 0;
     giveBack(state, surplus, "unstarted");

@@ -26,6 +26,16 @@ export const ANY_STREAM = "any";
 export const nodeStream = (node: string): string => `node:${node}`;
 export const resourceStream = (name: string): string => `resource:${name}`;
 
+/** The name of the overflow of jobs without requirements, which is also how release 0.3 recognizes it. */
+export const PLAIN_OVERFLOW = "";
+
+export function overflowName({ call: { options } }: Job): string {
+  const { cpus, resources } = options;
+  return cpus === undefined && resources === undefined ? PLAIN_OVERFLOW : JSON.stringify([cpus, resources]);
+}
+
+export const isOverflow = (offer: Offer): boolean => offer.isOverflow ?? offer.lane === PLAIN_OVERFLOW;
+
 /**
  * The states of a task that this node owns, each with the states that may follow it.
  *
@@ -66,7 +76,7 @@ export class Lane {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
-  /** When a claim first left tasks behind. */
+  /** When a claim first left tasks behind. For an overflow, since when the scheduler has had such jobs queued. */
   busySince = Number.POSITIVE_INFINITY;
 
   /** With `isMovable`, its node is only preferred, and others may help out once that node is busy. */
@@ -146,16 +156,16 @@ export class State {
   readonly locating = new Lines<number, Task>();
   readonly parked = new Set<Task>();
   readonly lanes = new Map<string, Lane>();
-  /** Stands for the tasks that wait for a busy node, this one included, and that any other could run. */
-  readonly overflow = new Lane("", {}, [], false);
-  /** Since when the scheduler has had queued jobs. */
-  backlogSince = Number.POSITIVE_INFINITY;
+  /** By `overflowName`. These lanes hold no tasks, but stand for those that wait for a busy node and could move. */
+  readonly overflows = new Map<string, Lane>();
   /** When the overflow is next examined. */
   overflowAt = 0;
   /** Why nodes have refused a version of a module, by `codeOf` and node. */
   readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
   /** How often other nodes have failed to fetch a job's arguments. */
   readonly failedFetches = new WeakMap<Job, number>();
+  /** The jobs whose option `near` names a node that lacks their `cpus` or `resources`. */
+  readonly unpinned = new WeakSet<Job>();
 
   // As a runner.
   /** The streams with a read in progress. */

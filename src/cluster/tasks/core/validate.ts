@@ -19,7 +19,7 @@ export function validate(state: State): void {
     check(state.sessions.get(session.node) === session, "an ended session");
 }
 
-function validateTasks({ tasks, lanes, overflow, sessions, parked }: State): void {
+function validateTasks({ tasks, lanes, overflows, sessions, parked }: State): void {
   for (const [job, { state, lane, session }] of tasks) {
     check(isAway(job.state), "the job of a task");
     check((state === "offered") === (lane !== undefined && lanes.get(lane.name) === lane), "the lane of a task");
@@ -30,7 +30,8 @@ function validateTasks({ tasks, lanes, overflow, sessions, parked }: State): voi
   check(sum([...lanes.values()].map(({ jobs }) => jobs.size)) === count("offered"), "the sizes of the lanes");
   check(sum([...sessions.values()].map(({ granted }) => granted.size)) === count("granted"), "the granted tasks");
   check(parked.size === count("parked"), "the parked tasks");
-  for (const { offers } of [overflow, ...lanes.values()]) check(offers.size <= MAX_OFFERS, "the window of offers");
+  for (const { offers } of [...overflows.values(), ...lanes.values()])
+    check(offers.size <= MAX_OFFERS, "the window of offers");
 }
 
 function validateGuests({ guests, sessions, preparing, guestResources }: State): void {
