@@ -1,13 +1,16 @@
 import type { Job } from "./job.ts";
 
-/** A doubly linked list of jobs. A job is in at most one list. */
+/** A doubly linked list of jobs, with the preferred ones first. A job is in at most one list. */
 class JobList {
   first: Job | undefined;
   #last: Job | undefined;
+  #lastPreferred: Job | undefined;
 
+  /** `isFirst` puts the job ahead of the others, whether they are preferred or not. */
   add(job: Job, isFirst: boolean): void {
-    job.previous = isFirst ? undefined : this.#last;
-    job.next = isFirst ? this.first : undefined;
+    job.previous = isFirst ? undefined : job.isPreferred ? this.#lastPreferred : this.#last;
+    job.next = job.previous === undefined ? this.first : job.previous.next;
+    if (job.isPreferred && job.previous === this.#lastPreferred) this.#lastPreferred = job;
     if (job.previous === undefined) this.first = job;
     else job.previous.next = job;
     if (job.next === undefined) this.#last = job;
@@ -16,6 +19,7 @@ class JobList {
 
   remove(job: Job): void {
     const { previous, next } = job;
+    if (job === this.#lastPreferred) this.#lastPreferred = previous;
     if (previous === undefined) this.first = next;
     else previous.next = next;
     if (next === undefined) this.#last = previous;

@@ -4,7 +4,7 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * The states of a job, each with the states that may follow it.
  *
  * - `new`: not submitted yet.
- * - `waiting`: some arguments are pending results, or have been lost.
+ * - `waiting`: some arguments are pending results or have been lost, or the job is held.
  * - `throttled`: its arguments don't fit the byte budget yet.
  * - `fetching`: its arguments are arriving from other nodes.
  * - `ready`: queued for a worker.
@@ -81,6 +81,10 @@ export class Job {
   worker = 0;
   /** The current attempt does not share its process with jobs that must survive if it is killed. */
   isIsolated = false;
+  /** The job stays `waiting`, or out of the cluster's queue, until the event "resume". */
+  isHeld = false;
+  /** The job is queued ahead of its client's other jobs with the same priority and requirements. */
+  isPreferred = false;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
   /** Links of the `JobQueue` list that the job is in. */

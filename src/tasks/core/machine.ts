@@ -38,6 +38,9 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   resolved: onResolved,
   fetched: (state, { job }) => job.state === "fetching" && state.transition(job, "ready"),
   inputLost: onInputLost,
+  hold: onHold,
+  resume: onResume,
+  unqueue: (state, { worker }) => recallQueued(state, worker),
   timer: onTimer,
   tick,
   ready: onReady,
@@ -86,16 +89,30 @@ function enqueue(state: State, job: Job, isFirst: boolean): void {
     state.spawnAt = 0;
     state.failedStarts = 0;
   }
-  if (job.call.needs === undefined) {
+  if (job.call.needs === undefined && !job.isHeld) {
     state.transition(job, "ready", isFirst);
   } else {
     state.transition(job, "waiting");
-    state.effects.push({ type: "resolve", job });
+    if (!job.isHeld) state.effects.push({ type: "resolve", job });
   }
 }
 
-function onResolved(state: State, { job, inputs, byteLimit }: EventOf<"resolved">): void {
+function onHold(state: State, { job }: EventOf<"hold">): void {
+  if (job.state === "ready" || job.state === "throttled") state.transition(job, "waiting");
+  job.isHeld = job.state === "waiting" || job.state === "away";
+}
+
+function onResume(state: State, { job, isPreferred }: EventOf<"resume">): void {
+  if (!job.isHeld) return;
+  job.isHeld = false;
+  job.isPreferred = isPreferred;
   if (job.state !== "waiting") return;
+  if (job.call.needs === undefined) state.transition(job, "ready");
+  else state.effects.push({ type: "resolve", job });
+}
+
+function onResolved(state: State, { job, inputs, byteLimit }: EventOf<"resolved">): void {
+  if (job.state !== "waiting" || job.isHeld) return;
   job.inputs = inputs;
   if (inputs.length > 0) state.bytes.limit = byteLimit;
   state.transition(job, inputs.length > 0 ? "throttled" : "ready", job.retries > 0);

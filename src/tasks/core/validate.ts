@@ -1,5 +1,5 @@
 import { TOLERANCE } from "./budgets.ts";
-import { holdsBytes, isFinal, isOnWorker, isUnconfirmed, isWatched, type Job } from "./job.ts";
+import { holdsBytes, isAway, isFinal, isOnWorker, isUnconfirmed, isWatched, type Job } from "./job.ts";
 import type { JobQueue } from "./job-queue.ts";
 import { MAX_EXTRA_WORKERS } from "./scale.ts";
 import type { State } from "./state.ts";
@@ -29,6 +29,7 @@ function validateJob({ jobs, workers }: State, job: Job): void {
   check(isOnWorker(state) ? workers.has(job.worker) : job.worker === 0 && !job.isIsolated, "the worker of a job");
   check(job.retries <= job.call.options.retries, "the retries of a job");
   check(job.inputs.length === 0 || state === "throttled" || holdsBytes(state), "the inputs of a job");
+  check(!job.isHeld || state === "waiting" || isAway(state), "the state of a held job");
   const isTimed = job.call.options.timeoutMs !== undefined && (state === "running" || state === "importing");
   const mayHaveTimer = state === "cancelling" || state === "withdrawing";
   check(mayHaveTimer || (job.timerAt !== undefined) === (isTimed || state === "delayed"), "the timer of a job");
