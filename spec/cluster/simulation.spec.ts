@@ -275,9 +275,13 @@ describe("faults that the simulator has found", () => {
   });
 
   test.each<Incident["type"]>(["restart", "drain"])("a %s returns a task that waits for a blocked worker", type => {
-    // This task takes no slot, so its worker is sent the next one.
+    // These tasks take no slot, so one worker is sent both.
     const blocking: Sketch = { near: 1, options: { ...IDEMPOTENT, cpus: 0 }, steps: [{ type: "compute", ms: 6000 }] };
-    const { results, seen } = run([node(), node()], [blocking, { near: 1, at: 200 }], [incident(400, type, 1, 3000)]);
+    const { results, seen } = run(
+      [node(), node()],
+      [blocking, { near: 1, at: 200, options: { cpus: 0 } }],
+      [incident(400, type, 1, 3000)],
+    );
     expect(results).toEqual([1, 2]);
     expect(seen).toContain("message unstarted");
   });

@@ -45,6 +45,9 @@ export const throwInTimer = task(
       }),
     ),
 );
+export const notedOrThrowing = task(import.meta, "notedOrThrowing", (file?: string, gate?: string) =>
+  file === undefined ? throwInTimer.run() : noted.run(file, gate!),
+);
 /** Notes the time of each attempt in a file, and always fails. */
 export const failing = task(
   import.meta,

@@ -98,7 +98,7 @@ test("a task that is cancelled twice ends at once, and its process once the othe
   const [file, gate] = [join(folder.path, "starts"), join(folder.path, "gate")];
   await using pool = await open();
   const other = tasks.noted.with({ cpus: 0 }).submit(file, gate);
-  const doomed = tasks.noted.submit(file, join(folder.path, "never"));
+  const doomed = tasks.noted.with({ cpus: 0 }).submit(file, join(folder.path, "never"));
   await until(() => textOf(file) === "xx");
   pool.cancel(doomed);
   pool.cancel(doomed);
@@ -137,9 +137,11 @@ test("an uncaught error fails the running task that caused it, and no other", as
   const [file, gate] = [join(folder.path, "starts"), join(folder.path, "gate")];
   await using pool = await open();
   await expect(pool.get(tasks.throwInTimer.submit())).rejects.toThrow(WorkerDiedError);
-  const other = tasks.noted.with({ cpus: 0 }).submit(file, gate);
+  // Only calls of one task share a worker.
+  const light = tasks.notedOrThrowing.with({ cpus: 0 });
+  const other = light.submit(file, gate);
   await until(() => textOf(file) === "x");
-  await expect(pool.get(tasks.throwInTimer.submit())).rejects.toThrow(/uncaught error.*in a timer/);
+  await expect(pool.get(light.submit())).rejects.toThrow(/uncaught error.*in a timer/);
   writeFileSync(gate, "");
   await pool.get(other);
   expect(textOf(file)).toBe("x");

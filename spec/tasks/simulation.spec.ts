@@ -72,7 +72,7 @@ describe("the simulator finds the fault if", () => {
       /^(innocent task failed.*died|started again)/,
       {
         effect(effect, world) {
-          if (effect.type === "recall" && effect.isForced) world.perform({ type: "kill", worker: effect.worker });
+          if (effect.type === "abort") world.perform({ type: "kill", worker: effect.worker });
           return false;
         },
       },
@@ -158,7 +158,7 @@ describe("with one slot", () => {
 
   test("a killed task that has blocked a shared thread for good does not hang its neighbours", () => {
     const neighbour = programOf([{ type: "sleep", ms: 500 }], { cpus: 0 });
-    const rogue = programOf([{ type: "compute", ms: Infinity }]);
+    const rogue = programOf([{ type: "compute", ms: Infinity }], { cpus: 0 });
     expect(statesOf(run([neighbour, rogue], [{ at: 200, type: "kill", target: 1 }]))).toEqual(["failed", "cancelled"]);
   });
 
@@ -189,10 +189,13 @@ describe("with one slot", () => {
 
   test("a killed task that blocks a shared thread only later does not hang its neighbours", () => {
     const neighbour = programOf([{ type: "sleep", ms: 5000 }], { cpus: 0 });
-    const rogue = programOf([
-      { type: "sleep", ms: 3000 },
-      { type: "compute", ms: Infinity },
-    ]);
+    const rogue = programOf(
+      [
+        { type: "sleep", ms: 3000 },
+        { type: "compute", ms: Infinity },
+      ],
+      { cpus: 0 },
+    );
     expect(statesOf(run([neighbour, rogue], [{ at: 200, type: "kill", target: 1 }]))).toEqual(["failed", "cancelled"]);
   });
 

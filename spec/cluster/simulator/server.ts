@@ -243,6 +243,8 @@ export class Server extends Pool<ServerCall> {
   }
 
   add(call: ServerCall, given: TaskCall, owner: number, parent?: Job, isAway = false): void {
+    // Only calls of one task share a worker.
+    if (given.isGuest && given.options.cpus === 0) Object.assign(given, { task: "light" });
     call.job = new Job(this.calls.size + 1, given, owner, parent?.number, this.state.jobs.get(parent?.number ?? 0));
     this.calls.set(call.job, call);
     this.emit({ type: "submit", job: call.job, isAway });

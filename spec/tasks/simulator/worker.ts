@@ -16,8 +16,9 @@ const MAX_UNSTORED = 8;
 export interface Attempt {
   readonly call: Call;
   readonly isAlone: boolean;
+  readonly isApart: boolean;
   readonly mayRetry: boolean;
-  stage: "queued" | "taken" | "started" | "revoked";
+  stage: "queued" | "taken" | "held" | "started" | "revoked";
   isAborted: boolean;
   /** Ends a wait that respects the signal. */
   wake?: () => void;
@@ -40,6 +41,7 @@ export class SimulatedWorker {
   #deferred: (() => void)[] | undefined;
   #finished: { job: Job; attempt: Attempt; outcome: Outcome }[] = [];
   #finishedMs = 0;
+  #wasVacant = false;
   #waits = 0;
   #blocked = 0;
   /** The number of results that wait for space, and of those that the host has been told about. */
@@ -77,8 +79,10 @@ export class SimulatedWorker {
 
   run(jobs: readonly Job[]): void {
     const attempts = jobs.map(job => {
-      const [isAlone, mayRetry] = [job.isIsolated && job.cpus > 0, job.retries < job.call.options.retries];
-      const attempt: Attempt = { call: this.#pool.callOf(job), isAlone, mayRetry, stage: "queued", isAborted: false };
+      const [isAlone, mayRetry] = [job.isIsolated && job.cpus > 0, job.hasRetriesLeft];
+      const isApart = job.cpus > 0 && !isAlone && !job.isShared && !this.#pool.scenario.config.isInline;
+      const call = this.#pool.callOf(job);
+      const attempt: Attempt = { call, isAlone, isApart, mayRetry, stage: "queued", isAborted: false };
       this.#sent.set(job, attempt);
       return attempt;
     });
@@ -91,7 +95,7 @@ export class SimulatedWorker {
   recall(jobs: readonly Job[], isForced: boolean): Job[] {
     return jobs.filter(job => {
       const attempt = this.#sent.get(job);
-      if (attempt?.stage !== "queued" && !(isForced && attempt?.stage === "taken")) return false;
+      if (attempt === undefined || !["queued", "held", isForced && "taken"].includes(attempt.stage)) return false;
       attempt.stage = "revoked";
       return this.#sent.delete(job);
     });
@@ -106,7 +110,7 @@ export class SimulatedWorker {
   abort(job: Job): void {
     const attempt = this.#sent.get(job);
     if (attempt === undefined) return;
-    if (attempt.stage === "taken") attempt.stage = "revoked";
+    if (attempt.stage === "taken" || attempt.stage === "held") attempt.stage = "revoked";
     this.#receive(() => {
       attempt.isAborted = true;
       attempt.wake?.();
@@ -183,10 +187,17 @@ export class SimulatedWorker {
     return [...this.running].filter(({ call }) => call.job.cpus > 0).length;
   }
 
+  get #isVacant(): boolean {
+    const begun = [...this.running].filter(({ call, stage }) => call.job.cpus > 0 && stage === "started");
+    return begun.length <= this.#unstored;
+  }
+
   #next(): void {
     const light = this.#queue.findIndex(({ call }) => call.job.cpus === 0 || this.#pool.scenario.config.isInline);
     const isAlone = this.running.values().some(({ isAlone }) => isAlone);
-    const mustWait = this.#queue[0]?.isAlone && this.#queue[0].stage === "queued" && this.running.size > 0;
+    const [first] = this.#queue;
+    const mustWait =
+      first?.stage === "queued" && (first.isAlone ? this.running.size > 0 : first.isApart && !this.#isVacant);
     const isFree = !isAlone && this.#heavy <= this.#blocked && !mustWait;
     const takesConsumer = this.#longUnstored > 0 && !isAlone && this.#heavy > this.#blocked;
     const consumer = takesConsumer
@@ -239,11 +250,13 @@ export class SimulatedWorker {
     const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
     const canGoOn = this.#pool.scenario.config.isInline && this.#waits < unfinished.length;
     const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits - Math.max(0, this.#unstored - MAX_UNSTORED));
-    if (count === this.#blocked) return;
+    const isVacant = count > 0 && this.#isVacant;
+    if (count === this.#blocked && isVacant === this.#wasVacant) return;
+    this.#wasVacant = isVacant;
     this.#blocked = count;
     this.#pool.hasBlocked = true;
     this.#flush();
-    this.#send({ type: "blocked", worker: this.#worker, count });
+    this.#send({ type: "blocked", worker: this.#worker, count, isVacant });
   }
 
   *#wait(calls: readonly Future[], isVisible = true, abortable?: Attempt): Body<void> {
@@ -353,11 +366,17 @@ export class SimulatedWorker {
       yield* this.#crash();
     }
     if (!attempt.isAborted) yield* this.#wait(call.needs, true, attempt);
+    while (attempt.isApart && attempt.stage !== "revoked" && !this.#isVacant) {
+      attempt.stage = "held";
+      yield resume => this.#after(1, resume);
+    }
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
     if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.stage = "started";
     attempt.startedAt = pool.now;
     this.#rss += leaks;
+    // The real worker polls while any of its tasks is blocked.
+    if (this.#blocked > 0) this.#after(1, () => this.countBlocked());
     pool.onStart(call, this.#worker);
     let value = call.needs.map(({ result }) => result as number).reduce(combine, id);
     for (const step of steps) {

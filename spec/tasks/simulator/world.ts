@@ -68,7 +68,9 @@ export class World extends Pool<TrackedCall> {
       const { isInline } = this.scenario.config;
       const isHeld = isInline || options.resources || options.timeoutMs || options.priority;
       const listsNeeds = inputs.length > 0 || (needs.length > 0 && isHeld);
-      let given = { task: `task${id}`, module, file, options, ...(listsNeeds && { needs: [] }) } as unknown as TaskCall;
+      // Only calls of one task share a worker.
+      const task = options.cpus === 0 ? "light" : `task${id}`;
+      let given = { task, module, file, options, ...(listsNeeds && { needs: [] }) } as unknown as TaskCall;
       if (isInline) given = inlineCallOf(this.state, given, parent !== undefined, parent);
       call.job = new Job(this.calls.size + 1, given, owner, parent?.number, this.state.jobs.get(parent?.number ?? 0));
       this.calls.set(call.job, call);

@@ -9,16 +9,17 @@ import type { Worker } from "./worker.ts";
 /** While a worker waits for store space, it is sent at most this many tasks that may free some. */
 const MAX_CONSUMERS = 4;
 
-/** Isolation may cost this many extra processes. Beyond that, jobs share workers. */
+/** Isolation may cost this many extra processes. Beyond that, calls of the same task share workers. */
 export const MAX_ISOLATION_WORKERS = 16;
 
 /** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
 export const MAX_SOLITARY_JOBS = 8;
 
-export function dispatch(state: State): void {
+export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
   admit(state);
   let wanted = new Round(state).run();
+  if (isUrgent && wanted > 0) wanted = new Round(state, false).run();
   if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
     admitFirst(state);
     wanted = new Round(state).run();
@@ -59,13 +60,15 @@ class Round {
   readonly #state: State;
   /** The workers that accept jobs, least loaded first. */
   readonly #workers: Worker[] = [];
+  /** Whether a job can wait for a new worker. If not, it joins waiting tasks of any kind. */
+  readonly #mayGrow: boolean;
   readonly #mayIsolate: boolean;
   readonly #isCrowded: boolean;
   #freeSlots: number;
   /** The number of additional workers that could be given a job right away. */
   #wanted = 0;
 
-  constructor(state: State) {
+  constructor(state: State, canWait = true) {
     this.#state = state;
     const { slots, isInline } = state.config;
     // If no more processes can start, workers serve beyond their retirement. Their tasks may be waiting for subtasks.
@@ -82,6 +85,7 @@ class Round {
     }
     if (this.#workers.length > 1) this.#workers.sort(byLoad);
     this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS;
+    this.#mayGrow = canWait && !isInline && !failsToStart(state) && !usesRetiring;
     this.#isCrowded = light > MAX_SOLITARY_JOBS;
   }
 
@@ -104,7 +108,10 @@ class Round {
   #assignLight(lane: Lane): void {
     const batches = new Map<Worker, Job[]>();
     for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
-      const worker = this.#workers.sort(byLoad).find(worker => this.#accepts(worker, job));
+      const open = this.#workers.sort(byLoad).filter(worker => this.#accepts(worker, job));
+      // Each worker that these jobs take must be replaced for the others, so they spread only as far as the slots.
+      const used = open.filter(({ light }) => light > 0);
+      const [worker] = this.#mayGrow && used.length >= this.#state.config.slots ? used : open;
       if (worker === undefined) {
         this.#wanted += this.#isolates(job) && !this.#isCrowded ? lane.size : 1;
         break;
@@ -123,7 +130,7 @@ class Round {
     const jobs = [...this.#state.ready.plainJobs().filter(consumes).take(room)];
     if (jobs.length === 0) return;
     this.#freeSlots += worker.slots;
-    for (const job of jobs) this.#assign(job, worker, false);
+    for (const job of jobs) this.#assign(job, worker, false).isShared = true;
     this.#freeSlots -= worker.slots;
     this.#state.effects.push({ type: "run", worker, jobs });
   }
@@ -131,10 +138,22 @@ class Round {
   // Returns false if jobs are left that lower priorities must not overtake.
   #assignLevel(level: Level): boolean {
     for (const lane of level.special.values()) if (!this.#assignSpecial(lane)) return false;
-    // Share the jobs evenly among the workers that can take some.
+    for (let before = 0; level.plainCount !== before; ) {
+      before = level.plainCount;
+      this.#assignPlain(level);
+      // A job that has moved to the front may suit a worker that was passed over.
+      if (this.#mayIsolate || this.#freeSlots <= 0) break;
+    }
+    if (level.plainCount === 0) return true;
+    this.#wanted += Math.max(0, Math.min(this.#freeSlots, level.plainCount));
+    return false;
+  }
+
+  // Shares the jobs evenly among the workers that can take some.
+  #assignPlain(level: Level): void {
     let left = Math.min(Math.max(0, this.#freeSlots), this.#count(isIdle)) + this.#count(hasRoomInQueue);
     for (const worker of this.#workers) {
-      if (level.plainCount === 0) return true;
+      if (level.plainCount === 0) return;
       const canStart = isIdle(worker) && this.#freeSlots > 0;
       // Let queues drain while more tasks compute than there are slots.
       if (!canStart && !(hasRoomInQueue(worker) && this.#freeSlots >= 0)) continue;
@@ -144,9 +163,6 @@ class Round {
       if (canStart) this.#freeSlots--;
       this.#state.effects.push({ type: "run", worker, jobs });
     }
-    if (level.plainCount === 0) return true;
-    this.#wanted += Math.max(0, Math.min(this.#freeSlots, level.plainCount));
-    return false;
   }
 
   // Assigns up to `count` jobs to a worker, round-robin across clients.
@@ -189,30 +205,36 @@ class Round {
 
   #accepts(worker: Worker, job: Job): boolean {
     if (worker.tasksLeft <= 0 && !isAtProcessLimit(this.#state)) return false;
-    return worker.canLoad(job.call.file) && this.#canShare(worker, job);
+    if (!worker.canLoad(job.call.file) || !this.#canShare(worker, job)) return false;
+    if (this.#mayIsolate || !this.#mayGrow || worker.hasWaitingTasks) return true;
+    // Beyond the limit, a job that can join its peers leaves the other workers to tasks that cannot.
+    return !this.#workers.some(other => other.hasWaitingTasks && isIdle(other) && this.#accepts(other, job));
   }
 
-  // Keeps a job that may be stopped by force away from unrelated ones, which it would take with it if it never yields.
+  // Keeps a job away from waiting tasks, which would die with it if it crashed, or had to be stopped by force.
   #canShare(worker: Worker, job: Job): boolean {
-    const isIsolated = this.#isolates(job);
     // The job only queues behind the others.
     if (job.cpus > 0 && !worker.hasIdleJobs) return true;
     const other = worker.jobs.values().next().value;
     if (other === undefined) return true;
-    if (!isIsolated) return worker.isolated === 0 && (other.scope === job.scope || !this.#mayIsolate);
-    const hasOnlyPeers = worker.light === worker.jobs.size && worker.isolated === worker.light;
-    return job.cpus === 0 && this.#isCrowded && hasOnlyPeers && other.call.task === job.call.task;
+    const isPeer = other.call.task === job.call.task;
+    const areLightPeers = isPeer && job.cpus === 0 && worker.light === worker.jobs.size;
+    if (this.#isolates(job)) return areLightPeers && this.#isCrowded && worker.isolated === worker.light;
+    if (worker.isolated > 0) return false;
+    if (!this.#mayGrow || (job.cpus > 0 && !worker.hasWaitingTasks)) return true;
+    return this.#mayIsolate ? areLightPeers && other.scope === job.scope : isPeer;
   }
 
   // Jobs that are likely to be killed are isolated. So are wide ones, because a worker reports only how many of its
   // tasks are blocked, and their slots are free only while they are blocked themselves.
   #isolates(job: Job): boolean {
-    return this.#mayIsolate && (isKillable(job) || job.cpus > 1);
+    return this.#mayIsolate && (isKillable(job) || job.cpus > 1 || job.isSuspect);
   }
 
   #assign(job: Job, worker: Worker, isIsolated = this.#isolates(job)): Job {
     job.worker = worker.id;
     job.isIsolated = isIsolated;
+    job.isShared = worker.hasWaitingTasks;
     this.#state.transition(job, "assigned");
     worker.file = job.call.file;
     if (--worker.tasksLeft <= 0) worker.phase = "retiring";

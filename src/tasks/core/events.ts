@@ -40,8 +40,11 @@ export type Event =
   /** Cancels all jobs like "close", but still runs later ones, on workers that start on demand. */
   | { type: "clear" }
   | { type: "close" }
-  /** Assigns jobs and starts workers. Send it after each batch of other events, so that jobs share messages. */
-  | { type: "dispatch" }
+  /**
+   * Assigns jobs and starts workers. Send it after each batch of other events, so that jobs share messages. With
+   * `isUrgent`, the host is about to block its thread, so jobs cannot wait for new workers.
+   */
+  | { type: "dispatch"; isUrgent?: boolean }
   // From the store. `byteLimit` is the current budget for the inputs of all admitted jobs.
   | { type: "resolved"; job: Job; inputs: readonly Input[]; byteLimit: number }
   | { type: "fetched"; job: Job }
@@ -63,14 +66,14 @@ export type Event =
   | { type: "finished"; worker: Worker; job: Job; outcome: Outcome }
   /** Follows a batch of `count` finished jobs, which took `ms` together. */
   | { type: "reported"; worker: Worker; count: number; ms: number; rss: number }
-  | { type: "blocked"; worker: Worker; count: number }
+  | { type: "blocked"; worker: Worker; count: number; isVacant?: boolean | undefined }
   | { type: "threadBlocked"; worker: Worker; isBlocked: boolean }
   | { type: "full"; worker: Worker; isFull: boolean }
   | { type: "retire"; worker: Worker }
   | { type: "answered"; worker: Worker }
   | { type: "recalled"; worker: Worker; jobs: readonly Job[] }
   | ({ type: "inspected"; worker: Worker; jobs: readonly Job[] } & Inspection)
-  /** `spent` are the jobs whose arguments no longer exist. */
+  /** `spent` are the jobs that cannot run again: their arguments no longer exist, or they have yielded a value. */
   | ({ type: "exited"; worker: Worker; spent: readonly Job[] } & Inspection)
   /** No worker can be started for now. */
   | { type: "refused"; worker: Worker; failure: JobFailure }

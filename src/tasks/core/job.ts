@@ -71,6 +71,8 @@ export class Job {
   children: Set<Job> | undefined;
   /** The number of retries used. */
   retries = 0;
+  /** How many of the retries don't count, because the worker was killed on account of another job. */
+  excused = 0;
   /** How many workers have died after receiving this job but before starting it. */
   deaths = 0;
   /** How many workers have died while importing the job's module. */
@@ -85,6 +87,10 @@ export class Job {
   isHeld = false;
   /** The job is queued ahead of its client's other jobs with the same priority and requirements. */
   isPreferred = false;
+  /** The current attempt may start next to tasks that wait. Any other is taken back if its worker has some. */
+  isShared = false;
+  /** The job has died together with others. It is isolated from now on, so that only the cause dies again. */
+  isSuspect = false;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
   /** Links of the `JobQueue` list that the job is in. */
@@ -108,6 +114,10 @@ export class Job {
     this.priority = call.options.priority ?? parentJob?.priority ?? 0;
     this.cpus = call.options.cpus ?? 1;
     this.scope = parentJob === undefined ? 0 : isKillable(parentJob) ? parentJob.number : parentJob.scope;
+  }
+
+  get hasRetriesLeft(): boolean {
+    return this.retries - this.excused < this.call.options.retries;
   }
 }
 

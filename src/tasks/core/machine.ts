@@ -31,8 +31,8 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   replace: onReplace,
   clear: onClear,
   close: onClose,
-  dispatch: state => {
-    dispatch(state);
+  dispatch: (state, { isUrgent }) => {
+    dispatch(state, isUrgent);
     scheduleTick(state);
   },
   resolved: onResolved,
@@ -47,11 +47,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   started: (state, { worker, job }) => advance(state, worker, job, "running"),
   finished: onFinished,
   reported: onReported,
-  blocked: (state, { worker, count }) => {
-    worker.reportedBlocked = count;
-    // Next to an isolated job, queued jobs cannot start.
-    if (count > 0 && worker.isolated > 0) recallQueued(state, worker);
-  },
+  blocked: onBlocked,
   threadBlocked: (state, { worker, isBlocked }) => {
     worker.isThreadBlocked = isBlocked;
     if (isBlocked) recallQueued(state, worker);
@@ -188,6 +184,15 @@ function onReported(state: State, { worker, count, ms, rss }: EventOf<"reported"
   if (worker.phase === "condemned") inspect(state, worker);
 }
 
+// Takes back the queued jobs that cannot start next to the blocked ones.
+function onBlocked(state: State, { worker, count, isVacant = false }: EventOf<"blocked">): void {
+  worker.reportedBlocked = count;
+  worker.isVacant = isVacant;
+  if (count === 0 || state.config.isInline) return;
+  if (worker.isolated > 0) recallQueued(state, worker);
+  else if (!isVacant) recallQueued(state, worker, [...worker.jobs.values().filter(({ isShared }) => !isShared)]);
+}
+
 function onRecalled(state: State, { worker, jobs }: EventOf<"recalled">): void {
   // Requeue in reverse, so that the jobs end up at the front in their original order.
   for (const job of jobs.toReversed()) {
@@ -235,10 +240,11 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
       settleCancelled(state, job);
     } else if (job.state !== "running" && !started.has(job) && job.deaths++ < MAX_DEATHS) {
       state.transition(job, "ready", true);
-    } else if (mayRunAgain(job, spent.includes(job))) {
-      delay(state, job);
     } else {
-      state.settle(job, "failed", cause);
+      if (cause === "died") job.isSuspect ||= started.size > 1;
+      else if (job.call.options.retries > 0 && job.excused < MAX_DEATHS) job.excused++;
+      if (mayRunAgain(job, spent.includes(job))) delay(state, job);
+      else state.settle(job, "failed", cause);
     }
   }
   state.workers.delete(worker.id);
@@ -256,8 +262,8 @@ function onDiedImporting(state: State, worker: Worker, module: string): void {
   }
 }
 
-function mayRunAgain({ call: { options }, retries }: Job, isSpent: boolean): boolean {
-  return options.idempotent && retries < options.retries && !isSpent;
+function mayRunAgain(job: Job, isSpent: boolean): boolean {
+  return job.call.options.idempotent && job.hasRetriesLeft && !isSpent;
 }
 
 function onFailedStart(state: State, worker: Worker): void {

@@ -27,7 +27,7 @@ function validateJob({ jobs, workers }: State, job: Job): void {
   const { state } = job;
   check(state !== "new" && !isFinal(state), "the state of a listed job");
   check(isOnWorker(state) ? workers.has(job.worker) : job.worker === 0 && !job.isIsolated, "the worker of a job");
-  check(job.retries <= job.call.options.retries, "the retries of a job");
+  check(job.retries - job.excused <= job.call.options.retries, "the retries of a job");
   check(job.inputs.length === 0 || state === "throttled" || holdsBytes(state), "the inputs of a job");
   check(!job.isHeld || state === "waiting" || isAway(state), "the state of a held job");
   const isTimed = job.call.options.timeoutMs !== undefined && (state === "running" || state === "importing");

@@ -27,11 +27,11 @@ function isWorthInspecting({ cpus, state }: Job): boolean {
 }
 
 /** Takes back the jobs that a worker has not dequeued, and sends it none in advance until its next report. */
-export function recallQueued(state: State, worker: Worker): void {
+export function recallQueued(state: State, worker: Worker, candidates = [...worker.jobs.values()]): void {
   worker.ahead = 1;
   // A job with `cpus: 0` is never queued behind others, but a blocked thread may be waiting for it.
   const isQueued = (job: Job) => isUnconfirmed(job.state) && (job.cpus > 0 || worker.isThreadBlocked);
-  const jobs = [...worker.jobs.values()].filter(isQueued);
+  const jobs = candidates.filter(isQueued);
   if (jobs.length > 0) state.effects.push({ type: "recall", worker, jobs, isForced: false });
 }
 

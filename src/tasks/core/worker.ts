@@ -25,6 +25,8 @@ export class Worker {
   wide: Job | undefined;
   /** The number of tasks that wait for an object or for store space, as last reported. */
   reportedBlocked = 0;
+  /** The blocked tasks only wait for their arguments, or for space for their results. No function is under way. */
+  isVacant = false;
   /** A task is blocking the worker's thread in a synchronous wait. */
   isThreadBlocked = false;
   /** One of the worker's results is waiting for store space. */
@@ -75,6 +77,11 @@ export class Worker {
   /** Whether the worker has jobs that stay for a while without occupying a slot. */
   get hasIdleJobs(): boolean {
     return this.light > 0 || this.blocked > 0;
+  }
+
+  /** Whether a job that is sent now may start while the function of another one waits. */
+  get hasWaitingTasks(): boolean {
+    return this.light > 0 || (this.blocked > 0 && !this.isVacant);
   }
 
   /** Whether a job may be queued behind another one. */

@@ -57,6 +57,8 @@ export const RunFlag = {
   ALONE: 16,
   /** The caller waits for the task's report, so the worker sends it at once. See `TaskCall.onEnd`. */
   AWAITED: 32,
+  /** The task does not start while another's function is under way. The host takes it back if that one is blocked. */
+  APART: 64,
 } as const;
 
 /** A task definition, sent to a worker before the task's first call. Later calls refer to it by index. */
@@ -334,8 +336,8 @@ export interface WorkerReports {
   disposed: { disposed: true };
   /** Whether a task is blocking the worker's thread while it waits for an object. */
   isBlocked: { isBlocked: boolean };
-  /** The number of the worker's tasks that are idle, awaiting objects. */
-  blocked: { blocked: number };
+  /** The number of the worker's tasks that are idle, awaiting objects. See `Worker.isVacant`. */
+  blocked: { blocked: number; isVacant?: boolean };
   answered: { answered: true };
   /** The process should be replaced, because a task has left an uncaught error. Earlier releases ignore it. */
   retire: { retire: true };

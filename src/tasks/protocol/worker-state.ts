@@ -9,21 +9,31 @@ const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;
 /** Index of the word that says which task's module is being imported: the task's number plus 1, or 0 for none. */
 const IMPORTING = 0;
 
+/** Index of the word that is 1 while the host's thread is blocked, so that it cannot take jobs back. */
+const HOST_BLOCKED = 1;
+
 /** How far a job has got. Stored in the low two bits of the job's slot; the other bits hold a sequence number. */
 const Stage = {
   /** The worker has not dequeued the job, so the host can still take it back. */
   QUEUED: 1,
   /** The worker is waiting for the job's module or arguments. */
   TAKEN: 2,
+  /** The job could start, but another task is in its way. The host can take it back. */
+  HELD: 0,
   /** The function has started or is about to, so it must not run again. */
   STARTED: 3,
 } as const;
+
+type Stage = (typeof Stage)[keyof typeof Stage];
 
 /** Number of job slots. Jobs are identified by `sequence * SLOTS + slot`, so a stale id never matches a reused slot. */
 const SLOTS = BYTES / 4;
 
 const slotOf = (claim: number) => claim % SLOTS;
-const wordOf = (claim: number, stage: (typeof Stage)[keyof typeof Stage]) => (Math.floor(claim / SLOTS) << 2) | stage;
+const wordOf = (claim: number, stage: Stage) => (Math.floor(claim / SLOTS) << 2) | stage;
+
+/** The word of a job that must not start, until the host frees its slot. */
+const revokedWordOf = (claim: number) => ~wordOf(claim, Stage.HELD);
 
 /**
  * Tracks whether each of a worker's jobs has started, in memory shared with the host. A started task must not run again
@@ -35,7 +45,7 @@ export class WorkerState {
   readonly file: number;
   readonly #words: Int32Array;
   readonly #free: number[] = [];
-  #end = 1;
+  #end = HOST_BLOCKED + 1;
   #claims = 0;
 
   constructor(directory: string) {
@@ -56,6 +66,10 @@ export class WorkerState {
     return word === 0 ? undefined : word - 1;
   }
 
+  set isHostBlocked(isBlocked: boolean) {
+    Atomics.store(this.#words, HOST_BLOCKED, Number(isBlocked));
+  }
+
   /** Allocates a slot for a job about to be sent to the worker. Returns the claim that identifies it, or 0 if full. */
   add(): number {
     const slot = this.#free.pop() ?? (this.#end < SLOTS ? this.#end++ : 0);
@@ -72,14 +86,14 @@ export class WorkerState {
     this.#free.push(slotOf(claim));
   }
 
-  /** Takes back a queued job. Returns false if the worker has already dequeued it. */
+  /** Takes back a job that is queued or held. Returns false if the worker is preparing it, or has started it. */
   takeBack(claim: number): boolean {
-    return claim > 0 && this.#revoke(claim, Stage.QUEUED);
+    return claim > 0 && (this.#revoke(claim, Stage.QUEUED) || this.#revoke(claim, Stage.HELD));
   }
 
   /** Prevents a dequeued job's function from starting, and returns false if it already has. */
   forbid(claim: number): boolean {
-    return claim > 0 && this.#revoke(claim, Stage.TAKEN);
+    return claim > 0 && (this.#revoke(claim, Stage.TAKEN) || this.#revoke(claim, Stage.HELD));
   }
 
   hasStarted(claim: number): boolean {
@@ -91,9 +105,9 @@ export class WorkerState {
     closeSync(this.file);
   }
 
-  #revoke(claim: number, stage: typeof Stage.QUEUED | typeof Stage.TAKEN): boolean {
+  #revoke(claim: number, stage: Stage): boolean {
     const from = wordOf(claim, stage);
-    return Atomics.compareExchange(this.#words, slotOf(claim), from, 0) === from;
+    return Atomics.compareExchange(this.#words, slotOf(claim), from, revokedWordOf(claim)) === from;
   }
 }
 
@@ -109,9 +123,20 @@ export class WorkerStateView {
     Atomics.store(this.#words, IMPORTING, task === undefined ? 0 : task + 1);
   }
 
+  /** Whether the host is able to take a job back. */
+  canReturn(claim: number): boolean {
+    return claim > 0 && Atomics.load(this.#words, HOST_BLOCKED) === 0;
+  }
+
   /** False if the host has taken the job back. */
   isQueued(claim: number): boolean {
     return this.#isAt(claim, Stage.QUEUED);
+  }
+
+  /** Whether the host has freed the job's slot. It then expects no report, and may send the job again. */
+  isRemoved(claim: number): boolean {
+    const word = Atomics.load(this.#words, slotOf(claim));
+    return claim > 0 && word !== revokedWordOf(claim) && (word & ~3) !== wordOf(claim, Stage.HELD);
   }
 
   /** Marks a job as dequeued. Returns false if the host has taken it back. */
@@ -119,20 +144,22 @@ export class WorkerStateView {
     return this.#advance(claim, Stage.QUEUED, Stage.TAKEN);
   }
 
-  /** Marks a job's function as started, unless it already is. Returns false if the host has forbidden that. */
-  begin(claim: number): boolean {
-    return this.#advance(claim, Stage.TAKEN, Stage.STARTED) || this.#isAt(claim, Stage.STARTED);
+  /** Offers a dequeued job to the host again. Returns false once the host has taken it back. */
+  hold(claim: number): boolean {
+    return this.#advance(claim, Stage.TAKEN, Stage.HELD) || this.#isAt(claim, Stage.HELD);
   }
 
-  #isAt(claim: number, stage: typeof Stage.QUEUED | typeof Stage.STARTED): boolean {
+  /** Marks a job's function as started, unless it already is. Returns false if the host has forbidden that. */
+  begin(claim: number): boolean {
+    if (this.#advance(claim, Stage.TAKEN, Stage.STARTED)) return true;
+    return this.#advance(claim, Stage.HELD, Stage.STARTED) || this.#isAt(claim, Stage.STARTED);
+  }
+
+  #isAt(claim: number, stage: Stage): boolean {
     return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, stage);
   }
 
-  #advance(
-    claim: number,
-    from: typeof Stage.QUEUED | typeof Stage.TAKEN,
-    to: typeof Stage.TAKEN | typeof Stage.STARTED,
-  ) {
+  #advance(claim: number, from: Stage, to: Stage): boolean {
     const word = wordOf(claim, from);
     return claim === 0 || Atomics.compareExchange(this.#words, slotOf(claim), word, wordOf(claim, to)) === word;
   }

@@ -21,6 +21,8 @@ export interface Executor {
   abort(job: Job): void;
   /** Reports "answered" once no task blocks the thread. */
   probe(): void;
+  /** While the host's thread is blocked, jobs start where they are, because none can be recalled. */
+  setHostBlocked?(isBlocked: boolean): void;
   /** Exits at once, with everything that runs there. */
   kill(): void;
   /** Resolves when the executor has exited. */

@@ -118,7 +118,7 @@ export class InlineWorker implements Executor {
   }
 
   async #call(job: Job, attempt: Attempt): Promise<Outcome> {
-    const { module, task, code, each, args, results, options } = job.call;
+    const { module, task, code, each, args, results } = job.call;
     const defined = code ? undefined : (findTask(module, task) ?? (await importTask(job.call)));
     if (defined === undefined && !code) {
       const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
@@ -130,7 +130,7 @@ export class InlineWorker implements Executor {
       this.#host.emit({ type: "started", worker: this.#worker, job });
       return true;
     };
-    const mayRetry = job.retries < options.retries;
+    const mayRetry = job.hasRetriesLeft;
     try {
       return await runCall(this.#store, { task, each, args, results, mayStart, mayRetry }, defined, attempt);
     } catch (error) {

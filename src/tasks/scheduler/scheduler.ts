@@ -169,17 +169,24 @@ export class Scheduler {
     return shortageOf(this.#state, call) === undefined;
   }
 
-  /** Assigns jobs immediately, then returns whether the job with this result still depends on this thread. */
+  /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
   isWaiting(result: ObjectRef): boolean {
     if (this.#inline === undefined) {
       // Workers can wait for arguments themselves.
       for (const job of this.jobs.values())
         if (job.state === "waiting" && job.call.options.resources === undefined)
           this.emit({ type: "resolved", job, inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY });
+      this.emit({ type: "dispatch", isUrgent: true });
       this.dispatch();
+      this.#setHostBlocked(true);
+      queueMicrotask(() => this.#setHostBlocked(false));
     }
     const job = this.#jobOf(result);
     return job === undefined ? this.#backlog.has(result) : this.#inline !== undefined || !isOnWorker(job.state);
+  }
+
+  #setHostBlocked(isBlocked: boolean): void {
+    for (const worker of this.workers) this.#executors.get(worker)?.setHostBlocked?.(isBlocked);
   }
 
   /** Resolves when the job with this result has ended. */

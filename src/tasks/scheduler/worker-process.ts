@@ -93,6 +93,10 @@ export class WorkerProcess implements Executor {
     this.#child.send({ probe: true });
   }
 
+  setHostBlocked(isBlocked: boolean): void {
+    this.#state.isHostBlocked = isBlocked;
+  }
+
   kill(): void {
     this.#child.kill();
   }
@@ -113,7 +117,8 @@ export class WorkerProcess implements Executor {
         if (job !== undefined) this.#host.emit({ type: "finished", worker: this.#worker, job, outcome: "retry" });
       },
       ready: () => this.#host.emit({ type: "ready", worker: this.#worker }),
-      blocked: ({ blocked }) => this.#host.emit({ type: "blocked", worker: this.#worker, count: blocked }),
+      blocked: ({ blocked: count, isVacant }) =>
+        this.#host.emit({ type: "blocked", worker: this.#worker, count, isVacant }),
       isBlocked: ({ isBlocked }) => this.#host.emit({ type: "threadBlocked", worker: this.#worker, isBlocked }),
       isFull: ({ isFull }) => this.#host.emit({ type: "full", worker: this.#worker, isFull }),
       answered: () => this.#host.emit({ type: "answered", worker: this.#worker }),
@@ -185,8 +190,8 @@ export class WorkerProcess implements Executor {
   }
 }
 
-function flagsOf({ call: { options, consumes, onEnd }, retries, cpus, isIsolated }: Job): number {
-  const retryFlags = retries >= options.retries ? 0 : RunFlag.RETRY | (options.idempotent ? RunFlag.OUTLIVES : 0);
-  const sharingFlags = cpus === 0 ? RunFlag.LIGHT : isIsolated ? RunFlag.ALONE : 0;
+function flagsOf({ call: { options, consumes, onEnd }, hasRetriesLeft, cpus, isIsolated, isShared }: Job): number {
+  const retryFlags = hasRetriesLeft ? RunFlag.RETRY | (options.idempotent ? RunFlag.OUTLIVES : 0) : 0;
+  const sharingFlags = cpus === 0 ? RunFlag.LIGHT : isIsolated ? RunFlag.ALONE : isShared ? 0 : RunFlag.APART;
   return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0) | (onEnd ? RunFlag.AWAITED : 0);
 }

@@ -29,6 +29,8 @@ export interface RunnableCall {
   readonly mayRetry: boolean;
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
+  /** Called once the arguments are ready. If it returns a promise, it is called again once that has resolved. */
+  readonly hold?: (() => Promise<void> | undefined) | undefined;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayStart?: () => boolean;
   /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
@@ -88,7 +90,7 @@ function fail(store: Store, { task, results, onFailure }: FailingCall, error: un
 // stored, because that would keep the arguments alive, and the results may need their space.
 async function callFunction(
   store: Store,
-  { task, job, each, args, results, mayStart, onStored, onFailure, retriesOnCrash = false }: RunnableCall,
+  { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false }: RunnableCall,
   defined: TaskFunction | undefined,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
@@ -101,8 +103,13 @@ async function callFunction(
   let values = list as never[];
   if (each) await awaitArguments(store, list, cancellation.signal);
   else if (list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
-  const turn = ownTurn();
-  if (turn !== undefined) await turn;
+  for (;;) {
+    const turn = ownTurn();
+    if (turn !== undefined) await turn;
+    const held = hold?.();
+    if (held === undefined) break;
+    await held;
+  }
   if (isAborted(cancellation) || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
   const resultsOf = { task, results, onFailure, cancellation, used: { args, isNeeded: retriesOnCrash } };

@@ -1,6 +1,6 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
-import { threadWaits } from "../../store/wait/thread-waits.ts";
+import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
 import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
@@ -33,6 +33,7 @@ interface QueuedCall extends RunnableCall {
   readonly retriesOnCrash: boolean;
   readonly isLight: boolean;
   readonly isAlone: boolean;
+  readonly isApart: boolean;
   readonly isAwaited: boolean;
   readonly consumes: boolean;
   /** The index of the task's definition in `Runner.#tasks`. */
@@ -57,7 +58,10 @@ export interface RunnerSettings {
   readonly reportsErrors: boolean;
 }
 
-/** Runs a worker's tasks one at a time, except that the next can start while one waits for an object. */
+/**
+ * Runs a worker's tasks one at a time. The next can start while one waits for its arguments or for space, and, unless it
+ * is `APART`, while a function waits.
+ */
 export class Runner {
   readonly #store: Store;
   readonly #send: (message: FromWorker) => void;
@@ -72,6 +76,12 @@ export class Runner {
   #startedCount = 0;
   /** The numbers of the tasks whose modules are being imported. */
   readonly #importing: number[] = [];
+  /** The jobs with a slot whose functions have been called, and whose results are not stored yet. */
+  readonly #begun = new Set<number>();
+  /** The number of tasks that are ready to start, but kept apart from those. */
+  #held = 0;
+  /** The waits for arguments beyond the first of each task. */
+  #surplusWaits = 0;
   /** The number of running tasks with `cpus: 0`. */
   #light = 0;
   /** The task definitions received from the host, indexed by task number. */
@@ -91,6 +101,7 @@ export class Runner {
   #rss = 0;
   #rssSampledAt = Number.NEGATIVE_INFINITY;
   #blocked = 0;
+  #wasVacant = false;
   #isFull = false;
   #timer: Timeout | undefined;
 
@@ -121,7 +132,7 @@ export class Runner {
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [this.#store.internals.node.refOf(run, at + 7)];
       if (others !== undefined) results.push(...(others.get(job) ?? []).map(refOf));
-      const begin = () => this.#state.begin(claim);
+      const begin = () => this.#begin(call);
       const call: QueuedCall = {
         task,
         each,
@@ -133,12 +144,14 @@ export class Runner {
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         isAlone: (flags & RunFlag.ALONE) !== 0,
+        isApart: (flags & RunFlag.APART) !== 0,
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         claim,
+        hold: () => (this.#mustKeepApart(call) && this.#state.hold(claim) ? this.#hold() : undefined),
         mayStart: begin,
         mayFail: begin,
-        onStored: (flags & RunFlag.AWAITED) === 0 ? undefined : outcome => this.#report(job, outcome),
+        onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
         onFailure: this.#reportsErrors ? failure => this.#noteFailure(job, failure) : undefined,
       };
       if (!call.isLight) this.#queue.push(call);
@@ -168,13 +181,35 @@ export class Runner {
     const message = `task "${task}" left an uncaught error in process ${process.pid}: ${error}`;
     if (!retriesOnCrash) this.#reject(culprit.call, new Failure({ kind: "died", message, task, pid: process.pid }));
     culprit.cancellation.abort();
-    this.#finish(culprit.call.job, retriesOnCrash ? "retry" : "failed");
+    this.#finish(culprit.call, retriesOnCrash ? "retry" : "failed");
     return true;
   }
 
   /** The number of running tasks that need the CPU and are not waiting for the store. */
   get #active(): number {
     return this.#running.size - this.#light - this.#blocked;
+  }
+
+  /** Whether no function is under way, apart from those with `cpus: 0`. */
+  get #isVacant(): boolean {
+    return this.#begun.size <= unstoredResults();
+  }
+
+  #mustKeepApart({ isApart, claim }: QueuedCall): boolean {
+    return isApart && !this.#isVacant && this.#state.canReturn(claim);
+  }
+
+  // Gives the host time to take a task back. It does not count as blocked meanwhile, so the host sees a queue.
+  async #hold(): Promise<void> {
+    this.#held++;
+    await new Promise<void>(resolve => startTimeout(resolve, IDLE_TASK_POLL_MS));
+    this.#held--;
+  }
+
+  #begin({ job, claim, isLight }: QueuedCall): boolean {
+    if (!this.#state.begin(claim)) return false;
+    if (!isLight && this.#running.has(job)) this.#begun.add(job);
+    return true;
   }
 
   #next(): void {
@@ -191,9 +226,9 @@ export class Runner {
     if (this.#active <= 0) {
       // The host takes back a task that needs a process of its own, once it learns of the others.
       const [first] = this.#queue;
-      return first?.isAlone && this.#running.size > 0 && this.#state.isQueued(first.claim)
-        ? undefined
-        : this.#queue.shift();
+      if (first === undefined) return undefined;
+      const mustWait = first.isAlone ? this.#running.size > 0 : this.#mustKeepApart(first);
+      return mustWait && this.#state.isQueued(first.claim) ? undefined : this.#queue.shift();
     }
     // If a result is waiting for store space, start a task that may free some.
     const at = this.#isFull ? this.#queue.findIndex(({ consumes, isAlone }) => consumes && !isAlone) : -1;
@@ -217,9 +252,21 @@ export class Runner {
       const why = this.#importErrors.get(module);
       const defined =
         found && why !== undefined ? { run: withImportError(found.run, why), options: found.options } : found;
-      outcome = await runCall(this.#store, call, defined, cancellation);
+      outcome = await (call.consumes
+        ? watchWaitsOf(() => runCall(this.#store, call, defined, cancellation), this.#argumentWatcher(job))
+        : runCall(this.#store, call, defined, cancellation));
     }
-    this.#finish(job, outcome);
+    this.#finish(call, outcome);
+  }
+
+  // A task that waits for several arguments is one blocked task, and must not make a running one look blocked.
+  #argumentWatcher(job: number): (change: number) => void {
+    let waits = 0;
+    return change => {
+      if (waits === 0 && (this.#begun.has(job) || !this.#running.has(job))) return;
+      if (Math.max(waits, waits + change) > 1) this.#surplusWaits += change;
+      waits += change;
+    };
   }
 
   #reject({ results, onFailure }: QueuedCall, failure: Failure): void {
@@ -232,13 +279,14 @@ export class Runner {
     if (running !== undefined) running.error = errorTextOf(failure);
   }
 
-  #finish(job: number, outcome: Outcome): void {
-    const running = this.#running.get(job);
-    if (running === undefined) return; // It has failed with an uncaught error.
-    this.#report(job, outcome);
+  #finish(call: QueuedCall, outcome: Outcome): void {
+    const { job } = call;
+    // It may have failed with an uncaught error, or have been taken back and sent again.
+    if (this.#running.get(job)?.call !== call) return;
+    if (outcome !== "cancelled" || !this.#state.isRemoved(call.claim)) this.#report(job, outcome);
     this.#running.delete(job);
-    if (running.call.isLight) this.#light--;
-    if (running.call.isAlone) this.#isAlone = false;
+    if (call.isLight) this.#light--;
+    if (call.isAlone) this.#isAlone = false;
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
     if (this.#blocked > 0) this.#countBlocked();
     this.#next();
@@ -248,6 +296,7 @@ export class Runner {
     const running = this.#running.get(job);
     if (running === undefined || running.isReported) return;
     running.isReported = true;
+    this.#begun.delete(job);
     if (outcome === "retry") {
       this.flush();
       this.#send({ retry: job });
@@ -298,13 +347,15 @@ export class Runner {
 
   #countBlocked(): void {
     const unstored = unstoredResults();
-    const waits = threadWaits.count - unstored + Math.min(unstored, MAX_UNSTORED);
-    const blocked = Math.min(this.#running.size - this.#light, waits);
-    if (blocked === this.#blocked) return;
+    const waits = threadWaits.count - this.#surplusWaits - unstored + Math.min(unstored, MAX_UNSTORED);
+    const blocked = Math.min(this.#running.size - this.#light - this.#held, waits);
+    const isVacant = blocked > 0 && this.#isVacant;
+    if (blocked === this.#blocked && isVacant === this.#wasVacant) return;
     this.#blocked = blocked;
+    this.#wasVacant = isVacant;
     // The host must not subtract the count from tasks that have already finished.
     this.flush();
-    this.#send({ blocked });
+    this.#send({ blocked, isVacant });
   }
 
   // Imports a call's module and looks up its task.
