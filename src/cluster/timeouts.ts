@@ -243,6 +243,9 @@ export const PEER_RETRY_MS = 50;
 /** Delay before an actor is looked up again because its node did not answer. */
 export const ACTOR_NODE_BACKOFF_MS = { initial: 50, max: 500 };
 
+/** How long a retry waits for a node where its task has not failed, if enough retries are left to risk one. */
+export const SPARE_RETRY_WAIT_MS = 10_000;
+
 /** How long a module is not offered to a node that refused it. The node's files or options may change meanwhile. */
 export const MODULE_REFUSAL_TTL_MS = 10_000;
 

@@ -201,7 +201,9 @@ export class Queue {
     if (call === undefined) return;
     const owner = this.clients.getOrInsertComputed(guest.client, () => ++server.lastClient);
     const { options, near: _, ...sent } = guest.grant.call as TaskCall;
-    server.add(call, { ...sent, isGuest: true, options: { ...options, priority: guest.grant.priority } }, owner);
+    const { priority, usedRetries = 0 } = guest.grant;
+    const retries = options.retries - usedRetries;
+    server.add(call, { ...sent, isGuest: true, options: { ...options, priority, retries } }, owner);
     this.emit({ type: "scheduled", guest, job: call.job });
   }
 

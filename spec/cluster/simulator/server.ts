@@ -6,6 +6,7 @@ import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
 import { fits } from "../../../src/cluster/tasks/core/routing.ts";
 import { LAST_REPORTS_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import type { Amounts } from "../../../src/tasks/core/budgets.ts";
+import type { Effect } from "../../../src/tasks/core/events.ts";
 import { isFinal, isOnWorker, Job } from "../../../src/tasks/core/job.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
@@ -51,6 +52,7 @@ export class Server extends Pool<ServerCall> {
       slots: setup.slots,
       minWorkers: setup.slots,
       resources: setup.hasGpu ? GPU : {},
+      isNode: true,
       ...limits,
     };
     const scenario = { config, calls: cluster.scenario.calls, importMs: { a: 0, b: 5 }, failedStarts: 0 };
@@ -324,6 +326,11 @@ export class Server extends Pool<ServerCall> {
   protected fetch(job: Job): void {
     this.#checkMemory();
     this.whenStored(this.callOf(job).needs, () => this.emit({ type: "fetched", job }));
+  }
+
+  override perform(effect: Effect): void {
+    if (effect.type === "retry") this.queue.emit(effect);
+    else super.perform(effect);
   }
 
   protected withdraw(job: Job): void {

@@ -38,8 +38,8 @@ interface Holdings {
   readonly call: TaskCall;
   /** Unlike those of the call, these include an owning ref to a generator's first cell until it is announced. */
   readonly results: ObjectRef[];
-  /** Aborts the wait for the argument list. */
-  arrival: AbortController | undefined;
+  /** Aborts the wait for the argument list, or later for a generator's first value. */
+  wait: AbortController | undefined;
 }
 
 /** Performs the effects that concern the tasks of other nodes. */
@@ -101,8 +101,8 @@ export class Guests {
       } else if (typeof sent.args !== "string" && writeInline(store, args, sent.args) && bundle === undefined) {
         this.#emit({ type: "prepared", guest });
       } else {
-        holdings.arrival = new AbortController();
-        Promise.all([this.#awaitList(args, sent, holdings.arrival.signal), bundle?.arrived])
+        holdings.wait = new AbortController();
+        Promise.all([this.#awaitList(args, sent, holdings.wait.signal), bundle?.arrived])
           .then(
             () => this.#emit({ type: "prepared", guest }),
             error => guest.state === "arriving" && this.#reject(guest, error),
@@ -119,7 +119,7 @@ export class Guests {
     const { store } = this.#parts;
     const { refs } = store.internals;
     const { module, task, code, each, stream, options, sizes } = sent;
-    const { priority } = guest.grant;
+    const { priority, usedRetries } = guest.grant;
     const results = sent.results.map(words => promiseResult(store, refOf(words)));
     const call: TaskCall = {
       module,
@@ -132,10 +132,11 @@ export class Guests {
       args: typeof sent.args === "string" ? store.parse(sent.args) : refs.promise(),
       results: stream ? withoutValues(store, results) : results,
       options: priority === (options.priority ?? 0) ? options : { ...options, priority },
+      ...(usedRetries !== undefined && { usedRetries }),
       ...(sizes !== undefined && { sizes }),
       ...(bundle !== undefined && { file: bundle.path }),
     };
-    const holdings = { guest, call, results, arrival: undefined };
+    const holdings = { guest, call, results, wait: undefined };
     this.#holdings.set(guest, holdings);
     return holdings;
   }
@@ -206,6 +207,17 @@ export class Guests {
     this.#byCall.set(call, holdings);
     const job = this.#parts.host.scheduler.addGuest(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
+    if (guest.grant.call.stream && guest.grant.returnsOnFailure && this.#holdings.has(guest))
+      this.#awaitValue(holdings);
+  }
+
+  #awaitValue(holdings: Holdings): void {
+    const { guest, results } = holdings;
+    holdings.wait = new AbortController();
+    this.#parts.store.wait([results[1]!], { signal: holdings.wait.signal }).then(
+      () => this.#emit({ type: "yielded", guest }),
+      () => undefined, // The guest has ended.
+    );
   }
 
   #ownerFor(client: GuestClient): number {
@@ -246,9 +258,8 @@ export class Guests {
   #discard(guest: Guest, hasStarted: boolean): void {
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
-    const { call, results, arrival } = holdings;
+    const { call, results } = holdings;
     const access = this.#parts.store.internals.node;
-    arrival?.abort();
     for (const [i, words] of call.results.map(wordsOf).entries()) {
       const [slot] = (guest.grant.call as SentCall).results[i]!;
       if (!hasStarted) access.redirect(words, { node: guest.client.owner, slot });
@@ -260,7 +271,8 @@ export class Guests {
     if (!isRunning) for (const result of results) this.#parts.host.release(result);
   }
 
-  #forget({ guest, call }: Holdings): void {
+  #forget({ guest, call, wait }: Holdings): void {
+    wait?.abort();
     this.#holdings.delete(guest);
     this.#byCall.delete(call);
     // A list that came in the grant is a private copy. Any other is freed by the owner, which needs it for a retry.

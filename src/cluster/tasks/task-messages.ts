@@ -86,12 +86,22 @@ const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
   }),
   return: is.object({
     numbers: isNumbers,
-    reason: is.oneOf("unstarted", "refused", "interrupted", "unfetched", "lost"),
+    reason: is.oneOf("unstarted", "refused", "interrupted", "unfetched", "lost", "failed"),
     detail: is.string,
   }),
   print: is.object({ client: is.count, lines: is.object({ printed: is.string, isError: is.boolean }) }),
   grant: is.object({
-    grants: is.array(is.object({ number: is.count, client: is.count, priority: is.number, call: isSentCall })),
+    grants: is.array(
+      is.object({
+        number: is.count,
+        client: is.count,
+        priority: is.number,
+        call: isSentCall,
+        usedRetries: is.optional(is.count),
+        returnsOnFailure: is.optional(is.boolean),
+        holdMs: is.optional(is.count),
+      }),
+    ),
   }),
   cancel: is.object({ number: is.count }),
   forget: is.object({ number: is.count, isKept: is.boolean }),

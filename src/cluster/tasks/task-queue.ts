@@ -65,7 +65,11 @@ export class TaskQueue {
       onChange: () => this.update(),
     });
     taskNode.onProblem = () => this.update();
-    host.scheduler.queue = { withdraw: job => this.emit({ type: "cancel", job }), onDispatch: this.#dispatchSoon };
+    host.scheduler.queue = {
+      withdraw: job => this.emit({ type: "cancel", job }),
+      retry: job => this.emit({ type: "retry", job }),
+      onDispatch: this.#dispatchSoon,
+    };
     this.#stopListening = node.onMembership(event => this.#onMembership(event));
     for (const id of node.peerIds) this.#onMembership({ type: "joined", node: node.recordOf(id)! });
     this.#dispatchSoon();
@@ -254,11 +258,14 @@ export class TaskQueue {
     if (message.type !== "grant") return message;
     return {
       ...message,
-      grants: message.grants.map(grant => ({ ...grant, call: this.#sentCall(grant.call as TaskCall) })),
+      grants: message.grants.map(grant => ({
+        ...grant,
+        call: this.#sentCall(grant.call as TaskCall, grant.usedRetries),
+      })),
     };
   }
 
-  #sentCall(call: TaskCall): SentCall {
+  #sentCall(call: TaskCall, usedRetries = 0): SentCall {
     const { module, task, code = false, each = false, stream = false, args, results, needs, sizes, options } = call;
     return {
       module,
@@ -271,7 +278,7 @@ export class TaskQueue {
       results: results.map(wordsOf),
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
-      options,
+      options: usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries },
     };
   }
 }

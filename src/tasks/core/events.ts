@@ -81,11 +81,13 @@ export type Event =
   | { type: "sendAway"; job: Job }
   /** Requeues those of the jobs that are on a worker but have not started. Release them before the next dispatch. */
   | { type: "recall"; jobs: readonly Job[] }
-  /** Ends a job of another node that has not started, and leaves its results pending. */
+  /** Ends a job of another node that is not on a worker, and leaves its results pending. */
   | { type: "release"; job: Job }
   /** The job has not started elsewhere. It is queued here, unless `failure` says why it cannot run here. */
   | { type: "returned"; job: Job; isFirst: boolean; failure: JobFailure | undefined }
   | { type: "finishedAway"; job: Job; hasFailed: boolean }
+  /** An attempt on another node has failed, and may be retried. */
+  | { type: "failedAway"; job: Job }
   /** The job may have started on a node that is gone. It stays away if it may run again. */
   | { type: "lost"; job: Job; isSpent: boolean; failure: JobFailure };
 
@@ -102,6 +104,8 @@ export type Effect =
   | { type: "resolve" | "fetch"; job: Job }
   /** Cancels a job that is away. Answered by "returned", "finishedAway" or "lost". */
   | { type: "withdraw"; job: Job }
+  /** A job of this node is due for a retry, and is away to be placed. Or a guest is delayed, and may be released. */
+  | { type: "retry"; job: Job }
   /** Replaces a job's timer, or clears it if `ms` is undefined. */
   | { type: "setTimer"; job: Job; ms: number | undefined }
   /** Replaces the timer for the next "tick". */

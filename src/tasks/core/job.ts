@@ -23,13 +23,13 @@ export const TRANSITIONS = {
   throttled: ["waiting", "fetching", "ready", "away", "failed", "cancelled"],
   fetching: ["waiting", "ready", "away", "failed", "cancelled"],
   ready: ["waiting", "assigned", "away", "failed", "cancelled"],
-  delayed: ["waiting", "ready", "failed", "cancelled"],
+  delayed: ["waiting", "ready", "away", "failed", "cancelled"],
   assigned: ["importing", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
   importing: ["assigned", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
   running: ["cancelling", "delayed", "done", "failed", "cancelled"],
   cancelling: ["killing", "done", "failed", "cancelled"],
   killing: ["done", "failed", "cancelled"],
-  away: ["away", "withdrawing", "waiting", "ready", "done", "failed", "cancelled"],
+  away: ["away", "withdrawing", "waiting", "ready", "delayed", "done", "failed", "cancelled"],
   withdrawing: ["done", "failed", "cancelled"],
   done: [],
   failed: [],
@@ -116,8 +116,12 @@ export class Job {
     this.scope = parentJob === undefined ? 0 : isKillable(parentJob) ? parentJob.number : parentJob.scope;
   }
 
+  get retriesLeft(): number {
+    return this.call.options.retries - this.retries + this.excused;
+  }
+
   get hasRetriesLeft(): boolean {
-    return this.retries - this.excused < this.call.options.retries;
+    return this.retriesLeft > 0;
   }
 }
 

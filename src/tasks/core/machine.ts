@@ -69,6 +69,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   release: onRelease,
   returned: onReturned,
   finishedAway: (state, { job, hasFailed }) => isAway(job.state) && state.settle(job, hasFailed ? "failed" : "done"),
+  failedAway: onFailedAway,
   lost: onLost,
 };
 
@@ -147,7 +148,10 @@ function onClose(state: State): void {
 function onTimer(state: State, { job }: EventOf<"timer">): void {
   if (job.timerAt === undefined) return;
   job.timerAt = undefined;
-  if (job.state === "delayed") {
+  if (job.state === "delayed" && state.config.isNode && !job.call.isGuest) {
+    state.transition(job, "away");
+    state.effects.push({ type: "retry", job });
+  } else if (job.state === "delayed") {
     enqueue(state, job, true);
   } else if (isCancelled(job)) {
     cancel(state, job, false);
@@ -171,8 +175,22 @@ function onFinished(state: State, { worker, job, outcome }: EventOf<"finished">)
 }
 
 function delay(state: State, job: Job): void {
+  job.isHeld = false;
   state.transition(job, "delayed");
   state.setTimer(job, retryDelay(job.call.options, job.retries++, state.config.random()));
+  if (job.call.isGuest && state.config.isNode) state.effects.push({ type: "retry", job });
+}
+
+// Fails a job that this pool cannot start. In a cluster, another node may be able to.
+function failToStart(state: State, job: Job, cause: Cause, worker: Worker | undefined): void {
+  // Its retry has not been tried yet.
+  if (state.config.isNode && job.state === "delayed") return;
+  if (!state.config.isNode || isCancelled(job) || !mayRunAgain(job, false)) {
+    state.settle(job, "failed", cause, worker);
+    return;
+  }
+  if (!isOnWorker(job.state)) state.transition(job, "away");
+  delay(state, job);
 }
 
 function onReported(state: State, { worker, count, ms, rss }: EventOf<"reported">): void {
@@ -257,8 +275,7 @@ function onDiedImporting(state: State, worker: Worker, module: string): void {
     if (job.call.module !== module || (job.worker !== worker.id && !isQueuedHere(job))) continue;
     // The death may have had another cause, and the job has not started, so any job gets a second chance.
     const { idempotent, retries } = job.call.options;
-    if (job.failedImports++ >= Math.max(1, idempotent ? retries : 0))
-      state.settle(job, "failed", "diedImporting", worker);
+    if (job.failedImports++ >= Math.max(1, idempotent ? retries : 0)) failToStart(state, job, "diedImporting", worker);
   }
 }
 
@@ -286,7 +303,7 @@ function onRefused(state: State, { worker, failure }: EventOf<"refused">): void 
 // Fails the queued jobs, and starts no worker until another job is queued.
 function giveUp(state: State, cause: Cause, worker?: Worker): void {
   state.spawnAt = Number.POSITIVE_INFINITY;
-  for (const job of state.jobs.values()) if (isQueuedHere(job)) state.settle(job, "failed", cause, worker);
+  for (const job of state.jobs.values()) if (isQueuedHere(job)) failToStart(state, job, cause, worker);
 }
 
 function isQueuedHere({ state }: Job): boolean {
@@ -310,6 +327,11 @@ function onReturned(state: State, { job, isFirst, failure }: EventOf<"returned">
   else if (job.state !== "away") return;
   else if (failure !== undefined) state.settle(job, "failed", failure);
   else enqueue(state, job, isFirst);
+}
+
+function onFailedAway(state: State, { job }: EventOf<"failedAway">): void {
+  if (job.state === "withdrawing") settleCancelled(state, job);
+  else if (job.state === "away") delay(state, job);
 }
 
 function onLost(state: State, { job, isSpent, failure }: EventOf<"lost">): void {

@@ -30,6 +30,8 @@ export interface Config {
   readonly importMs: number;
   /** The only worker is the host's own thread. It cannot be killed or replaced, and runs jobs strictly in order. */
   readonly isInline: boolean;
+  /** The pool belongs to a cluster node, so the effect "retry" lets the cluster choose where a job is tried again. */
+  readonly isNode?: boolean;
   /** Returns a number from 0 to 1, for jitter. */
   readonly random: () => number;
 }

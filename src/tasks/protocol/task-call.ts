@@ -18,6 +18,8 @@ export interface TaskCall extends NamedTask {
   readonly consumes?: boolean | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
+  /** For a guest, the number of retries that were used before it came. `options.retries` counts only the rest. */
+  readonly usedRetries?: number;
   /** On a server, the version of the module that the call runs. */
   version?: string | undefined;
   /** This node does not have that version, so only another one can run the call. */

@@ -60,6 +60,8 @@ export interface SchedulerEvents extends Pick<ProcessHost, "onRequest">, Pick<In
 export interface ClusterQueue {
   /** See the effect "withdraw". */
   withdraw(job: Job): void;
+  /** See the effect "retry". */
+  retry(job: Job): void;
   /** Called when slots may have become free, or jobs have been queued. */
   onDispatch(): void;
 }
@@ -110,6 +112,7 @@ export class Scheduler {
       resources: options.resources ?? {},
       importMs: timeouts.importMs,
       isInline,
+      isNode: settings.open.isNode,
       random: Math.random,
     });
     this.#backlog = new Backlog(store);
@@ -390,6 +393,11 @@ export class Scheduler {
         break;
       case "withdraw":
         this.queue!.withdraw(effect.job);
+        break;
+      case "retry":
+        // A server takes calls shortly before it joins its cluster.
+        if (this.queue !== undefined) this.queue.retry(effect.job);
+        else this.emit({ type: "returned", job: effect.job, isFirst: true, failure: undefined });
         break;
       case "setTimer":
         this.#setTimer(effect.job, effect.ms);

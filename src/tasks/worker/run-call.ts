@@ -27,6 +27,8 @@ export interface RunnableCall {
   readonly results: readonly ObjectRef[];
   /** Whether an error that matches `retryOn` may be retried. */
   readonly mayRetry: boolean;
+  /** The host is a cluster node, so its retries may run on another node. */
+  readonly isOnNode?: boolean | undefined;
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready. If it returns a promise, it is called again once that has resolved. */
@@ -90,11 +92,13 @@ function fail(store: Store, { task, results, onFailure }: FailingCall, error: un
 // stored, because that would keep the arguments alive, and the results may need their space.
 async function callFunction(
   store: Store,
-  { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false }: RunnableCall,
+  runnable: RunnableCall,
   defined: TaskFunction | undefined,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
+  const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
+  const { mayRetry, isOnNode } = runnable;
   const stored = (await store.get(args)) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as ObjectRef<Uint8Array>));
@@ -121,7 +125,7 @@ async function callFunction(
   };
   const call = () =>
     each
-      ? runEach(store, found, { args, list }, cancellation.signal, deliver)
+      ? runEach(store, found, { args, list, mayRetry, isOnNode }, cancellation.signal, deliver)
       : whenReturned(() => run(...values), deliver);
   const { context } = stored;
   const delivery = runInContext(
@@ -131,12 +135,14 @@ async function callFunction(
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
+type Chunk = Pick<RunnableCall, "args" | "mayRetry" | "isOnNode"> & { readonly list: unknown[] };
+
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
 // item, so earlier items do not run again.
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
-  { args, list: items }: { readonly args: ObjectRef; readonly list: unknown[] },
+  { args, list: items, mayRetry, isOnNode }: Chunk,
   signal: AbortSignal,
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
@@ -159,7 +165,10 @@ async function runEach(
       if (delivery !== undefined) return delivery;
       retries = 0;
     } catch (error) {
-      if (retries >= retriesOf(options) || options.retryOn?.(error) !== true) throw error;
+      // Until an item has succeeded, the whole chunk can move to another node.
+      const mayMove = isOnNode && results.length === 0;
+      if (!(mayMove ? mayRetry : retries < retriesOf(options)) || options.retryOn?.(error) !== true) throw error;
+      if (mayMove) return { outcome: "retry" };
       await pause(retryDelay(options, retries++, Math.random()), signal);
       // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);

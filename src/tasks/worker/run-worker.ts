@@ -95,8 +95,8 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      const { origin, forwardsLines: reportsErrors = false } = settings;
-      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin, reportsErrors });
+      const { origin, forwardsLines: reportsErrors = false, isNode } = settings;
+      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin, reportsErrors, isNode });
       catchStrayErrors(runner);
     }
     runner.add(message);

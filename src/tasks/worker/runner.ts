@@ -56,6 +56,7 @@ export interface RunnerSettings {
   readonly origin: number;
   /** Whether to tell the host why tasks have failed. */
   readonly reportsErrors: boolean;
+  readonly isNode: boolean;
 }
 
 /**
@@ -69,6 +70,7 @@ export class Runner {
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #reportsErrors: boolean;
+  readonly #isNode: boolean;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, RunningCall>();
   /** Whether the running task must stay the only one. */
@@ -105,12 +107,14 @@ export class Runner {
   #isFull = false;
   #timer: Timeout | undefined;
 
-  constructor(store: Store, send: (message: FromWorker) => void, { state, origin, reportsErrors }: RunnerSettings) {
+  constructor(store: Store, send: (message: FromWorker) => void, settings: RunnerSettings) {
+    const { state, origin, reportsErrors, isNode } = settings;
     this.#store = store;
     this.#send = send;
     this.#state = state;
     this.#origin = origin - performance.timeOrigin;
     this.#reportsErrors = reportsErrors;
+    this.#isNode = isNode;
     threadWaits.onBegin = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
@@ -141,6 +145,7 @@ export class Runner {
         args: this.#store.internals.node.refOf(run, at + 2),
         results,
         mayRetry: (flags & RunFlag.RETRY) !== 0,
+        isOnNode: this.#isNode,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         isAlone: (flags & RunFlag.ALONE) !== 0,
@@ -246,8 +251,10 @@ export class Runner {
     let outcome: Outcome = "failed";
     const found = code ? undefined : (findTask(module, task) ?? (await this.#import(number)));
     if (found instanceof Failure) {
-      // A call that was recalled during the import may succeed elsewhere.
-      if (this.#state.begin(call.claim)) this.#reject(call, found);
+      // A call that was recalled during the import may succeed elsewhere. So may a retry, in a cluster.
+      const isOurs = this.#state.begin(call.claim);
+      if (isOurs && call.isOnNode && call.mayRetry) outcome = "retry";
+      else if (isOurs) this.#reject(call, found);
     } else {
       const why = this.#importErrors.get(module);
       const defined =

@@ -43,6 +43,12 @@ export interface Grant {
   readonly client: number;
   readonly priority: number;
   readonly call: Pick<TaskCall, "options" | "stream">;
+  /** How many of the call's retries are used up. The host subtracts them, so that nodes of 0.3 respect the total too. */
+  readonly usedRetries?: number | undefined;
+  /** After an attempt that may be retried, the runner returns the task instead. Release 0.3 neither sets nor reads it. */
+  readonly returnsOnFailure?: boolean | undefined;
+  /** The runner returns the task if it has not started by then, because the nodes that it avoids may be idle. */
+  readonly holdMs?: number | undefined;
 }
 
 /**
@@ -53,8 +59,9 @@ export interface Grant {
  * - `interrupted`: it stopped while the task was running.
  * - `unfetched`: it cannot fetch the task's arguments.
  * - `lost`: the same, for a retry of a task that has already started there.
+ * - `failed`: its attempt has failed, and the grant has `returnsOnFailure`.
  */
-export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched" | "lost";
+export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched" | "lost" | "failed";
 
 export type Message =
   | { type: "ping" | "pong" }
@@ -139,12 +146,16 @@ export type Event =
   | { type: "located"; job: Job; node: string }
   /** The scheduler's effect "withdraw". */
   | { type: "cancel"; job: Job }
+  /** The scheduler's effect of this name. It also concerns guests. */
+  | { type: "retry"; job: Job }
   /** The scheduler has ended the job by itself, because it is closing. See the message "forget". */
   | { type: "closed"; job: Job; isKept: boolean }
   | { type: "disconnect"; client: number }
   // About guests.
   | { type: "prepared"; guest: Guest }
   | { type: "scheduled"; guest: Guest; job: Job }
+  /** A generator with `returnsOnFailure` has stored its first value. */
+  | { type: "yielded"; guest: Guest }
   | { type: "finished"; guest: Guest; hasFailed: boolean; results: unknown }
   | { type: "rejected"; guest: Guest; reason: ReturnReason; detail: string }
   | { type: "recalled" }

@@ -60,6 +60,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   submit: (state, { job, node }) => owner.submit(state, job, node),
   located: (state, { job, node }) => owner.locate(state, job, node),
   cancel: (state, { job }) => owner.cancel(state, job),
+  retry: (state, { job }) => (job.call.isGuest ? runner.onFailed(state, job) : owner.retry(state, job)),
   closed: (state, { job, isKept }) => owner.close(state, job, isKept),
   disconnect: (state, { client }) => owner.disconnect(state, client),
   prepared: (state, { guest }) => runner.onPrepared(state, guest),
@@ -67,6 +68,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
     guest.job = job;
     if (guest.state === "gone") state.effects.push({ type: "schedule", event: { type: "release", job } });
   },
+  yielded: (state, { guest }) => guest.state === "scheduled" && state.unannounced.add(guest),
   finished: (state, { guest, hasFailed, results }) => runner.onFinished(state, guest, hasFailed, results),
   rejected: (state, { guest, reason, detail }) => runner.onRejected(state, guest, reason, detail),
   printed: (state, { client, lines }) => {
@@ -101,7 +103,8 @@ function tick(state: State): void {
   state.heartbeatAt = state.now + HEARTBEAT_MS;
   for (const session of [...state.sessions.values()]) watch(state, session);
   owner.expireRefusals(state);
-  routeParked(state);
+  if (state.lanes.values().some(({ rerouteAt }) => rerouteAt <= state.now)) reroute(state);
+  else routeParked(state);
 }
 
 // Pings a node while something depends on it, and acts on its silence.

@@ -2,11 +2,12 @@
 
 import type { Job } from "../../../tasks/core/job.ts";
 import { MODULE_REFUSAL_TTL_MS } from "../../timeouts.ts";
-import type { Message } from "./events.ts";
+import type { Grant, Message } from "./events.ts";
+import { Failures } from "./failures.ts";
 import { retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
 import { MAX_CLAIM } from "./room.ts";
-import { canTake, codeOf, giveToScheduler, reroute, route } from "./routing.ts";
+import { canTake, codeOf, giveToScheduler, isUnpinned, reroute, route } from "./routing.ts";
 import { send } from "./sessions.ts";
 import { nodeStream, type Session, type State, type Task } from "./state.ts";
 
@@ -29,6 +30,17 @@ export function submit(state: State, job: Job, node: string | undefined): void {
   }
   state.transition(task, "locating");
   if (node !== undefined) locate(state, job, node);
+}
+
+/** Places a job whose retry is due. */
+export function retry(state: State, job: Job): void {
+  if (job.state !== "away" || state.tasks.has(job)) return;
+  if (isUnpinned(state, job)) failuresOf(state, job).count(state.config.node, state.now);
+  route(state, { ...newTask(state, job, state.config.node), wasReady: true }, true);
+}
+
+function failuresOf({ failures }: State, job: Job): Failures {
+  return failures.getOrInsertComputed(job, () => new Failures());
 }
 
 export function locate(state: State, job: Job, node: string): void {
@@ -72,7 +84,7 @@ export function onClaim(state: State, session: Session, { lane: name, offer, roo
     if (jobs.length === count) break;
     if (canTake(state, member, job)) jobs.push(job);
   }
-  for (const job of jobs) grant(state, session, job);
+  const grants = jobs.map(job => grant(state, session, job));
   // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
   const isKept = jobs.length === room && lane?.offers.get(offer)?.stream === nodeStream(session.node);
   if (lane !== undefined && !isKept) retract(state, lane, offer);
@@ -81,15 +93,20 @@ export function onClaim(state: State, session: Session, { lane: name, offer, roo
     // Clients take turns.
     if (jobs.length > 0) lane.jobs.levels[0]!.rotate(jobs[0]!.owner);
   }
-  const grants = jobs.map(({ number, owner: client, priority, call }) => ({ number, client, priority, call }));
   if (room > 0) send(state, session, { type: "grant", grants });
 }
 
-function grant(state: State, session: Session, job: Job): void {
+function grant(state: State, session: Session, job: Job): Grant {
   const task = state.tasks.get(job) ?? newTask(state, job, state.config.node);
   if (task.state === "new") state.effects.push({ type: "schedule", event: { type: "sendAway", job } });
   state.transition(task, "granted", session);
   session.servedClients.add(job.owner);
+  const { number, owner: client, priority, call, retriesLeft } = job;
+  if (call.options.retries === 0) return { number, client, priority, call };
+  const holdMs = Math.ceil((state.failures.get(job)?.until ?? 0) - state.now);
+  const usedRetries = call.options.retries - retriesLeft;
+  const returnsOnFailure = retriesLeft > 0 && isUnpinned(state, job);
+  return { number, client, priority, call, usedRetries, returnsOnFailure, ...(holdMs > 0 && { holdMs }) };
 }
 
 export function onStreaming(state: State, { granted, node }: Session, number: number): void {
@@ -120,6 +137,8 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
       state.transition(task, "parked");
     } else if (reason === "unfetched") {
       onUnfetched(state, task, `node ${name} could not fetch the arguments of task "${task.job.call.task}": ${detail}`);
+    } else if (reason === "failed") {
+      onFailed(state, task, session.node);
     } else if (reason === "lost") {
       lose(state, task, `node ${name} could not fetch the arguments (${detail})`);
     } else if (reason === "interrupted" && !options.idempotent) {
@@ -129,6 +148,14 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
     }
   }
   if (reason === "refused") reroute(state);
+}
+
+// The scheduler waits out the delay, and then asks for the retry to be placed.
+function onFailed(state: State, task: Task, node: string): void {
+  const { job } = task;
+  failuresOf(state, job).reportedBy = node;
+  state.transition(task, "gone");
+  state.effects.push({ type: "schedule", event: { type: "failedAway", job } });
 }
 
 // The task has not started, so it needs no retry. It runs here if it can, where its worker reports a lost argument.

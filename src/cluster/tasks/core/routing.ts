@@ -22,7 +22,7 @@ export function canRunHere({ scheduler, resources }: State, { call }: Job): bool
 }
 
 /** Whether a job of this node may run on any node that fits. */
-function isUnpinned({ unpinned }: State, job: Job): boolean {
+export function isUnpinned({ unpinned }: State, job: Job): boolean {
   return !job.call.isGuest && (job.call.near === undefined || unpinned.has(job));
 }
 
@@ -38,7 +38,12 @@ export function isAvailable(state: State, { id, isActive, problem }: Member): bo
 
 /** Whether a node may be granted the job now. */
 export function canTake(state: State, member: Member | undefined, job: Job): member is Member {
-  return member !== undefined && isAvailable(state, member) && isCapable(state, member, job);
+  if (member === undefined || avoids(state, job, member.id)) return false;
+  return isAvailable(state, member) && isCapable(state, member, job);
+}
+
+function avoids({ failures, now }: State, job: Job, node: string): boolean {
+  return job.retries > 0 && failures.get(job)?.avoids(node, now) === true;
 }
 
 function isCapable(state: State, member: Member, job: Job): boolean {
@@ -66,17 +71,24 @@ export function route(state: State, task: Task, isFirst = false): void {
   const preferred = state.members.get(task.preferred);
   const fitsHere = canRunHere(state, job);
   if (near !== undefined && !(preferred === undefined ? fitsHere : fits(preferred, options))) state.unpinned.add(job);
+  const failures = state.failures.get(job);
+  if (failures !== undefined) {
+    const others = [...state.members.values()].filter(one => isAvailable(state, one) && isCapable(state, one, job));
+    failures.choose(job, [...others.map(({ id }) => id), ...(fitsHere ? [state.config.node] : [])]);
+  }
   if (job.state !== "away") {
     giveToScheduler(state, task);
   } else if (canTake(state, preferred, job)) {
     state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable(state, job)), isFirst);
-  } else if (fitsHere) {
+  } else if (fitsHere && !avoids(state, job, state.config.node)) {
     giveToScheduler(state, task);
   } else {
     const nodes = nodesFor(state, job);
     if (nodes.length > 0) state.transition(task, "offered", laneFor(state, job, nodes, false), isFirst);
     else park(state, task);
   }
+  if (task.lane !== undefined && failures !== undefined && failures.until > state.now)
+    task.lane.rerouteAt = Math.min(task.lane.rerouteAt, failures.until);
 }
 
 // The nodes that may be granted the job now.
@@ -86,8 +98,10 @@ function nodesFor(state: State, job: Job): string[] {
 
 /** Routes all waiting tasks again in their order, after the choice of nodes has changed. */
 export function reroute(state: State): void {
-  for (const lane of state.lanes.values())
+  for (const lane of state.lanes.values()) {
+    lane.rerouteAt = Number.POSITIVE_INFINITY;
     for (const job of [...lane.jobs.jobs()]) state.transition(state.tasks.get(job)!, "parked");
+  }
   routeParked(state);
 }
 

@@ -121,7 +121,8 @@ export function onGrant(state: State, session: Session, grants: readonly Grant[]
     session.guests.set(grant.number, guest);
     state.guests.add(guest);
     state.preparing.add(guest);
-    if (grant.call.stream) state.unannounced.add(guest);
+    // The owner must not look for values here while the generator may still be returned.
+    if (grant.call.stream && !grant.returnsOnFailure) state.unannounced.add(guest);
     state.guestResources.charge(grant, 1);
     state.arriving.add(client, guest, state.now + state.config.orderMs);
     state.effects.push({ type: "prepare", guest });
@@ -181,11 +182,19 @@ export function onRejected(state: State, guest: Guest, reason: ReturnReason, det
   giveBack(state, [guest], reason === "lost" && !hasStarted(guest.job) ? "unfetched" : reason, detail);
 }
 
+/** Returns a guest that awaits a retry, unless it must be retried here. */
+export function onFailed(state: State, job: Job): void {
+  const guest = state.guests.values().find(other => other.job === job);
+  // An attempt that was killed on account of another job uses no retry, and says nothing about this node.
+  const hasFailed = job.state === "delayed" && job.retriesLeft < job.call.options.retries;
+  if (hasFailed && guest?.state === "scheduled" && guest.grant.returnsOnFailure) giveBack(state, [guest], "failed");
+}
+
 /** Returns guests of one owner, in the order in which they were granted. */
 function giveBack(state: State, guests: readonly Guest[], reason: ReturnReason, detail = ""): void {
   const numbers = guests.filter(isAttached).map(({ grant }) => grant.number);
   if (numbers.length > 0) sendReturn(state, sessionOf(state, guests[0]!), numbers, reason, detail);
-  for (const guest of guests) if (guest.state !== "gone") drop(state, guest);
+  for (const guest of guests) if (guest.state !== "gone") drop(state, guest, reason === "failed");
 }
 
 // Consecutive returns share a message, so that the owner can restore their order.
@@ -203,14 +212,15 @@ export function recall(state: State): void {
 }
 
 /**
- * Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain, or
- * whose resources another task has taken.
+ * Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain,
+ * whose resources another task has taken, or whose `holdMs` is over.
  */
 export function giveBackSurplus(state: State): void {
-  const isStale = ({ job, since }: Guest, index: number) =>
-    job?.state === "ready" &&
-    state.now - since >= PREFETCH_HOLD_MS &&
-    (index >= state.slots || !state.scheduler.resources.fits(job));
+  const isStale = ({ job, since, grant }: Guest, index: number) => {
+    if (job?.state !== "ready") return false;
+    const isInVain = index >= state.slots || !state.scheduler.resources.fits(job);
+    return state.now - since >= (isInVain ? PREFETCH_HOLD_MS : (grant.holdMs ?? Number.POSITIVE_INFINITY));
+  };
   for (const { guests, claims } of state.sessions.values()) {
     // The answer to a claim would overtake the returned tasks.
     if (claims.length > 0 && !state.isDraining) continue;
@@ -245,15 +255,16 @@ export function endClient(state: State, session: Session, client: GuestClient): 
   if (client.guestCount === 0) state.effects.push({ type: "disconnect", client });
 }
 
-/** Stops a guest without storing a result. */
-export function drop(state: State, guest: Guest): void {
+/** Stops a guest without storing a result. With `hasFailed`, its attempt is over and has left the results pending. */
+export function drop(state: State, guest: Guest, hasFailed = false): void {
   const { job } = guest;
   const { effects } = state;
-  effects.push({ type: "discard", guest, hasStarted: hasStarted(job) });
+  const isUnderWay = !hasFailed && hasStarted(job);
+  effects.push({ type: "discard", guest, hasStarted: isUnderWay });
   if (job !== undefined && !isFinal(job.state))
     effects.push({
       type: "schedule",
-      event: hasStarted(job) ? { type: "cancel", job, isEnforced: true } : { type: "release", job },
+      event: isUnderWay ? { type: "cancel", job, isEnforced: true } : { type: "release", job },
     });
   moveGuest(state, guest, "gone");
 }

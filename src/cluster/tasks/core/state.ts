@@ -3,6 +3,7 @@ import type { Job } from "../../../tasks/core/job.ts";
 import { JobQueue } from "../../../tasks/core/job-queue.ts";
 import type { State as Scheduler } from "../../../tasks/core/state.ts";
 import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
+import type { Failures } from "./failures.ts";
 import { Lines } from "./lines.ts";
 
 export interface Config {
@@ -65,7 +66,7 @@ export interface Task {
   since: number;
   /** The node that holds its arguments. */
   preferred: string;
-  /** It was taken from the scheduler's queue, and returns to the front of it. */
+  /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
   lane: Lane | undefined;
   session: Session | undefined;
@@ -78,6 +79,8 @@ export class Lane {
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
   /** When a claim first left tasks behind. For an overflow, since when the scheduler has had such jobs queued. */
   busySince = Number.POSITIVE_INFINITY;
+  /** When the first of its retries stops avoiding other nodes. */
+  rerouteAt = Number.POSITIVE_INFINITY;
 
   /** With `isMovable`, its node is only preferred, and others may help out once that node is busy. */
   constructor(
@@ -164,6 +167,7 @@ export class State {
   readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
   /** How often other nodes have failed to fetch a job's arguments. */
   readonly failedFetches = new WeakMap<Job, number>();
+  readonly failures = new WeakMap<Job, Failures>();
   /** The jobs whose option `near` names a node that lacks their `cpus` or `resources`. */
   readonly unpinned = new WeakSet<Job>();
 
