@@ -21,6 +21,7 @@ const INTERNAL_MODULES = [
   "src/cluster/link/link-client.ts",
   "src/cluster/tasks/module-texts.ts",
   "src/engine/call-site.ts",
+  "src/engine/empty-context.ts",
   "src/gc/thread.ts",
   "src/engine/hot-reload.ts",
   "src/native/backend.ts",

@@ -3,6 +3,7 @@ import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { parseSize, type Size } from "../base/size.ts";
 import { isTerminal, STDERR } from "../base/write-all.ts";
+import { findEmptyContext } from "../engine/empty-context.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
@@ -169,7 +170,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     let store: Store | undefined;
     try {
       store = Store.open(name, { ...storeOptions, ...POOL_DEFAULTS });
-      return new Pool(store, range, directory, options, spawned);
+      const pool = new Pool(store, range, directory, options, spawned);
+      if (range.max === 0) await findEmptyContext();
+      return pool;
     } catch (error) {
       store?.close();
       throw error;

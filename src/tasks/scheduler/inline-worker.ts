@@ -1,4 +1,5 @@
 import { coalesced, now } from "../../base/clock.ts";
+import { inEmptyContext } from "../../engine/empty-context.ts";
 import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { taskContext } from "../client/context.ts";
@@ -67,7 +68,7 @@ export class InlineWorker implements Executor {
   }
 
   run(jobs: readonly Job[]): void {
-    for (const job of jobs) void this.#run(job);
+    for (const job of jobs) void inEmptyContext(() => this.#run(job));
     this.#reportBlocked();
     if (this.#worker.jobs.size > 1) this.#checkWaitsLater();
   }

@@ -1,4 +1,5 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { inEmptyContext } from "../../engine/empty-context.ts";
 import type { Store } from "../../store/store.ts";
 import { actorConflictOf, actorProcess, findActorType } from "../client/actor.ts";
 import { resolveArguments } from "../protocol/arguments.ts";
@@ -10,6 +11,7 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { importModule } from "./import-module.ts";
+import { outsideReplay } from "./replay.ts";
 import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
 
@@ -47,7 +49,7 @@ export class ActorRunner {
     this.#message = message;
     this.#send = send;
     this.#onFailure = onFailure;
-    void this.#construct();
+    void inEmptyContext(() => outsideReplay(() => this.#construct()));
   }
 
   add(calls: readonly CallMessage[]): void {
@@ -80,7 +82,7 @@ export class ActorRunner {
     const object = this.#object;
     this.end();
     try {
-      if (object !== undefined) await disposerOf(object)?.();
+      if (object !== undefined) await inEmptyContext(() => disposerOf(object)?.());
     } catch (error) {
       // Only logged, because often nobody is waiting for the actor to stop.
       console.error(`The dispose method of actor "${withoutFingerprints(this.#message.type)}" failed:`, error);
@@ -122,7 +124,7 @@ export class ActorRunner {
       return;
     }
     while (this.#object !== undefined && this.#queue.length > 0 && this.#running.size < this.#message.concurrency)
-      void this.#call(this.#object, this.#queue.shift()!);
+      void inEmptyContext(this.#callNext);
   }
 
   // Lets pending messages from the host arrive. That takes two event loop turns, since I/O is polled between them.
@@ -134,6 +136,8 @@ export class ActorRunner {
     this.#polledAt = now();
     this.#next();
   }
+
+  readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
   async #call(object: Instance, { job, method, args, result }: CallMessage): Promise<void> {
     const run = (...values: never[]) => {

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/race.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
@@ -147,6 +148,8 @@ async function runEach(
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
   const results: Preserved[] = [];
+  // Undoes an item's `enterWith`, which would otherwise reach the later ones.
+  const inChunkContext = AsyncLocalStorage.snapshot();
   const collect = (result: unknown): Delivery | undefined => {
     if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
     // Copy the result, because the call for the next item may reuse its objects and buffers.
@@ -160,7 +163,7 @@ async function runEach(
     const turn = ownTurn();
     if (turn !== undefined) await turn;
     try {
-      const returned = whenReturned(() => run(value as never), collect);
+      const returned = whenReturned(() => inChunkContext(run, value as never), collect);
       const delivery = returned instanceof Promise ? await returned : returned;
       if (delivery !== undefined) return delivery;
       retries = 0;

@@ -1,4 +1,5 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
+import { findEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
@@ -13,7 +14,6 @@ import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { inherit } from "./inherit.ts";
-import { outsideReplay } from "./replay.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
 import { catchStrayErrors } from "./stray-errors.ts";
@@ -73,6 +73,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   symbols().plasmid_end_with(settings.parent);
   // As a variable, the pool's option also applies to the stores and caches that tasks open.
   if (open.gc !== undefined && open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
+  await findEmptyContext();
   await replayed;
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
@@ -102,7 +103,7 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
     runner.add(message);
   },
   actor: message => {
-    actor = outsideReplay(() => new ActorRunner(store, message.actor, send, () => process.exit(1)));
+    actor = new ActorRunner(store, message.actor, send, () => process.exit(1));
   },
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),

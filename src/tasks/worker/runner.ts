@@ -1,4 +1,5 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { inEmptyContext } from "../../engine/empty-context.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
@@ -160,7 +161,7 @@ export class Runner {
         onFailure: this.#reportsErrors ? failure => this.#noteFailure(job, failure) : undefined,
       };
       if (!call.isLight) this.#queue.push(call);
-      else if (this.#state.take(call.claim)) void this.#run(call);
+      else if (this.#state.take(call.claim)) this.#start(call);
     }
     this.#next();
   }
@@ -221,7 +222,7 @@ export class Runner {
     for (;;) {
       const call = this.#takeNext();
       if (call === undefined) break;
-      if (this.#state.take(call.claim)) void this.#run(call);
+      if (this.#state.take(call.claim)) this.#start(call);
     }
     this.#watch();
   }
@@ -238,6 +239,11 @@ export class Runner {
     // If a result is waiting for store space, start a task that may free some.
     const at = this.#isFull ? this.#queue.findIndex(({ consumes, isAlone }) => consumes && !isAlone) : -1;
     return at < 0 ? undefined : this.#queue.splice(at, 1)[0];
+  }
+
+  // The caller may be a timer or the end of another task, whose context the new one must not inherit.
+  #start(call: QueuedCall): void {
+    void inEmptyContext(() => this.#run(call));
   }
 
   async #run(call: QueuedCall): Promise<void> {
