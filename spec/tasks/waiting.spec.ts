@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { ownTurn, whenReturned } from "../../src/tasks/client/returned.ts";
-import { Pool } from "../../src/tasks/index.ts";
+import { Pool, type PoolOptions } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import * as tasks from "./waiting-tasks.ts";
 
@@ -9,8 +9,8 @@ cleanUpAfterEach();
 
 const PATIENCE = { timeoutMs: 20_000 };
 
-const open = (workers: number) =>
-  Pool.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory, workers });
+const open = (workers: number, options: PoolOptions = {}) =>
+  Pool.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory, workers, ...options });
 const otherStore = (): tasks.Place => [freshStore().name, directory];
 const freshCache = () => Cache.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory });
 const times = <T>(count: number, make: (i: number) => T) => Array.from({ length: count }, (_, i) => make(i));
@@ -58,12 +58,13 @@ test.each([0, 1])("tasks that wait on either end of a channel let the other end 
 });
 
 test.each([
-  ["get", tasks.get, [5, 5, 5]],
-  ["getSync", tasks.getSync, [5, 5, 5]],
-  ["follow", tasks.follow, [5, 6, 7]],
-] as const)("tasks that %s a name in another store let its writer run", async (_, task, expected) => {
+  ["get", tasks.get, [5, 5, 5], {}],
+  ["getSync", tasks.getSync, [5, 5, 5], {}],
+  // These tasks share an iterator, so no extra worker may start.
+  ["follow", tasks.follow, [5, 6, 7], { maxClients: 2 }],
+] as const)("tasks that %s a name in another store let its writer run", async (_, task, expected, options) => {
   const place = otherStore();
-  await using pool = await open(1);
+  await using pool = await open(1, options);
   const refs = times(3, () => task.submit(place));
   tasks.put.submit(place, 5);
   expect<unknown>(await pool.store.get(refs, PATIENCE)).toEqual(expected);
