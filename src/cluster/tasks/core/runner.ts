@@ -47,6 +47,10 @@ function keyOf({ owner, lane }: Offer): string {
 /** Claims the offers that this node has room for, and reads more. */
 export function pull(state: State): void {
   if (state.isDraining || !state.isOnline) {
+    // A read that began earlier may still bring an offer, which the other nodes would miss until it expires.
+    for (const { offer, isReported } of state.held.values())
+      if (!isReported && state.members.has(offer.owner))
+        send(state, sessionWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
     state.held.clear();
     return;
   }
