@@ -10,7 +10,20 @@ export class ServerCall implements Call {
   job!: Job;
   /** The attempt was discarded. */
   isVoid = false;
+  wasOnWorker = false;
   hasStarted = false;
+  hasYielded = false;
+  /** What the task does on this node. */
+  readonly program: ClusterProgram;
+  /** The version of its module that a worker loads. */
+  version: number;
+  /** When the task queue got it, and when it then learned where its arguments are, or got its argument list. */
+  queuedAt = Infinity;
+  readyAt = Infinity;
+  /** Where the values of a generator appear, as far as this server has been told. */
+  streamsOn: Node | undefined;
+  /** The node that it was last granted to. */
+  runner: Node | undefined;
   readonly needs: readonly Entry[];
   #entry: Entry;
 
@@ -19,12 +32,14 @@ export class ServerCall implements Call {
     node: Node,
     readonly guest?: Guest,
   ) {
+    const { program } = task;
+    const { breakage } = node.setup;
+    if (breakage === "throws") this.program = { ...program, throws: Infinity };
+    else if (breakage === "crashes") this.program = { ...program, steps: [{ type: "crash", times: Infinity }] };
+    else this.program = program;
+    this.version = task.version;
     this.#entry = node.entryOf(task);
     this.needs = task.needs.map(need => node.entryOf(need));
-  }
-
-  get program(): ClusterProgram {
-    return this.task.program;
   }
 
   get result(): Result | undefined {

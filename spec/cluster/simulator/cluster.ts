@@ -2,16 +2,19 @@
 
 import type { Effect, Event } from "../../../src/cluster/tasks/core/events.ts";
 import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
+import { STREAM_BLOCK_MS } from "../../../src/cluster/timeouts.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
 import { Clock } from "../../tasks/simulator/clock.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import { Network } from "./network.ts";
 import { Node } from "./node.ts";
+import { Progress } from "./progress.ts";
 import { RENEWAL_MS, Redis } from "./redis.ts";
-import { type Incident, type Scenario, scenarioOf } from "./scenario.ts";
-import { CLIENT, type Server } from "./server.ts";
+import { type Incident, RECOVERY_MS, type Scenario, scenarioOf, troubleMsOf } from "./scenario.ts";
+import type { Server } from "./server.ts";
 import { Task } from "./task.ts";
 import { fieldsOf, Trace } from "./trace.ts";
+import { Traffic } from "./traffic.ts";
 
 /** Every task ends at most this long after the last incident. */
 const TIME_LIMIT_MS = 90_000;
@@ -59,6 +62,8 @@ export class Cluster {
   readonly clock = new Clock();
   readonly redis = new Redis(this.clock);
   readonly network = new Network(this);
+  readonly progress = new Progress(this);
+  readonly traffic = new Traffic(this);
   readonly random: Random;
   readonly scenario: Scenario;
   readonly plant: Plant;
@@ -67,12 +72,14 @@ export class Cluster {
   /** By name, subtasks included. */
   readonly tasks = new Map<string, Task>();
   readonly topLevel: Task[] = [];
-  /** The number of faults so far that may have cost a running task or a result, according to the docs. */
+  /** The number of faults so far that may have cost a result, according to the docs. */
   losses = 0;
   /** The nodes that others may have given up on. */
   readonly excused = new Set<Node>();
   /** When a node or Redis first became unavailable. */
   troubledAt = Infinity;
+  /** From then on, the faults so far have no effect on where and when tasks run. */
+  calmAt = 0;
   /** When a task last ended. */
   endedAt = 0;
   #disruptedMs = 0;
@@ -97,18 +104,19 @@ export class Cluster {
   run(): this {
     const { clock, nodes, scenario } = this;
     for (const node of nodes) node.start();
-    for (const { setup } of nodes) if (setup.defect !== undefined) this.seen.add(setup.defect);
-    for (const { at, owner, program } of scenario.calls) {
-      const task = new Task(program, nodes[owner]!);
+    for (const { setup } of nodes) this.seen.add(setup.defect ?? setup.breakage ?? "healthy");
+    for (const { at, owner, client, program } of scenario.calls) {
+      const task = new Task(program, nodes[owner]!, client);
       this.topLevel.push(task);
       clock.at(START_MS + at, () => this.#submit(task));
     }
     for (const incident of scenario.incidents) clock.at(START_MS + incident.at, () => this.#cause(incident));
-    const calmAt = START_MS + Math.max(0, ...scenario.incidents.map(({ at, ms }) => at + ms));
-    this.#runUntil(calmAt + TIME_LIMIT_MS, () => this.#read());
+    const lastAt = START_MS + Math.max(0, ...scenario.incidents.map(({ at, ms }) => at + ms));
+    const limit = Math.max(lastAt, scenario.calls.at(-1)?.at ?? 0) + TIME_LIMIT_MS;
+    this.#runUntil(limit, () => this.#read());
     this.#checkPace();
-    this.#runUntil(calmAt + TIME_LIMIT_MS, () => (clock.now > calmAt ? this.#read() : "hang: an incident"));
-    for (const node of nodes) this.#whenServing(node, server => this.#disconnect(server));
+    this.#runUntil(limit, () => (clock.now > lastAt ? this.#read() : "hang: an incident"));
+    for (const node of nodes) for (const client of node.clients) this.#disconnect(node, client);
     this.#runUntil(clock.now + CLEANUP_LIMIT_MS, () => this.#leftover());
     for (const { server, isOff } of nodes) if (!isOff) this.#checkLineage(server);
     return this;
@@ -118,18 +126,31 @@ export class Cluster {
     return this.nodes[id.charCodeAt(0) - 65]!;
   }
 
+  /** Notes a fault that lasts for `ms`. */
+  disturb(ms = 0): void {
+    this.calmAt = Math.max(this.calmAt, this.clock.now + ms + RECOVERY_MS);
+  }
+
+  /** Notes a fault of a node that may cost its results, and the tasks that it has or takes within `ms`. */
+  doubt(node: Node, ms: number): void {
+    this.losses++;
+    node.doubtedUntil = Math.max(node.doubtedUntil, this.clock.now + ms);
+  }
+
   onExpelled(node: Node): void {
     this.trace?.add(this.clock.now, node.id, "is expelled");
     this.seen.add("expelled");
-    this.#excuse(node);
+    // A node that cannot be reached does not learn that its session has ended, so its last read may swallow an offer.
+    this.disturb(node.setup.defect === "unreachable" ? STREAM_BLOCK_MS : 0);
+    this.#excuse(node, RECOVERY_MS);
   }
 
   describe(): string {
     const { nodes, calls, incidents: _, ...settings } = this.scenario;
     const setups = nodes.map((setup, index) => `node ${this.nodes[index]!.id} ${fieldsOf(setup)}`);
-    const tasks = calls.map(({ owner, program: { id, file: _, inputs: __, needs, ...program } }) => {
+    const tasks = calls.map(({ owner, client, program: { id, file: _, inputs: __, needs, ...program } }) => {
       const names = needs.map(index => `task${calls[index]!.program.id}`);
-      return `task${id}(${names}) of ${this.nodes[owner]!.id} ${fieldsOf(program)}`;
+      return `task${id}(${names}) of ${this.nodes[owner]!.id}${client} ${fieldsOf(program)}`;
     });
     return [fieldsOf(settings), ...setups, ...tasks].join("\n");
   }
@@ -157,19 +178,19 @@ export class Cluster {
   #submit(last: Task): void {
     const { home } = last;
     this.#whenServing(home, server => {
-      for (const task of this.topLevel.slice(0, this.topLevel.indexOf(last) + 1)) {
-        if (task.home !== home || home.hasNoClient || home.tasks.includes(task)) continue;
-        home.tasks.push(task);
-        server.accept(task, CLIENT);
+      for (const task of this.topLevel) {
+        if (task.home === home && task.hasClient && task.submittedAt === Infinity) {
+          home.tasks.push(task);
+          server.accept(task, task.client);
+        }
+        if (task === last) return;
       }
     });
   }
 
   // Once a client's tasks have ended, it reads their results.
   #read(): string | undefined {
-    const missing = this.topLevel.filter(
-      task => !task.home.hasNoClient && task.home.entryOf(task).result === undefined,
-    );
+    const missing = this.topLevel.filter(task => task.hasClient && task.home.entryOf(task).result === undefined);
     for (const task of missing) {
       const { server } = task.home;
       const entry = task.home.entryOf(task);
@@ -185,26 +206,24 @@ export class Cluster {
 
   // Without faults, no task waits for a timeout, such as the expiry of an offer.
   #checkPace(): void {
-    const { nodes, calls, incidents } = this.scenario;
-    if (incidents.length > 0 || nodes.some(({ defect }) => defect === "unreachable" || defect === "wrongSecret"))
-      return;
+    const { calls, incidents } = this.scenario;
+    if (incidents.length > 0 || this.calmAt > 0) return;
     const limit =
       START_MS + (calls.at(-1)?.at ?? 0) + [...this.tasks.values()].reduce((sum, task) => sum + task.maxMs, 0);
     check(this.endedAt <= limit, () => `slow: the last task ended at ${this.endedAt} ms, and not by ${limit} ms`);
   }
 
-  #disconnect(server: Server): void {
-    server.node.hasNoClient = true;
-    server.disconnect(CLIENT);
+  #disconnect(node: Node, client: number): void {
+    this.#whenServing(node, server => node.clients.delete(client) && server.disconnect(client));
   }
 
   #leftover(): string | undefined {
-    for (const { id, server, isOff, hasNoClient } of this.nodes) {
+    for (const { id, server, isOff, clients: own } of this.nodes) {
       if (isOff) continue;
       const { state, clients, guests, streams } = server.queue;
       const sessions = [...state.sessions.values()];
       const counts = {
-        "a stopped server or a client": Number(!server.takesRequests || !hasNoClient),
+        "a stopped server or a client": Number(!server.takesRequests || own.size > 0),
         jobs: server.state.jobs.size + state.tasks.size,
         "running functions": server.liveWorkers.filter(({ running }) => running.size > 0).length,
         guests: state.guests.size + guests.size,
@@ -213,6 +232,9 @@ export class Cluster {
         lanes: state.lanes.size + state.parked.size,
         offers: streams.posted.size + state.held.size,
         messages: Number(!isQuiet(state)),
+        // A node that cannot be reached is pinged for as long as it is listed.
+        timers: Number(state.tickAt < Infinity && this.nodes.every(({ setup }) => setup.defect === undefined)),
+        refusals: state.refusals.size,
         "sessions with nodes that have left": sessions.filter(({ node }) => this.nodeOf(node).isOff).length,
         fetches: server.results.fetching.size,
       };
@@ -227,19 +249,19 @@ export class Cluster {
     check(graph.size + graph.bytes === 0, () => `left behind on ${node.id}: lineage`);
   }
 
-  #excuse(node: Node): void {
-    this.losses++;
+  #excuse(node: Node, ms: number): void {
+    this.doubt(node, ms);
     this.excused.add(node);
   }
 
   #disrupt(ms: number): void {
     this.#disruptedMs += ms;
     if (this.#disruptedMs < HARMLESS_DISRUPTION_MS) return;
-    this.losses++;
-    for (const node of this.nodes) this.excused.add(node);
+    for (const node of this.nodes) this.#excuse(node, ms + RECOVERY_MS);
   }
 
-  #cause({ type, ms, node: index, target }: Incident): void {
+  #cause(incident: Incident): void {
+    const { type, ms, node: index, target } = incident;
     const { clock, redis, network, nodes } = this;
     const node = nodes[index]!;
     const { server } = node;
@@ -250,14 +272,17 @@ export class Cluster {
     if (!server.isAlive && !type.startsWith("redis")) return;
     this.seen.add(type);
     this.trace?.add(clock.now, node.id, `INCIDENT ${type} for ${ms} ms`);
-    if (!["cancel", "disconnect", "workerCrash"].includes(type)) this.troubledAt = Math.min(this.troubledAt, clock.now);
+    if (troubleMsOf(incident) > 0) this.troubledAt = Math.min(this.troubledAt, clock.now);
+    // A node that stops or drains is in no trouble while the others know about it.
+    if (troubleMsOf(incident) > 0 && type !== "drain" && type !== "restart")
+      this.disturb(troubleMsOf(incident) - RECOVERY_MS);
     switch (type) {
       case "kill":
-        this.#excuse(node);
+        this.#excuse(node, Infinity);
         node.switchOff();
         break;
       case "crash":
-        this.losses++;
+        this.doubt(node, ms);
         server.exit();
         startAgain();
         break;
@@ -302,12 +327,20 @@ export class Cluster {
         if (target < 50) network.cut(other, node, ms);
         break;
       }
+      case "fullStore":
+        node.fullUntil = Math.max(node.fullUntil, until);
+        break;
+      case "deploy":
+        node.version ||= 1;
+        break;
       case "cancel":
         server.after(0, () => node.tasks.length > 0 && server.cancel(pick(node.tasks)!));
         break;
-      case "disconnect":
-        for (const task of node.tasks) task.isCancelled = true;
-        this.#whenServing(node, current => this.#disconnect(current));
+      case "disconnect": {
+        const client = pick(node.tasks)?.client ?? 1;
+        for (const task of node.tasks) task.isCancelled ||= task.client === client;
+        this.#disconnect(node, client);
+      }
     }
   }
 

@@ -1,7 +1,7 @@
 import type { Derivation } from "../../../src/cluster/lineage/graph.ts";
 import type { Future } from "../../tasks/simulator/pool.ts";
 import type { Cluster } from "./cluster.ts";
-import type { NodeSetup } from "./scenario.ts";
+import { CLIENTS, type NodeSetup } from "./scenario.ts";
 import { Server } from "./server.ts";
 import type { Task } from "./task.ts";
 
@@ -11,17 +11,24 @@ export interface Entry extends Future {
   at?: Node | undefined;
 }
 
-/** A machine, with what survives its server: the store, the journal of lineage, and a client. */
+/** A machine, with what survives its server: the store, the journal of lineage, and the clients. */
 export class Node {
   readonly id: string;
   readonly secret: string;
   readonly store = new Map<Task, Entry>();
-  /** The tasks that the client has submitted. */
+  /** The tasks that the clients have submitted. */
   readonly tasks: Task[] = [];
   server!: Server;
-  isOff = false;
-  /** The client has exited. */
-  hasNoClient = false;
+  /** The clients that have not exited. */
+  readonly clients = new Set(CLIENTS);
+  /** See `NodeSetup`. */
+  version: number;
+  /** Tasks that it has granted or been granted until then may be lost through a fault of this node. */
+  doubtedUntil = -1;
+  fullUntil = 0;
+  /** The most tasks of other nodes that it has had at once. */
+  maxGuests = 0;
+  offAt = Infinity;
   pausedUntil = 0;
   cutOffUntil = 0;
   lacksAclUntil = 0;
@@ -33,7 +40,12 @@ export class Node {
     index: number,
   ) {
     this.id = String.fromCharCode(65 + index);
+    this.version = setup.version;
     this.secret = setup.defect === "wrongSecret" ? this.id : "";
+  }
+
+  get isOff(): boolean {
+    return this.offAt < Infinity;
   }
 
   get reachesRedis(): boolean {
@@ -48,6 +60,10 @@ export class Node {
     return this.reachesRedis && !this.lacksAcl;
   }
 
+  versionOf(module: string): number {
+    return module === "b" ? this.version : 1;
+  }
+
   entryOf(task: Task): Entry {
     return this.store.get(task) ?? this.store.getOrInsert(task, { waiters: [] });
   }
@@ -59,13 +75,14 @@ export class Node {
       this.cluster.clock.after(200, () => this.start(journal));
       return;
     }
+    if (this.#starts > 0) this.cluster.disturb();
     this.server = new Server(this, `${this.id}${++this.#starts}e`, journal);
     this.server.start();
   }
 
   switchOff(): void {
-    this.isOff = true;
-    this.hasNoClient = true;
+    this.offAt = this.cluster.clock.now;
+    this.clients.clear();
     this.store.clear();
     this.server.exit();
   }

@@ -7,14 +7,15 @@ import { sessionIdFor } from "../../../src/cluster/tasks/core/sessions.ts";
 import { State } from "../../../src/cluster/tasks/core/state.ts";
 import { validate } from "../../../src/cluster/tasks/core/validate.ts";
 import { MIN_RENEWAL_INTERVAL_MS, MIN_SESSION_LOSS_MS } from "../../../src/cluster/timeouts.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
+import { isFinal, type Job } from "../../../src/tasks/core/job.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
-import type { Result } from "../../tasks/simulator/pool.ts";
+import { check, type Result } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
+import { checkGrant, checkRelease } from "./placement.ts";
 import { Streams } from "./redis.ts";
-import { NODE_TIMEOUT_MS } from "./scenario.ts";
+import { NODE_TIMEOUT_MS, STALL_MS } from "./scenario.ts";
 import type { Server } from "./server.ts";
 import type { Task } from "./task.ts";
 import { describe } from "./trace.ts";
@@ -33,6 +34,7 @@ export class Queue {
   readonly clients = new Map<GuestClient, number>();
   readonly guests = new Map<Guest, ServerCall>();
   readonly #server: Server;
+  readonly #line: ServerCall[] = [];
   #effects: Effect[] | undefined;
   #tick: Timer | undefined;
   #isDispatchDue = false;
@@ -42,13 +44,17 @@ export class Queue {
 
   constructor(server: Server) {
     this.#server = server;
-    this.state = new State({ node: server.node.id, epoch: server.epoch, ...TIMEOUTS }, server.state);
+    const { scaleUpMs } = server.cluster.scenario;
+    this.state = new State({ node: server.node.id, epoch: server.epoch, scaleUpMs, ...TIMEOUTS }, server.state);
     this.streams = new Streams(server);
     const { seen } = server.cluster;
     const transition = this.state.transition.bind(this.state);
     this.state.transition = (task, to, ...rest) => {
       seen.add(`task ${task.state} ${to}`);
+      if (task.job.state === "away" && to !== "locating" && ["new", "locating"].includes(task.state))
+        checkRelease(server, server.callOf(task.job));
       transition(task, to, ...rest);
+      if (to === "granted") this.#onGrant(server.callOf(task.job));
     };
   }
 
@@ -68,7 +74,8 @@ export class Queue {
 
   /** Call it when all effects of both state machines have been performed. */
   validate(): void {
-    if (this.#hasChanged) validate(this.state);
+    if (!this.#hasChanged) return;
+    validate(this.state);
     this.#hasChanged = false;
   }
 
@@ -87,8 +94,48 @@ export class Queue {
   }
 
   onFetchError(need: Task): void {
-    for (const [guest, { task }] of this.guests)
-      if (task.needs.includes(need)) this.emit({ type: "rejected", guest, reason: "lost", detail: need.name });
+    for (const [guest, { task }] of this.guests) {
+      if (!task.needs.includes(need)) continue;
+      task.interruptedAt = this.#server.now;
+      this.emit({ type: "rejected", guest, reason: "lost", detail: need.name });
+    }
+  }
+
+  /** How much longer a task may have to wait for an earlier one of its client to be located, or to arrive. */
+  heldMsOf(call: ServerCall): number {
+    const index = this.#line.indexOf(call);
+    const { now } = this.#server;
+    const holdsUp = ({ guest, job, readyAt }: ServerCall) =>
+      readyAt === Infinity &&
+      guest?.client === call.guest?.client &&
+      (guest === undefined ? job.owner === call.job.owner && job.state === "away" : this.guests.has(guest));
+    const last = index > 0 ? this.#line.findLast((other, at) => at < index && holdsUp(other)) : undefined;
+    return last === undefined ? 0 : last.queuedAt + TIMEOUTS.orderMs - now;
+  }
+
+  /** Call it when the task queue gets an own task or a guest. */
+  lineUp(call: ServerCall): void {
+    call.queuedAt = this.#server.now;
+    this.#line.push(call);
+  }
+
+  /** The function of a guest starts. A generator yields at once, unless it is about to fail. */
+  onGuestStart(call: ServerCall): void {
+    const { guest, task, program } = call;
+    call.hasYielded = program.isStream && task.thrown >= program.throws;
+    if (call.hasYielded && guest!.grant.returnsOnFailure) this.emit({ type: "yielded", guest: guest! });
+    if (!program.prints) return;
+    const printed = `${task.name} ${task.runs.length}`;
+    task.unprinted.add(printed);
+    this.emit({ type: "printed", client: guest!.client, lines: { printed, isError: false } });
+  }
+
+  #onGrant(call: ServerCall): void {
+    const { cluster, now } = this.#server;
+    call.runner = cluster.nodeOf(call.job.node!);
+    call.task.grantedAt = now;
+    call.task.grants++;
+    checkGrant(this.#server, call);
   }
 
   #handle(original: Event): void {
@@ -117,6 +164,7 @@ export class Queue {
     const server = this.#server;
     const { cluster } = server;
     server.log(() => describe(effect, "  "));
+    cluster.traffic.add(effect);
     if (effect.type === "schedule") {
       server.emit(effect.event);
     } else if (effect.type === "recall") {
@@ -141,9 +189,8 @@ export class Queue {
       this.#collect(effect.job, cluster.nodeOf(effect.node), effect.results as Result | undefined);
     } else if (effect.type === "lose") {
       const { job, failure } = effect;
-      const { timeoutMs = Infinity } = job.call.options;
-      if (failure.kind === "cancelled" && server.now >= cluster.troubledAt + timeoutMs)
-        server.callOf(job).task.interruptions++;
+      const { task, runner } = server.callOf(job);
+      task.checkLostAttempt(runner!, failure);
       server.emit({ type: "lost", job, isSpent: false, failure });
       if (job.state === "away") this.emit({ type: "submit", job, node: server.node.id });
     } else if (effect.type === "disconnect") {
@@ -154,9 +201,37 @@ export class Queue {
     } else if (effect.type === "start") {
       this.#start(effect.guest);
     } else if (effect.type === "discard") {
-      this.guests.get(effect.guest)?.discard();
-      this.guests.delete(effect.guest);
+      this.#discard(effect.guest, effect.hasStarted);
+    } else if (effect.type === "print") {
+      const { printed } = effect.lines;
+      check(cluster.tasks.get(printed.split(" ")[0]!)!.unprinted.delete(printed), () => `printed again: ${printed}`);
+    } else if (effect.type === "streaming") {
+      const call = server.callOf(effect.job);
+      check(call.program.isStream, () => `not a generator: ${call.task.name}`);
+      call.streamsOn = cluster.nodeOf(effect.node);
+    } else if (effect.type === "announced") {
+      this.#announce(effect.guest);
     }
+  }
+
+  // Only the results of an attempt that has not started may still be read from its owner.
+  #discard(guest: Guest, hasStarted: boolean): void {
+    const call = this.guests.get(guest);
+    if (call === undefined) return;
+    check(
+      hasStarted ? call.wasOnWorker || isFinal(call.job.state) : !call.hasStarted || call.job.state === "delayed",
+      () => `wrongly discarded: ${call.task.name}`,
+    );
+    call.discard();
+    this.guests.delete(guest);
+  }
+
+  // Until it is on a worker, a generator may still move to another node.
+  #announce(guest: Guest): void {
+    const call = this.guests.get(guest)!;
+    const isDue = call.program.isStream && call.streamsOn === undefined && call.wasOnWorker;
+    check(isDue && (call.hasYielded || !guest.grant.returnsOnFailure), () => `wrongly announced: ${call.task.name}`);
+    call.streamsOn = this.#server.node;
   }
 
   #send(to: Node, batch: Batch): void {
@@ -182,17 +257,30 @@ export class Queue {
   #prepare(guest: Guest): void {
     const server = this.#server;
     const task = server.cluster.tasks.get((guest.grant.call as TaskCall).task)!;
-    if (server.node.setup.defect === "lacksModule" && task.program.module === "b") {
-      this.emit({ type: "rejected", guest, reason: "refused", detail: "it lacks the module" });
+    const { node, now } = server;
+    const { module, stalls } = task.program;
+    const version = task.lacksCode ? task.version : task.home.versionOf(module);
+    const hasModule = version === node.versionOf(module);
+    if (!hasModule && (!node.setup.allowsCode || task.lacksCode)) {
+      this.emit({ type: "rejected", guest, reason: "refused", detail: "it lacks this version of the code" });
       return;
     }
     const call = server.callFor(task, guest);
+    call.version = version;
+    this.lineUp(call);
     this.guests.set(guest, call);
-    const prepared = () => this.emit({ type: "prepared", guest });
-    // An earlier attempt may have finished here. Otherwise a long argument list may have to be fetched.
+    node.maxGuests = Math.max(node.maxGuests, this.guests.size);
+    const prepared = () => {
+      call.readyAt = server.now;
+      this.emit({ type: "prepared", guest });
+    };
+    // A bundle or a long argument list has to be fetched, and any list needs space.
+    const isLate = !hasModule || (server.cluster.scenario.hasJitter && server.random(4) === 0);
+    const ms = stalls === "arriving" ? STALL_MS : isLate ? server.random(20) : 0;
+    // An earlier attempt may have finished here.
     if (call.result !== undefined) this.#finish(guest, false);
-    else if (server.random(4) > 0) prepared();
-    else server.after(server.random(20), prepared);
+    else if (ms === 0 && now >= node.fullUntil) prepared();
+    else server.at(Math.max(now + ms, node.fullUntil), prepared);
   }
 
   #start(guest: Guest): void {
@@ -200,10 +288,12 @@ export class Queue {
     const call = this.guests.get(guest);
     if (call === undefined) return;
     const owner = this.clients.getOrInsertComputed(guest.client, () => ++server.lastClient);
-    const { options, near: _, ...sent } = guest.grant.call as TaskCall;
+    checkRelease(server, call);
+    const { options, near: _, lacksCode: __, ...sent } = guest.grant.call as TaskCall;
+    const file = call.version === server.node.versionOf(sent.module) ? undefined : `version ${call.version}`;
     const { priority, usedRetries = 0 } = guest.grant;
     const retries = options.retries - usedRetries;
-    server.add(call, { ...sent, isGuest: true, options: { ...options, priority, retries } }, owner);
+    server.add(call, { ...sent, file, isGuest: true, options: { ...options, priority, retries } }, owner);
     this.emit({ type: "scheduled", guest, job: call.job });
   }
 

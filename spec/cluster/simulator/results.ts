@@ -93,7 +93,7 @@ export class Results {
           server.queue.onFetchError(task);
           return void retry();
         }
-        server.after(task.program.bytes / 10, () => {
+        server.at(Math.max(server.now + task.program.bytes / 10, node.fullUntil), () => {
           this.fetching.delete(task);
           server.put(task, reply);
         });

@@ -5,9 +5,10 @@ import type { Guest, Member } from "../../../src/cluster/tasks/core/events.ts";
 import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
 import { fits } from "../../../src/cluster/tasks/core/routing.ts";
 import { LAST_REPORTS_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
-import type { Amounts } from "../../../src/tasks/core/budgets.ts";
-import type { Effect } from "../../../src/tasks/core/events.ts";
+import type { Effect, Event } from "../../../src/tasks/core/events.ts";
 import { isFinal, isOnWorker, Job } from "../../../src/tasks/core/job.ts";
+import { handle } from "../../../src/tasks/core/machine.ts";
+import { validate } from "../../../src/tasks/core/validate.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
 import { check, type Future, Pool, type Result, type Settlement } from "../../tasks/simulator/pool.ts";
@@ -15,16 +16,14 @@ import { BYTE_LIMIT, expectedOf, type Program } from "../../tasks/simulator/scen
 import { ServerCall } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Node } from "./node.ts";
+import { checkPlace } from "./placement.ts";
 import { Queue } from "./queue.ts";
 import { type Lease, RENEWAL_MS } from "./redis.ts";
 import { Results } from "./results.ts";
-import { type ClusterProgram, STORE_BYTES } from "./scenario.ts";
+import { CLIENTS, type ClusterProgram, STALL_MS, STORE_BYTES } from "./scenario.ts";
 import { Task } from "./task.ts";
 
-/** The scheduler's number for the client on the node. */
-export const CLIENT = 1;
-
-const GPU: Amounts = { gpu: 1 };
+const BYTES_PER_UNIT = 100_000;
 
 export class Server extends Pool<ServerCall> {
   readonly cluster: Cluster;
@@ -36,10 +35,17 @@ export class Server extends Pool<ServerCall> {
   readonly #unfinished = new Map<Task, (() => void)[]>();
   /** The jobs that must wait for an argument to be recomputed. */
   readonly #lostInputs = new WeakSet<Job>();
+  /** The clients that have disconnected. */
+  readonly exited = new Set<number>();
+  #turns = 0;
   isAlive = true;
   hasJoined = false;
   isStopping = false;
-  lastClient = CLIENT;
+  lastClient = CLIENTS.length;
+  /** The number of functions that have started here. */
+  starts = 0;
+  /** When it last had a job, or a task of another node. */
+  busyAt = -Infinity;
 
   constructor(
     readonly node: Node,
@@ -51,11 +57,12 @@ export class Server extends Pool<ServerCall> {
     const config = {
       slots: setup.slots,
       minWorkers: setup.slots,
-      resources: setup.hasGpu ? GPU : {},
+      resources: setup.resources,
       isNode: true,
       ...limits,
     };
-    const scenario = { config, calls: cluster.scenario.calls, importMs: { a: 0, b: 5 }, failedStarts: 0 };
+    const failedStarts = setup.breakage === "failsToStart" ? Infinity : 0;
+    const scenario = { config, calls: cluster.scenario.calls, importMs: { a: 0, b: 5 }, failedStarts };
     super(cluster.clock, cluster.random, scenario, {});
     this.cluster = cluster;
     this.queue = new Queue(this);
@@ -74,11 +81,21 @@ export class Server extends Pool<ServerCall> {
     return timer;
   }
 
+  override latency(): number {
+    return this.cluster.scenario.hasJitter ? super.latency() : 0.1;
+  }
+
   /** One turn of the event loop. */
   turn(work: () => void): void {
+    this.cluster.progress.check();
+    if (this.state.usedSlots + this.queue.guests.size > 0 || this.state.ready.size > 1) this.busyAt = this.now;
     work();
     if (!this.isAlive) return;
-    if (this.dispatch()) this.queue.dispatchSoon();
+    const hasChanged = this.dispatch();
+    if (hasChanged) this.queue.dispatchSoon();
+    // Validation takes time in proportion to the jobs, so with many it is done less often.
+    if (++this.#turns % (1 + (this.state.jobs.size >> 2)) !== 0) return;
+    if (hasChanged) validate(this.state);
     this.queue.validate();
   }
 
@@ -92,8 +109,12 @@ export class Server extends Pool<ServerCall> {
     return this.isAlive && this.hasJoined && !this.isStopping && this.now >= this.node.pausedUntil;
   }
 
+  get takesGuests(): boolean {
+    return this.isAlive && !this.queue.state.isDraining;
+  }
+
   start(): void {
-    const { defect } = this.node.setup;
+    const { defect, breakage } = this.node.setup;
     this.log(() => "starts");
     this.announce();
     this.after(0, () => {
@@ -102,7 +123,9 @@ export class Server extends Pool<ServerCall> {
       this.#renew();
       for (const task of this.node.tasks) this.#resubmit(task);
     });
+    if (breakage === "failsToStart") this.cluster.disturb();
     if (defect !== "wrongSecret" && defect !== "unreachable") return;
+    this.cluster.disturb(this.queue.state.config.silentMs);
     this.after(this.random(300), () => {
       this.queue.problem = defect;
       this.queue.update();
@@ -110,6 +133,7 @@ export class Server extends Pool<ServerCall> {
   }
 
   setDraining(isDraining: boolean): void {
+    this.cluster.disturb();
     this.queue.emit({ type: "drain", isDraining });
     this.announce();
   }
@@ -127,13 +151,13 @@ export class Server extends Pool<ServerCall> {
       this.cluster.scenario.shutdownMs,
       () => {
         for (const job of jobs.values())
-          if (this.callOf(job).hasStarted || job.node !== undefined) this.callOf(job).task.interruptions++;
+          if (this.callOf(job).hasStarted || job.node !== undefined) this.callOf(job).task.interrupt();
         this.emit({ type: "close" });
         this.poll(
           () => isQuiet(this.queue.state),
           LAST_REPORTS_TIMEOUT_MS,
           isDelivered => {
-            if (!isDelivered && this.cluster.isDisrupted) this.cluster.losses++;
+            if (!isDelivered && this.cluster.isDisrupted) this.cluster.doubt(this.node, 0);
             this.queue.streams.close();
             if (this.node.reachesRedis) this.announce(true);
             this.exit();
@@ -147,6 +171,7 @@ export class Server extends Pool<ServerCall> {
   exit(): void {
     this.log(() => "exits");
     this.isAlive = false;
+    this.cluster.disturb();
     this.cluster.redis.unblock(this.queue.streams);
     for (const [task, entry] of this.node.store) {
       entry.waiters.length = 0;
@@ -171,9 +196,11 @@ export class Server extends Pool<ServerCall> {
     const { node, epoch } = this;
     const { leases } = this.cluster.redis;
     if (!node.reachesRedis || !this.isAlive) return;
-    const { isDraining, problem } = this.queue.state;
+    const { isDraining } = this.queue.state;
     const workers = node.setup.defect === "noWorkers" ? 0 : node.setup.slots;
-    const isActive = workers > 0 && !isDraining;
+    const startProblem = this.queue.state.slots === 0 ? "its workers fail to start" : undefined;
+    const problem = workers === 0 ? "it was started without --workers" : (this.queue.state.problem ?? startProblem);
+    const isActive = !isDraining;
     const known = leases.get(node)?.member;
     const isSame = known?.epoch === epoch && known.isActive === isActive && known.problem === problem;
     const { resources } = this.state.config;
@@ -198,6 +225,7 @@ export class Server extends Pool<ServerCall> {
       const [known, lease] = [this.#peers.get(other), cluster.redis.leases.get(other)];
       if (other === node) continue;
       if (lease !== undefined) {
+        if (!other.server.isAlive && !lease.isRestarting) cluster.disturb();
         this.#peers.set(other, lease);
         const problem = other.secret === node.secret ? lease.member.problem : "it has another secret";
         if (known?.member !== lease.member) queue.emit({ type: "member", member: { ...lease.member, problem } });
@@ -222,6 +250,7 @@ export class Server extends Pool<ServerCall> {
   submit(calls: readonly ServerCall[], owner: number, parent: Job): void {
     for (const { task } of calls) {
       task.parent = this.callOf(parent);
+      task.version = task.parent.version;
       this.accept(task, owner, parent);
     }
   }
@@ -232,16 +261,21 @@ export class Server extends Pool<ServerCall> {
   }
 
   place(task: Task, owner: number, parent?: Job): void {
-    const { name, program, needs } = task;
+    const { name, program, needs, lacksCode } = task;
     const { module, options, near, isStream: stream } = program;
-    const given = { task: name, module, options, stream, near, needs: needs.length > 0 ? [] : undefined };
+    const code = { file: parent?.call.file, version: String(task.version), lacksCode };
+    const given = { task: name, module, ...code, options, stream, near, needs: needs.length > 0 ? [] : undefined };
     const canRun = fits({ workers: this.node.setup.slots, resources: this.state.config.resources }, options);
-    const isPlaced = needs.length > 0 || near !== undefined || !canRun || this.queue.state.locating.has(owner);
+    const hasPlace = needs.length > 0 || near !== undefined || program.stalls === "locating";
+    const isPlaced = hasPlace || !canRun || lacksCode || this.queue.state.locating.has(owner);
     const call = this.callFor(task);
     this.log(() => `is given ${name}`);
     this.#unfinished.set(task, []);
+    task.submittedAt = this.now;
+    task.preferred = this.node;
     this.add(call, given as unknown as TaskCall, owner, parent, isPlaced);
     if (isPlaced) this.#locate(call);
+    else call.readyAt = this.now;
   }
 
   add(call: ServerCall, given: TaskCall, owner: number, parent?: Job, isAway = false): void {
@@ -266,6 +300,7 @@ export class Server extends Pool<ServerCall> {
       if (call.guest === undefined) call.task.isCancelled = true;
       this.emit({ type: "cancel", job, isEnforced: true });
     }
+    this.exited.add(owner);
     this.queue.emit({ type: "disconnect", client: owner });
   }
 
@@ -276,7 +311,10 @@ export class Server extends Pool<ServerCall> {
   onStart(call: ServerCall): void {
     this.log(() => `runs ${call.task.name}`);
     call.hasStarted = true;
-    call.task.checkStart();
+    this.starts++;
+    call.task.checkStart(this.node, call.version);
+    checkPlace(this, call);
+    if (call.guest !== undefined) this.queue.onGuestStart(call);
     this.checkBudgets();
     this.#checkMemory();
   }
@@ -284,9 +322,20 @@ export class Server extends Pool<ServerCall> {
   store(call: ServerCall, result: Result): "done" | "failed" {
     const { name, program } = call.task;
     check(result === "failure" || result === expectedOf(this.scenario, program), () => `wrong result: ${name}`);
+    if (result === "failure" && call.result === undefined && call.hasStarted) call.task.checkError(call);
     call.end(result);
     for (const wake of call.waiters.splice(0)) this.after(0.05, wake);
     return result === "failure" ? "failed" : "done";
+  }
+
+  override reserve({ program }: ServerCall): Future | undefined {
+    if (this.now >= this.node.fullUntil || program.bytes === 0) return undefined;
+    const space: Future = { waiters: [] };
+    this.at(this.node.fullUntil, () => {
+      space.result = 0;
+      for (const wake of space.waiters.splice(0)) wake();
+    });
+    return space;
   }
 
   put(task: Task, result: Result): void {
@@ -309,6 +358,17 @@ export class Server extends Pool<ServerCall> {
     }
   }
 
+  override perform(effect: Effect): void {
+    if (effect.type === "run") for (const job of effect.jobs) this.callOf(job).wasOnWorker = true;
+    if (effect.type === "retry") this.queue.emit(effect);
+    else super.perform(effect);
+  }
+
+  /** The scheduler has a simulation of its own, so its state is validated only at the end of a turn. */
+  protected override apply(event: Event): Effect[] {
+    return handle(this.state, event, this.now);
+  }
+
   protected resolve(job: Job): void {
     const { task, needs } = this.callOf(job);
     const report = () => {
@@ -328,11 +388,6 @@ export class Server extends Pool<ServerCall> {
     this.whenStored(this.callOf(job).needs, () => this.emit({ type: "fetched", job }));
   }
 
-  override perform(effect: Effect): void {
-    if (effect.type === "retry") this.queue.emit(effect);
-    else super.perform(effect);
-  }
-
   protected withdraw(job: Job): void {
     this.queue.emit({ type: "cancel", job });
   }
@@ -341,24 +396,28 @@ export class Server extends Pool<ServerCall> {
     const call = this.callOf(job);
     const { task, guest } = call;
     this.cluster.endedAt = this.now;
-    const resubmits = job.owner <= CLIENT && task.isResubmittable && !this.node.hasNoClient;
+    const resubmits = job.owner <= CLIENTS.length && task.isResubmittable && task.hasClient;
     const isLeft =
       this.isStopping && job.parent === undefined && (guest !== undefined || job.node !== undefined || resubmits);
     job.hasLeftResults = isLeft && (cause === "request" || cause === "closed");
     this.log(() => `ends ${task.name}: ${job.state} ${typeof cause === "object" ? cause.message : (cause ?? "")}`);
     // A stopping server does not wait for the next attempt of a task that has thrown.
-    if (job.hasLeftResults && call.hasStarted && job.retries > 0) task.interruptions++;
+    if (job.hasLeftResults && call.hasStarted && job.retries > 0) task.interrupt();
     if (cause !== undefined && !job.hasLeftResults) {
       if (!call.isVoid && call.result === undefined)
         task.checkFailure(cause, this, this.workers.get(worker!)?.hasCrashed === true);
+      call.end("failure");
       this.store(call, "failure");
     }
     if (guest !== undefined) {
       this.queue.onGuestEnd(call);
       return;
     }
-    if (this.queue.state.tasks.has(job))
-      this.queue.emit({ type: "closed", job, isKept: job.hasLeftResults && !resubmits });
+    task.endedAt = this.now;
+    task.isLeftRunning = job.hasLeftResults && !resubmits;
+    if (this.queue.state.tasks.has(job)) this.queue.emit({ type: "closed", job, isKept: task.isLeftRunning });
+    if (job.parent !== undefined && this.exited.has(job.owner))
+      this.queue.emit({ type: "disconnect", client: job.owner });
     if (!job.hasLeftResults) this.results.onEnd(task, job);
     for (const wake of this.#unfinished.get(task) ?? []) this.after(0, wake);
     this.#unfinished.delete(task);
@@ -368,9 +427,9 @@ export class Server extends Pool<ServerCall> {
   #resubmit(task: Task): void {
     const { result, at } = this.node.entryOf(task);
     if (result !== undefined || at !== undefined) return;
-    if (task.isResubmittable && !task.isCancelled && !this.node.hasNoClient) {
+    if (task.isResubmittable && !task.isCancelled && task.hasClient) {
       task.resubmissions++;
-      this.accept(task, CLIENT);
+      this.accept(task, task.client);
     } else {
       task.checkLoss({ cause: "notIdempotent" });
       this.put(task, "failure");
@@ -385,15 +444,22 @@ export class Server extends Pool<ServerCall> {
     if (pending !== undefined) this.#unfinished.get(pending)!.push(() => this.#locate(call));
     if (pending !== undefined || isFinal(job.state)) return;
     const remote = call.needs.find(({ result, at }) => result === undefined && at !== undefined)?.at;
-    const best = (this.cluster.nodes[task.program.near ?? -1] ?? remote ?? node).id;
-    queue.emit({ type: "submit", job, node: remote === undefined ? best : undefined });
-    if (remote !== undefined)
-      this.cluster.network.request(
-        this,
-        remote,
-        () => true,
-        () => queue.emit({ type: "located", job, node: best }),
-      );
+    const best = this.cluster.nodes[task.program.near ?? -1] ?? remote ?? node;
+    const onLocated = () => {
+      if (task.needs.length > 0) job.call.sizes = task.needs.map(({ program }) => program.bytes * BYTES_PER_UNIT);
+      call.readyAt = this.now;
+      task.preferred = best;
+    };
+    const located = () => {
+      onLocated();
+      queue.emit({ type: "located", job, node: best.id });
+    };
+    const isKnown = remote === undefined && task.program.stalls !== "locating";
+    if (isKnown) onLocated();
+    queue.lineUp(call);
+    queue.emit({ type: "submit", job, node: isKnown ? best.id : undefined });
+    if (task.program.stalls === "locating") this.after(STALL_MS, located);
+    else if (remote !== undefined) this.cluster.network.request(this, remote, () => true, located);
   }
 
   // Blocked tasks may exceed the budget, because they may be waiting for the task that comes next.

@@ -1,0 +1,77 @@
+/** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
+
+import { OFFER_DELAY_MS, SPARE_RETRY_WAIT_MS } from "../../../src/cluster/timeouts.ts";
+import { check } from "../../tasks/simulator/pool.ts";
+import type { ServerCall } from "./call.ts";
+import type { Node } from "./node.ts";
+import type { Server } from "./server.ts";
+import type { Task } from "./task.ts";
+
+/** The time in which a task's arguments reach another node at 100 MB/s. */
+export function transferMsOf({ needs }: Task): number {
+  return needs.reduce((sum, { program }) => sum + program.bytes, 0);
+}
+
+/** The nodes that may start a task now. With `near`, that is the given node if possible, and otherwise its own. */
+function candidatesFor(task: Task): readonly Node[] {
+  const { home, program } = task;
+  const { nodes } = home.cluster;
+  const capable = nodes.filter(node => task.canRunOn(node) && (node === home || node.server.takesGuests));
+  const near = nodes[program.near ?? -1];
+  const only = near !== undefined && task.fits(near) ? [near, home].find(node => capable.includes(node)) : undefined;
+  return only === undefined ? capable : [only];
+}
+
+/** Those of the candidates where the task has failed least often. */
+export function bestFor(task: Task, runs = task.runs): readonly Node[] {
+  const candidates = candidatesFor(task);
+  const counts = candidates.map(candidate => runs.filter(({ node }) => node === candidate).length);
+  return candidates.filter((_, index) => counts[index] === Math.min(...counts));
+}
+
+/** Call it when an owner grants a task. */
+export function checkGrant(server: Server, call: ServerCall): void {
+  const { task, job, runner } = call;
+  if (!task.isUndisturbed) return;
+  for (const other of server.state.jobs.values()) {
+    const rival = server.callOf(other);
+    const isQueued = other.state === "ready" || (other.state === "away" && rival.readyAt < Infinity);
+    if (!isQueued || other.node !== undefined || !areAlike(call, rival) || server.queue.heldMsOf(rival) > 0) continue;
+    // A task that has come back goes first.
+    const isEarlier = other.number < job.number && task.grants === 1 && task.runs.length === 0 && !call.wasOnWorker;
+    const isFirst = other.priority > job.priority || (other.priority === job.priority && isEarlier);
+    check(!isFirst, () => `out of order: ${task.name} goes to ${runner!.id} before ${rival.task.name}`);
+  }
+}
+
+/** Call it when a task has been located and is routed, or has arrived and is passed to the scheduler. */
+export function checkRelease(server: Server, call: ServerCall): void {
+  const { task } = call;
+  const isRepeated = call.guest === undefined && (task.grants > 0 || call.wasOnWorker);
+  const isHeld = (!isRepeated && server.queue.heldMsOf(call) > 0) || call.readyAt === Infinity;
+  check(!isHeld || task.isLeftRunning, () => `out of order: ${task.name} overtakes a task on ${server.node.id}`);
+}
+
+/** Call it when the function of a task starts. */
+export function checkPlace(server: Server, { task }: ServerCall): void {
+  const { node } = server;
+  if (!task.isUndisturbed || task.resubmissions > 0) return;
+  const earlier = task.runs.slice(0, -1);
+  const hasWaited = server.now - (earlier.at(-1)?.at ?? Infinity) >= SPARE_RETRY_WAIT_MS;
+  const candidates = hasWaited ? candidatesFor(task) : bestFor(task, earlier);
+  check(candidates.includes(node), () => `misplaced: attempt ${task.runs.length} of ${task.name} runs on ${node.id}`);
+  if (earlier.length > 0) return;
+  const { preferred, submittedAt } = task;
+  if (node === preferred || !candidates.includes(preferred)) return;
+  const mayMove = preferred.server.busyAt >= submittedAt - OFFER_DELAY_MS;
+  check(mayMove, () => `misplaced: ${task.name} runs on ${node.id}, although ${preferred.id} is idle`);
+}
+
+// Whether two tasks of one client may run on the same nodes.
+function areAlike(one: ServerCall, other: ServerCall): boolean {
+  const keyOf = ({ job, guest, task, program: { module, near, needs, stalls, options } }: ServerCall) =>
+    guest === undefined && job.parent === undefined && task.isUndisturbed && needs.length === 0 && !stalls
+      ? JSON.stringify([job.owner, module, task.version, near, options.cpus, options.resources, task.runs.length])
+      : task;
+  return keyOf(one) === keyOf(other);
+}
