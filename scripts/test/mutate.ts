@@ -51,7 +51,7 @@ function run(mutant: Mutant | undefined, maxSeconds: number): { failure: string 
   const limited = ["sh", "-c", `ulimit -c 0; ulimit -t ${Math.ceil(maxSeconds)}; exec "$@"`, "sh", ...test];
   const { success, signalCode, stderr, resourceUsage } = Bun.spawnSync(limited, { env });
   const error = [...stderr.toString().matchAll(/^\w*error: (.*)/gim)].at(-1)?.[1]?.slice(0, 120);
-  const failure = success ? undefined : (signalCode ?? error ?? "failed");
+  const failure = success ? undefined : String(signalCode ?? error ?? "failed");
   return { failure, seconds: Number(resourceUsage.cpuTime.total) / 1e6 };
 }
 
