@@ -18,13 +18,23 @@ export const MAX_SOLITARY_JOBS = 8;
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
   admit(state);
-  let wanted = new Round(state).run();
-  if (isUrgent && wanted > 0) wanted = new Round(state, false).run();
+  if (state.spawnAt === Number.POSITIVE_INFINITY && state.ready.size + state.light.size > 0) {
+    // A job has been queued since the pool gave up. Whatever kept workers from starting may have been fixed.
+    state.spawnAt = 0;
+    state.failedStarts = 0;
+  }
+  let wanted = assign(state, isUrgent);
   if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
     admitFirst(state);
-    wanted = new Round(state).run();
+    wanted = assign(state, isUrgent);
   }
   scale(state, wanted);
+}
+
+// Returns the number of additional workers that the remaining jobs need.
+function assign(state: State, isUrgent: boolean): number {
+  const wanted = new Round(state).run();
+  return isUrgent && wanted > 0 ? new Round(state, false).run() : wanted;
 }
 
 function admit(state: State): void {
@@ -125,7 +135,8 @@ class Round {
   #assignConsumers(worker: Worker): void {
     if (!worker.canLoad(undefined) || worker.isolated > 0) return;
     const consumes = ({ call }: Job) => call.consumes === true;
-    const room = MAX_CONSUMERS - [...worker.jobs.values()].filter(consumes).length;
+    const free = MAX_CONSUMERS - [...worker.jobs.values()].filter(consumes).length;
+    const room = isAtProcessLimit(this.#state) ? free : Math.min(free, worker.tasksLeft);
     if (room <= 0) return;
     const jobs = [...this.#state.ready.plainJobs().filter(consumes).take(room)];
     if (jobs.length === 0) return;

@@ -12,6 +12,7 @@ export function cancel(state: State, job: Job, isEnforced: boolean): void {
   const from = job.state;
   if (isFinal(from) || from === "killing") return;
   const worker = state.workers.get(job.worker)!;
+  job.isEnforced ||= isEnforced || isCancelled(job);
   if (isAway(from)) {
     if (from === "away") state.transition(job, "withdrawing");
     state.effects.push({ type: "withdraw", job });
@@ -39,11 +40,15 @@ export function cancel(state: State, job: Job, isEnforced: boolean): void {
 
 /** Ends a cancelled job that has no result, and cancels its subtasks. */
 export function settleCancelled(state: State, job: Job): void {
-  const isEnforced = job.state === "killing" || job.cancelReason !== "request";
+  const { isEnforced } = job;
   state.settle(job, "cancelled", job.cancelReason);
   for (const child of job.children ?? []) {
-    if (!isCancelled(child)) cancel(state, child, isEnforced);
-    else if (isEnforced && child.state !== "killing") state.setTimer(child, TIMEOUT_GRACE_MS);
+    if (!isCancelled(child)) {
+      cancel(state, child, isEnforced);
+    } else if (isEnforced && !child.isEnforced) {
+      child.isEnforced = true;
+      state.setTimer(child, Math.min(TIMEOUT_GRACE_MS, (child.timerAt ?? Number.POSITIVE_INFINITY) - state.now));
+    }
   }
 }
 

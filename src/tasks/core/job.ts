@@ -79,6 +79,8 @@ export class Job {
   failedImports = 0;
   inputs = NO_INPUTS;
   cancelReason: CancelReason = "request";
+  /** Its cancellation ends in force if it is ignored, and so does that of its subtasks. */
+  isEnforced = false;
   /** The ID of the worker that has the job, or 0. */
   worker = 0;
   /** The current attempt does not share its process with jobs that must survive if it is killed. */

@@ -58,7 +58,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   retire: (state, { worker }) => retire(state, worker),
   answered: (_, { worker }) => {
     worker.openProbes--;
-    if (worker.phase !== "stopping") worker.killAt = Number.POSITIVE_INFINITY;
+    worker.killAt = Number.POSITIVE_INFINITY;
   },
   recalled: onRecalled,
   inspected: onInspected,
@@ -81,11 +81,6 @@ function onSubmit(state: State, { job, isAway }: EventOf<"submit">): void {
 
 // Queues a job for a worker, or first waits for the arguments that it lists as `needs`.
 function enqueue(state: State, job: Job, isFirst: boolean): void {
-  if (state.spawnAt === Number.POSITIVE_INFINITY) {
-    // Whatever kept workers from starting may have been fixed.
-    state.spawnAt = 0;
-    state.failedStarts = 0;
-  }
   if (job.call.needs === undefined && !job.isHeld) {
     state.transition(job, "ready", isFirst);
   } else {
@@ -250,11 +245,12 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
   for (const job of finished) if (job.worker === worker.id) state.settle(job, "done");
   if (importing !== undefined && phase !== "stopping") onDiedImporting(state, worker, importing);
   const started = new Set(running);
-  const cause = phase === "stopping" && worker.killAt <= state.now ? "stuck" : "died";
+  // The scheduler stops a worker that has jobs of others only if its thread is stuck.
+  const cause = phase === "stopping" ? "stuck" : "died";
   for (const job of [...worker.jobs.values()].reverse()) {
     if (job.worker !== worker.id) continue;
     if (isCancelled(job)) {
-      if (job.state === "cancelling") state.transition(job, "killing");
+      job.isEnforced = true;
       settleCancelled(state, job);
     } else if (job.state !== "running" && !started.has(job) && job.deaths++ < MAX_DEATHS) {
       state.transition(job, "ready", true);

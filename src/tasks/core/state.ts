@@ -149,11 +149,9 @@ export class State {
       worker.jobs.set(job.number, job);
     } else {
       worker.jobs.delete(job.number);
-      if (worker.jobs.size === 0) {
-        worker.since = this.now;
-        // The worker's next report says so too, but a job that is assigned before it must not count as blocked.
-        worker.reportedBlocked = 0;
-      }
+      if (worker.jobs.size === 0) worker.since = this.now;
+      // The worker's next report says so too, but a job that is assigned before it must not count as blocked.
+      worker.reportedBlocked = worker.blocked;
       if (worker.wide === job) worker.wide = undefined;
       if (job.cpus > 0 && to !== "ready") this.endedCount++;
       job.worker = 0;
