@@ -30,7 +30,7 @@ export interface Call extends Future {
   crashes: number;
   /** How many workers have crashed while they read its arguments. */
   poisoned?: number;
-  /** Its arguments were freed to make room for its result. */
+  /** It has yielded a value, or its arguments were freed to make room for its result. */
   isSpent?: boolean;
 }
 
@@ -47,8 +47,6 @@ export abstract class Pool<C extends Call = Call> {
   /** The calls that "cache" steps refer to. */
   readonly topLevel: C[] = [];
   readonly stalls: Extract<Effect, { type: "stalled" }>[] = [];
-  /** The states that jobs have been in. */
-  readonly seen = new Set<string>();
   readonly workers = new Map<Worker, SimulatedWorker>();
   /** Whether any task has given up its slot. It then resumes regardless of the limits. */
   hasBlocked = false;
@@ -168,8 +166,9 @@ export abstract class Pool<C extends Call = Call> {
     const reading = bytes.used > 0 ? [...bytes.holders].filter(job => this.#isReading(job)) : [];
     this.#isDispatchDue = false;
     this.#handle({ type: "dispatch" });
-    // Resumed tasks can exceed the slots, but no assignment may add to that.
-    const isWithin = config.isInline || state.usedSlots <= Math.max(slots, config.slots);
+    // Resumed tasks can exceed the slots, but no assignment may add to that, except to free space.
+    const isFull = state.workers.values().some(({ isFull }) => isFull);
+    const isWithin = config.isInline || isFull || state.usedSlots <= Math.max(slots, config.slots);
     check(isWithin, () => `over budget: ${state.usedSlots} slots`);
     const fits = bytes.used <= Math.max(used, BYTE_LIMIT) || reading.length === 0;
     check(fits, () => `over budget: ${bytes.used} bytes`);
@@ -183,8 +182,6 @@ export abstract class Pool<C extends Call = Call> {
 
   #handle(event: Event): void {
     const effects = this.apply(event);
-    if (event.type !== "dispatch" || effects.length > 0)
-      for (const { state } of this.state.jobs.values()) this.seen.add(state);
     if (this.#effects !== undefined) {
       this.#effects.push(...effects);
       return;
@@ -195,7 +192,6 @@ export abstract class Pool<C extends Call = Call> {
   }
 
   perform(effect: Effect): void {
-    if (effect.type === "settle") this.seen.add(effect.job.state);
     if (effect.type === "settle") this.settle(effect);
     else if (effect.type === "stalled") this.stalls.push(effect);
     else if (effect.type === "setTick") this.#setTimer("tick", effect.ms, { type: "tick" });

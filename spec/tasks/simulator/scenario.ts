@@ -1,8 +1,7 @@
-/** Random pools and programs for the simulator. */
+/** Describes pools, programs and incidents for the simulator. */
 
 import type { Config } from "../../../src/tasks/core/state.ts";
 import type { JobOptions } from "../../../src/tasks/protocol/messages.ts";
-import type { Random } from "../../support/random.ts";
 
 export type Step =
   /** "compute" blocks the thread. With an infinite duration, the task ends only by force. */
@@ -11,13 +10,18 @@ export type Step =
   | { type: "children"; programs: Program[]; isSync: boolean; catches: boolean }
   /** Waits in a cache for a value that an earlier top-level task is making. */
   | { type: "cache"; maker: number }
+  /** A generator yields a value, after which it must never start again. */
+  | { type: "yield" }
   /** Crashes the process, in the first `times` attempts. */
   | { type: "crash"; times: number };
 
 /** What a task does. */
 export interface Program {
   readonly id: number;
+  /** Programs with the same name are calls of the same task. */
+  readonly name?: string;
   readonly module: string;
+  /** Stands for the version of the code. */
   readonly file: string | undefined;
   readonly options: JobOptions;
   readonly steps: readonly Step[];
@@ -35,6 +39,10 @@ export interface Program {
   readonly leaks?: number;
   /** How many workers crash while they read its arguments. */
   readonly poisons?: number;
+  /** The cluster chooses its node. */
+  readonly isAway?: boolean;
+  /** It has come from another node. */
+  readonly isGuest?: boolean;
 }
 
 export interface Scenario {
@@ -42,109 +50,61 @@ export interface Scenario {
   readonly calls: readonly { at: number; owner: number; program: Program }[];
   /** The time that each module takes to load. */
   readonly importMs: Readonly<Record<string, number>>;
-  /** Things that happen to the pool. `target` picks a worker or a job. */
-  readonly incidents: readonly { at: number; type: (typeof INCIDENTS)[number]; target: number }[];
+  /** The first `times` imports of these modules take `ms`, or crash without it. */
+  readonly badImports?: Readonly<Record<string, { readonly times: number; readonly ms?: number }>>;
+  readonly incidents: readonly Incident[];
   /** The number of workers that die before they are ready. */
   readonly failedStarts: number;
+  /** The space for results. Default: unlimited. */
+  readonly storeBytes?: number;
+  /** The host blocks its thread after each dispatch, so tasks share workers rather than wait for new ones. */
+  readonly isUrgent?: boolean;
+  /** A task that has not ended by this time hangs. */
+  readonly limitMs?: number;
 }
 
-const INCIDENTS = [
+export const INCIDENTS = [
+  // To a worker.
   "crash",
   "pause",
+  "stray",
+  // To a job, once or twice, or to all of a client's.
   "cancel",
   "kill",
   "disconnect",
+  // To the pool.
   "replace",
-  "stray",
-  "steal",
-  "steal",
+  "rest",
+  "clear",
   "close",
+  // New workers die, or cannot be started.
+  "outage",
+  "refusal",
+  // Another process fills the store.
+  "fill",
+  // Other nodes take jobs, take theirs back, or lose inputs.
+  "steal",
+  "reclaim",
+  "lose",
+  // The planner holds jobs back, or a worker asks to be relieved of its queue.
+  "hold",
+  "unqueue",
+  // Events come too late or twice.
+  "echo",
 ] as const;
+
+export interface Incident {
+  readonly at: number;
+  readonly type: (typeof INCIDENTS)[number];
+  /** Picks a worker or a job. */
+  readonly target: number;
+  /** How long it lasts. */
+  readonly ms?: number;
+}
 
 /** The sizes of large objects. The last one exceeds `BYTE_LIMIT`. */
 export const OBJECT_BYTES = [10, 30, 45, 60, 150];
 export const BYTE_LIMIT = 100;
-
-export function scenarioOf(random: Random): Scenario {
-  const oneIn = (count: number) => random(count) === 0;
-  const pick = <T>(...choices: T[]) => choices[random(choices.length)]!;
-  const isInline = oneIn(8);
-  const slots = isInline ? 1 : 1 + random(3);
-  // Each scenario uses only some features, so that it combines those often.
-  const feature = (count = 3) => {
-    const isUsed = oneIn(2);
-    return () => isUsed && oneIn(count);
-  };
-  const [nests, times, isLight, isWide, hasGpu, hasPriority] = [2, 3, 4, 5, 3, 3].map(feature) as (() => boolean)[];
-  const [retries, needs, reads, caches, hangs, isBundled] = [3, 3, 1, 3, 3, 8].map(feature) as (() => boolean)[];
-  // `getSync` also suspends the other tasks of its worker, which then cannot release a resource.
-  const usesGetSync = !isInline && oneIn(5);
-  let lastId = 0;
-
-  function programOf(depth: number, index: number): Program {
-    const steps: Step[] = [{ type: pick("compute", "sleep"), ms: pick(0, 0, 0.2, 3, 25) }];
-    const cpus = isLight!() ? 0 : isWide!() ? slots : 1;
-    const timeoutMs = times!() ? pick(20, 60, 200) : undefined;
-    const hasSignal = times!();
-    const rounds = depth < 2 && nests!() ? 1 + random(2) : 0;
-    for (let i = 0; i < rounds; i++) {
-      const programs = Array.from({ length: 1 + random(2 - depth) }, () => programOf(depth + 1, 0));
-      steps.push({ type: "children", programs, isSync: usesGetSync && cpus > 0 && oneIn(2), catches: !oneIn(4) });
-    }
-    if (index > 0 && !isInline && caches!()) steps.unshift({ type: "cache", maker: random(index) });
-    // A task that holds a resource and waits for others is a deadlock of the user's making.
-    const usesGpu = steps.length === 1 && !usesGetSync && hasGpu!();
-    if (timeoutMs !== undefined && hangs!())
-      steps.push({ type: cpus > 0 && !isInline && oneIn(2) ? "compute" : "sleep", ms: Infinity });
-    const throws = retries!() ? 1 + random(2) : 0;
-    const idempotent = oneIn(3);
-    return {
-      id: ++lastId,
-      module: pick("a", "a", "b"),
-      file: !isInline && isBundled!() ? "bundle" : undefined,
-      options: {
-        idempotent,
-        retries: idempotent || throws > 0 ? 1 + random(2) : 0,
-        ...(timeoutMs !== undefined && { timeoutMs }),
-        ...(hasSignal && { hasSignal }),
-        ...(cpus !== 1 && { cpus }),
-        ...(usesGpu && { resources: { gpu: pick(0.3, 0.5, 1) } }),
-        ...(hasPriority!() && { priority: pick(-1, 1, 2) }),
-      },
-      steps,
-      needs: index > 0 && needs!() ? [random(index)] : [],
-      inputs: !isInline && reads!() ? [...new Set([random(OBJECT_BYTES.length), random(3)])] : [],
-      throws,
-    };
-  }
-
-  let at = 0;
-  const calls = Array.from({ length: 1 + random(6) }, (_, index) => {
-    at += pick(0, 0, 0, 2, 40);
-    return { at, owner: isInline ? 0 : random(2), program: programOf(0, index) };
-  });
-  const incidents = Array.from({ length: pick(0, 0, 1, 3) }, () => ({
-    at: random(150),
-    type: isInline ? pick("cancel", "kill", "close") : pick(...INCIDENTS),
-    target: random(100),
-  }));
-  return {
-    config: {
-      slots,
-      minWorkers: isInline || !oneIn(3) ? slots : random(slots),
-      idleMs: pick(50, 2000),
-      resources: { gpu: 1 },
-      maxTasksPerWorker: isInline || !oneIn(3) ? Infinity : 1 + random(3),
-      maxMemory: Infinity,
-      importMs: 3000,
-      isInline,
-    },
-    calls,
-    importMs: { a: pick(0, 5), b: isInline ? 0 : pick(0, 5, 90) },
-    incidents,
-    failedStarts: isInline ? 0 : pick(0, 0, 0, 1, 2),
-  };
-}
 
 /** Combines a task's own number with the values that it has read. */
 export function combine(value: number, other: number): number {
@@ -156,4 +116,9 @@ export function expectedOf(scenario: Pick<Scenario, "calls">, { id, needs, steps
   const topLevel = (index: number) => scenario.calls[index]!.program;
   const read = steps.flatMap(step => (step.type === "children" ? step.programs : []));
   return [...needs.map(topLevel), ...read].map(other => expectedOf(scenario, other)).reduce(combine, id);
+}
+
+/** The size of a large object. There are any number of further ones, as large as the first. */
+export function bytesOf(index: number): number {
+  return OBJECT_BYTES[index] ?? OBJECT_BYTES[0]!;
 }

@@ -24,6 +24,8 @@ export interface Attempt {
   wake?: () => void;
   /** When the function started. */
   startedAt?: number;
+  /** The function has returned, and its result waits for space. */
+  hasReturned?: boolean;
 }
 
 /** Yields functions that arrange for it to be resumed. */
@@ -55,6 +57,8 @@ export class SimulatedWorker {
   isHeldForever = false;
   /** The last time at which the thread was free. */
   heldSince = 0;
+  /** The task that has computed last. */
+  holder: Attempt | undefined;
 
   constructor(pool: Pool, worker: Worker, failsToStart: boolean) {
     this.#pool = pool;
@@ -177,6 +181,7 @@ export class SimulatedWorker {
     const deferred: (() => void)[] = [];
     this.#deferred = deferred;
     this.heldSince = this.#pool.now;
+    this.holder = undefined;
     arrange(() => {
       this.#deferred = undefined;
       for (const work of [resume, ...deferred]) this.#do(work);
@@ -310,7 +315,8 @@ export class SimulatedWorker {
   }
 
   // Stores a result as src/tasks/worker/fulfil.ts does.
-  *#fulfil({ call, mayRetry }: Attempt, value: number): Body<Outcome> {
+  *#fulfil(attempt: Attempt, value: number): Body<Outcome> {
+    const { call, mayRetry } = attempt;
     const pool = this.#pool;
     let change = pool.reserve(call);
     if (change === undefined) return pool.store(call, value);
@@ -335,6 +341,7 @@ export class SimulatedWorker {
         notify();
       }),
     ];
+    attempt.hasReturned = true;
     this.#unstored++;
     for (; change !== undefined && !isLate; change = pool.reserve(call)) {
       wake.result = undefined;
@@ -393,7 +400,12 @@ export class SimulatedWorker {
         }
       } else if (step.type === "compute") {
         this.isHeldForever = step.ms === Infinity;
-        yield resume => this.#hold(release => pool.after(step.ms, release), resume);
+        yield resume => {
+          this.#hold(release => pool.after(step.ms, release), resume);
+          this.holder = attempt;
+        };
+      } else if (step.type === "yield") {
+        call.isSpent = true;
       } else if (step.type === "crash") {
         if (call.crashes < step.times) yield* this.#crash();
       } else {
@@ -404,6 +416,6 @@ export class SimulatedWorker {
     if (call.thrown >= throws) return yield* this.#fulfil(attempt, value);
     call.thrown++;
     if (attempt.isAborted) return "cancelled";
-    return attempt.mayRetry ? "retry" : pool.store(call, "failure");
+    return attempt.mayRetry && !call.isSpent ? "retry" : pool.store(call, "failure");
   }
 }
