@@ -14,8 +14,12 @@ import { placeRetry, reclaim, runAway, steal } from "./peer.ts";
 import { type Call, check, type Future, type Plant, Pool, type Settlement } from "./pool.ts";
 import { Cancellation } from "./properties/cancellation.ts";
 import { Failures } from "./properties/failures.ts";
+import { Order } from "./properties/order.ts";
 import type { Property } from "./properties/property.ts";
 import { Roster } from "./properties/roster.ts";
+import { Scaling } from "./properties/scaling.ts";
+import { Sharing } from "./properties/sharing.ts";
+import { Utilization } from "./properties/utilization.ts";
 import { scenarioOf } from "./random-scenario.ts";
 import { BYTE_LIMIT, bytesOf, expectedOf, type Incident, type Program, type Scenario } from "./scenario.ts";
 import { Space } from "./store.ts";
@@ -24,7 +28,7 @@ import { SimulatedWorker } from "./worker.ts";
 /** Every random scenario is over long before this time. */
 const TIME_LIMIT_MS = 60_000;
 
-const PROPERTIES = [Failures, Cancellation];
+const PROPERTIES = [Failures, Cancellation, Scaling, Utilization, Sharing, Order];
 
 /** A call, and what has really happened to it. */
 export interface TrackedCall extends Call {

@@ -1,0 +1,137 @@
+import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
+import type { Job, JobState } from "../../../../src/tasks/core/job.ts";
+import { WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
+import { check } from "../pool.ts";
+import { EPSILON, nameOf, Property, sum } from "./property.ts";
+import { LIMITS, type Member } from "./roster.ts";
+
+/** Whether a job asks for more than any worker and one slot. */
+export function isDemanding({ call: { options, file } }: Job): boolean {
+  return (options.cpus ?? options.resources ?? file) !== undefined;
+}
+
+/** No worker or slot is idle while a job that could use it waits, and no more tasks compute than there are slots. */
+export class Utilization extends Property {
+  /** The workers whose latest tasks were short. */
+  readonly #fast = new WeakSet<Member>();
+  /** The workers that have just reported a wait. */
+  readonly #blocked = new Set<Member>();
+
+  override onEvent(event: Event): void {
+    const member = "worker" in event ? this.world.roster.members.get(event.worker) : undefined;
+    if (member === undefined) return;
+    if (event.type === "blocked" && event.count > 0 && !this.world.scenario.config.isInline) this.#blocked.add(member);
+    if (event.type !== "reported") return;
+    if (event.ms / event.count < WORKER_POLL_MS) this.#fast.add(member);
+    else this.#fast.delete(member);
+  }
+
+  override onEffect(effect: Effect): void {
+    // What it was sent in advance has had to wait.
+    if (effect.type === "recall" && this.world.event.type === "tick")
+      this.#fast.delete(this.world.roster.members.get(effect.worker)!);
+  }
+
+  override onTransition(job: Job, to: JobState): void {
+    if (job.state !== "ready" || to !== "assigned") return;
+    const { roster, scenario } = this.world;
+    const member = roster.of(job);
+    check(roster.hasResources(job), () => `over budget: the resources of ${nameOf(job)}`);
+    if (job.cpus === 0) return;
+    if (isRescue(job, member)) {
+      const consumers = sum(member.jobs, ({ call }) => call.consumes === true);
+      const mayQueue = this.#fast.has(member) || !member.isBusy;
+      check(consumers < LIMITS.consumers || mayQueue, () => "over budget: consumers in a worker that waits for space");
+    } else if (member.isBusy) {
+      const mayQueue = this.#fast.has(member) && !scenario.config.isInline && !isDemanding(job) && member.load === 1;
+      check(mayQueue, () => `wrong worker: ${nameOf(job)} is queued behind a slow task`);
+      check(roster.freeSlots >= 0, () => `over budget: ${nameOf(job)} is queued while too many tasks compute`);
+    } else {
+      check(job.cpus <= roster.freeSlots, () => `over budget: no slot for ${nameOf(job)}`);
+    }
+  }
+
+  override atRest(): void {
+    const { roster, scenario } = this.world;
+    for (const member of roster.members.values()) {
+      if (!member.isThreadBlocked && !this.#blocked.has(member)) continue;
+      const isAlone = member.jobs.some(job => this.#attemptOf(job)?.isAlone);
+      const isShutOut = (job: Job) =>
+        job.cpus > 0 &&
+        this.world.callOf(job).sentAt < this.world.now &&
+        (isAlone || (!member.isVacant && this.#attemptOf(job)!.isApart));
+      const stuck = member.jobs.find(job => this.#isQueued(job) && (member.isThreadBlocked || isShutOut(job)));
+      check(stuck === undefined, () => `idle: ${nameOf(stuck!)} is left behind a blocked task`);
+    }
+    this.#blocked.clear();
+    const { runnable, freeSlots } = roster;
+    if (runnable.length === 0) return;
+    const open = roster.all.filter(member => roster.accepts(member));
+    if (scenario.config.isInline) {
+      // A job that waits for its next attempt keeps its place.
+      const mayStart = open.length > 0 && freeSlots > 0 && !this.world.jobsIn("delayed").some(({ cpus }) => cpus > 0);
+      const next = runnable.find(job => job.cpus === 0 && open.length > 0) ?? (mayStart && runnable[0]);
+      const isInLine = this.world.jobsIn("ready").length > runnable.length;
+      check(!next || (next.cpus > 0 && isInLine), () => `idle: ${nameOf(next as Job)} could run in this thread`);
+      return;
+    }
+    for (const member of open) if (member.isFull) this.#checkRescue(member, runnable);
+    const due = runnable.filter(job => job.cpus === 0 || (freeSlots > 0 && hasTurn(job, runnable, freeSlots)));
+    if (due.length === 0 || roster.hasHiddenWideJob) return;
+    for (const job of due) {
+      const isWasted = open.some(member => member.isEmpty && member.canLoad(job));
+      check(!isWasted, () => `idle: a worker, while ${nameOf(job)} waits`);
+    }
+    const plain = sum(due, job => !isDemanding(job));
+    const reserved = sum(runnable, job => (isDemanding(job) ? job.cpus : 0));
+    const wanted = Math.max(Math.min(1, due.length), Math.min(plain, freeSlots - reserved));
+    check(roster.starting >= wanted || !roster.mayStartWorkers, () => `idle: a slot, while ${nameOf(due[0]!)} waits`);
+  }
+
+  override onTime(): void {
+    for (const member of this.world.roster.members.values()) {
+      if (member.heavy < 2 || !member.isBusy || member.stoppedBy !== undefined) {
+        this.#queuedSince.delete(member);
+        continue;
+      }
+      const since = Math.max(member.since, this.#queuedSince.getOrInsert(member, this.world.lastEventAt));
+      const late = member.jobs.find(job => job.cpus > 0 && this.#isQueued(job));
+      if (late === undefined) this.#queuedSince.delete(member);
+      const isTimely = late === undefined || this.world.now - since <= 2 * WORKER_POLL_MS + EPSILON;
+      check(isTimely || this.#wasSentLately(late), () => `idle: ${nameOf(late!)} is left behind a slow task`);
+    }
+  }
+
+  readonly #queuedSince = new WeakMap<Member, number>();
+
+  #wasSentLately(job: Job): boolean {
+    return this.world.now - this.world.callOf(job).sentAt <= 2 * WORKER_POLL_MS + EPSILON;
+  }
+
+  // A worker that waits for space gets the jobs that may free some, even if no slot is free.
+  #checkRescue(member: Member, runnable: readonly Job[]): void {
+    const consumer = runnable.find(job => isRescue(job, member) && member.canLoad(job));
+    if (consumer === undefined || member.jobs.some(({ isIsolated }) => isIsolated)) return;
+    const consumers = sum(member.jobs, ({ call }) => call.consumes === true);
+    check(consumers >= LIMITS.consumers, () => `idle: a worker waits for space that ${nameOf(consumer)} may free`);
+  }
+
+  #attemptOf(job: Job) {
+    return this.world.workers.get(this.workerOf(job))!.attemptOf(job);
+  }
+
+  #isQueued(job: Job): boolean {
+    return this.#attemptOf(job)?.stage === "queued" || this.#attemptOf(job)?.stage === "held";
+  }
+}
+
+export function isRescue(job: Job, member: Member): boolean {
+  return member.isFull && job.call.consumes === true && !isDemanding(job);
+}
+
+// Whether slots are left for a job after all others that may go first.
+function hasTurn(job: Job, runnable: readonly Job[], freeSlots: number): boolean {
+  const rivals = runnable.filter(other => other !== job && other.cpus > 0 && other.priority >= job.priority);
+  if (rivals.some(other => other.priority > job.priority && !isDemanding(other))) return false;
+  return job.cpus + sum(rivals, other => (isDemanding(other) ? other.cpus : 0)) <= freeSlots;
+}
