@@ -12,7 +12,9 @@ import { Clock } from "./clock.ts";
 import { outdatedEvents } from "./outdated.ts";
 import { placeRetry, reclaim, runAway, steal } from "./peer.ts";
 import { type Call, check, type Future, type Plant, Pool, type Settlement } from "./pool.ts";
+import { Admission } from "./properties/admission.ts";
 import { Cancellation } from "./properties/cancellation.ts";
+import { Economy } from "./properties/economy.ts";
 import { Failures } from "./properties/failures.ts";
 import { Order } from "./properties/order.ts";
 import type { Property } from "./properties/property.ts";
@@ -28,7 +30,7 @@ import { SimulatedWorker } from "./worker.ts";
 /** Every random scenario is over long before this time. */
 const TIME_LIMIT_MS = 60_000;
 
-const PROPERTIES = [Failures, Cancellation, Scaling, Utilization, Sharing, Order];
+const PROPERTIES = [Failures, Cancellation, Scaling, Utilization, Sharing, Order, Admission, Economy];
 
 /** A call, and what has really happened to it. */
 export interface TrackedCall extends Call {
