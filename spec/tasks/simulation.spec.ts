@@ -16,6 +16,11 @@ import { TRANSITIONS } from "../../src/tasks/core/job.ts";
 import { scaled } from "../support/long.ts";
 import { fixedSeed } from "../support/random.ts";
 import type { Plant } from "./simulator/pool.ts";
+import "./simulator/situations/cancellation.ts";
+import "./simulator/situations/failures.ts";
+import "./simulator/situations/queues.ts";
+import "./simulator/situations/stalls.ts";
+import "./simulator/situations/workers.ts";
 import { World } from "./simulator/world.ts";
 
 const SCHEDULES = scaled(700, 12_000);

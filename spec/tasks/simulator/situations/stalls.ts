@@ -1,0 +1,77 @@
+import { describe, expect, test } from "bun:test";
+import type { Job } from "../../../../src/tasks/core/job.ts";
+import type { World } from "../world.ts";
+import { children, compute, effectsOf, incident, run, type Submission, sleep, task, times } from "./build.ts";
+
+const GPU = { resources: { gpu: 1 } };
+const named = (name: string, ...[steps, options, rest]: Parameters<typeof task>) =>
+  task(steps, options, { ...rest, name });
+
+/** The warnings, with their times in seconds. Checks come once a second, and one is spent on probing the workers. */
+function stallsOf(world: World) {
+  const names = (jobs: readonly Job[]) => jobs.map(({ call }) => call.task).join();
+  return effectsOf(world, "stalled").map(({ at, ms, holders, queued }) => {
+    expect(at - ms).toBeGreaterThanOrEqual(0);
+    return { seconds: Math.round(ms / 1000), holders: names(holders), queued: names(queued) };
+  });
+}
+
+const stalls = (programs: Submission[], setup = {}) =>
+  stallsOf(run(programs, { idleMs: 1000, limitMs: 1e6, ...setup }));
+
+describe("the pool warns of a stall", () => {
+  test("once, after tasks have been queued for 30 s behind one that only waits", () => {
+    const programs = [named("slow", [sleep(100_000)]), named("next", [sleep(100_000)]), named("last", [])];
+    expect(stalls(programs)).toEqual([{ seconds: 31, holders: "slow", queued: "next,last" }]);
+  });
+
+  test("after 10 s if a subtask is queued, and names the holder of a resource", () => {
+    const parent = named("parent", [children(named("child", [], GPU))]);
+    const programs = [named("holder", [sleep(20_000)], { ...GPU, cpus: 0 }), parent, named("other", [], GPU)];
+    expect(stalls(programs)).toEqual([{ seconds: 11, holders: "holder", queued: "child,other" }]);
+  });
+
+  test("although tasks with `cpus: 0` finish, or wait as well", () => {
+    const light = times(9, i => named("light", [sleep(4000 * (i + 1))], { cpus: 0 }));
+    expect(stalls([named("slow", [sleep(40_000)]), named("next", []), ...light], { isUrgent: true })).toMatchObject([
+      { holders: "slow" },
+    ]);
+  });
+
+  test("although a worker cannot answer, if it is in `getSync`", () => {
+    const step = { type: "children", programs: [named("child", [])], isSync: true, catches: true } as const;
+    const programs = [
+      named("parent", [sleep(10), { ...step, programs: [...step.programs] }]),
+      named("slow", [sleep(20_000)], { priority: 1 }, { at: 25 }),
+    ];
+    expect(stalls(programs)).toEqual([{ seconds: 11, holders: "slow", queued: "child" }]);
+  });
+
+  test("when a task that has computed for long only waits", () => {
+    expect(stalls([named("slow", [compute(40_000), sleep(60_000)]), named("next", [])])).toHaveLength(1);
+  });
+
+  test("when jobs wait for the bytes of one that only waits", () => {
+    const programs = [named("slow", [sleep(40_000)], {}, { inputs: [4] }), named("next", [], {}, { inputs: [0] })];
+    expect(stalls(programs, { slots: 2 })).toMatchObject([{ holders: "slow", queued: "next" }]);
+  });
+});
+
+describe("the pool sees no stall", () => {
+  test("while tasks finish", () => {
+    expect(stalls(times(5, () => task([sleep(25_000)])))).toEqual([]);
+  });
+
+  test("while one of its workers computes", () => {
+    expect(stalls([task([compute(100_000)]), task([sleep(100_000)]), task([])], { slots: 2 })).toEqual([]);
+  });
+
+  test("in the time before a task was queued", () => {
+    expect(stalls([task([sleep(50_000)]), task([], {}, { at: 25_000 })])).toEqual([]);
+  });
+
+  test("if no task is in the way", () => {
+    const programs = [task([], {}, { file: "v1" }), task([], {}, { file: "v2", at: 200 })];
+    expect(stalls(programs, { incidents: [incident(100, "outage", 0, 40_000)] })).toEqual([]);
+  });
+});

@@ -1,0 +1,81 @@
+import { describe, expect, test } from "bun:test";
+import { LIMITS } from "../properties/roster.ts";
+import { children, effectsOf, incident, loadsOf, outcomesOf, run, sleep, task, times, waitFor } from "./build.ts";
+
+describe("workers", () => {
+  test.each([1, Infinity])(
+    "let tasks nest deeper than the limit on processes, with %d tasks each",
+    maxTasksPerWorker => {
+      let program = task([]);
+      for (let i = 0; i < LIMITS.extraWorkers + 3; i++) program = task([children(program)], {}, { name: `level${i}` });
+      const world = run([program], { maxTasksPerWorker });
+      expect(outcomesOf(world)).toEqual(["done"]);
+      const firstStop = effectsOf(world, "stop")[0]!.at;
+      expect(effectsOf(world, "spawn").filter(({ at }) => at < firstStop)).toHaveLength(1 + LIMITS.extraWorkers);
+    },
+    60_000,
+  );
+
+  test.each([1, 2])("are shared by blocked calls of a task only beyond %d and 16 extra ones", slots => {
+    const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...times(30, () => task([waitFor(0)]))], {
+      slots,
+    });
+    expect(loadsOf(world)).toHaveLength(slots + LIMITS.isolationWorkers);
+  });
+
+  test("beyond that are left to the tasks that have no peers to join", () => {
+    const waiting = times(20, () => task([waitFor(0)]));
+    const late = [task([], {}, { name: "other", at: 1000 }), task([waitFor(0)], {}, { at: 1050 })];
+    const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...waiting, ...late]);
+    expect(world.topLevel.at(-1)!.worker).not.toBe(world.topLevel.at(-2)!.worker);
+  });
+
+  test("share tasks with `cpus: 0` evenly, on as many of them as there are slots", () => {
+    const parents = times(4, () => task([children(task([sleep(100)], {}, { name: "child" }))]));
+    const light = times(12, () => task([sleep(50)], { cpus: 0 }, { at: 700 }));
+    const world = run([...parents, ...light], { slots: 2, idleMs: 1000 });
+    expect(loadsOf(world, 4)).toEqual([6, 6]);
+  });
+
+  test("start one at a time for tasks with `cpus: 0` that can share", () => {
+    const world = run(
+      times(5, () => task([sleep(50)], { cpus: 0 })),
+      { minWorkers: 0 },
+    );
+    expect(effectsOf(world, "spawn")).toHaveLength(1);
+  });
+
+  test.each([
+    [8, 8],
+    [9, 1],
+  ])("for %d tasks with `cpus: 0` and a timeout are %d, and start together", (count, workers) => {
+    const world = run(
+      times(count, () => task([sleep(50)], { cpus: 0, timeoutMs: 100 })),
+      { minWorkers: 0 },
+    );
+    expect(effectsOf(world, "spawn").map(({ at }) => at)).toEqual(times(workers, () => 0));
+  });
+
+  test("start together for tasks with different needs", () => {
+    const programs = [task([], {}, { file: "v1" }), task([], {}, { file: "v2" }), task([])];
+    expect(
+      effectsOf(run(programs, { slots: 3, minWorkers: 0 }), "spawn")
+        .map(({ at }) => at)
+        .slice(0, 3),
+    ).toEqual([0, 0, 0]);
+  });
+
+  test("of each version run only that version, also after a replacement", () => {
+    const programs = times(12, i => task([sleep(20)], {}, { file: ["v1", "v2", undefined][i % 3], at: 10 * i }));
+    const world = run(programs, { slots: 2, incidents: [incident(70, "replace")] });
+    expect(outcomesOf(world)).toEqual(times(12, () => "done"));
+  });
+
+  test("that are idle stop, the newest first, since the oldest have loaded the most", () => {
+    const world = run(
+      times(3, () => task([sleep(100)])),
+      { slots: 3, minWorkers: 1, idleMs: 1000 },
+    );
+    expect(effectsOf(world, "stop").at(-1)!.worker.id).toBe(1);
+  });
+});
