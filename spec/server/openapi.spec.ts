@@ -6,7 +6,7 @@ import { Channel } from "../../src/channel/index.ts";
 import { Store } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { until } from "../support/until.ts";
-import { add } from "../tasks/defined.ts";
+import { add, Counter, patient } from "../tasks/defined.ts";
 import { TestServer } from "./client.ts";
 import { OPERATIONS, operationOf } from "./described.ts";
 
@@ -59,10 +59,11 @@ const REQUESTS = [
   `POST ${STORE}/channels/jobs/purge`,
   `GET ${STORE}/counters`,
   `POST ${STORE}/tasks`,
-  `GET ${STORE}/tasks`,
+  `GET ${STORE}/tasks?limit=5`,
   `GET ${STORE}/tasks/trace`,
   `GET ${STORE}/tasks/recent`,
   `GET ${STORE}/tasks/recent/1`,
+  `DELETE ${STORE}/actors/counter`,
 ];
 
 test("every operation of the OpenAPI document answers as described", async () => {
@@ -71,11 +72,11 @@ test("every operation of the OpenAPI document answers as described", async () =>
     workers: "1",
     modules: [join(root, "spec", "tasks")],
   });
-  {
-    await using pool = await Pool.connect("main", { directory: server.directory });
-    await pool.get(add.submit(1, 2));
-    await until(async () => (await server.fetch(`${STORE}/tasks/recent/1`)).ok);
-  }
+  await using pool = await Pool.connect("main", { directory: server.directory });
+  await pool.get(add.submit(1, 2));
+  await until(async () => (await server.fetch(`${STORE}/tasks/recent/1`)).ok);
+  const unfinished = patient.submit();
+  await Counter.create({ name: "counter" });
   {
     // Objects that are put over HTTP stay in memory until the server has collected its refs.
     using store = Store.open("main", { directory: server.directory });
@@ -83,7 +84,7 @@ test("every operation of the OpenAPI document answers as described", async () =>
     Channel.open(store, "jobs").close();
   }
   const asked = new Set<string>();
-  for (const line of REQUESTS) {
+  for (const line of [...REQUESTS, `DELETE ${STORE}/tasks/${unfinished}`]) {
     const [method, path] = line.split(" ") as [string, string];
     const closed = new AbortController();
     const response = await server.fetch(path, {

@@ -222,7 +222,9 @@ test("the report of a server lists its tasks, workers and actors", async () => {
   await using _counter = await tasks.Counter.create({ name: "listed" });
   using running = await startGated();
   const report = await reportOf(server);
-  expect(report.tasks).toContainEqual({ task: "gated", state: "running", pid: expect.any(Number) });
+  expect(report.tasks).toEqual([
+    { id: expect.any(String), task: "gated", state: "running", pid: expect.any(Number), ageMs: expect.any(Number) },
+  ]);
   expect(report.actors).toContainEqual(expect.objectContaining({ type: "Counter", name: "listed" }));
   expect(report.workers).toHaveLength(2);
   await running.finish();
@@ -245,9 +247,9 @@ test("the commands `tasks` and `actors` list the tasks and actors of a server", 
   };
   const [text, json, actors] = await Promise.all([run("tasks"), run("tasks", "--json"), run("actors")]);
   expect(text).toMatch(/^0 waiting, 1 running, \d+ done/);
-  expect(text).toMatch(/^gated +running +\d+$/m);
+  expect(text).toMatch(/^gated +running +\d+ +\d+ s +[0-9a-f]{32}$/m);
   expect(JSON.parse(json)).toMatchObject({ running: 1, tasks: [{ task: "gated" }] });
-  expect(actors).toMatch(/^Counter +shown +\d+ +0 +0$/m);
+  expect(actors).toMatch(/^Counter +shown +\d+ +0 +0 +\d+$/m);
   await running.finish();
 });
 

@@ -6,6 +6,7 @@ import type { Housekeeping } from "./housekeeping.ts";
 import type { Call, Route } from "./http/router.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
 import type { LockWatch } from "./lock-watch.ts";
+import type { Log } from "./log.ts";
 import type { ServedStores } from "./served-stores.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import type { ServedTasks } from "./tasks/served-tasks.ts";
@@ -13,6 +14,7 @@ import type { ServedTasks } from "./tasks/served-tasks.ts";
 /** State shared by all routes. */
 export interface ServerContext {
   readonly settings: ServeSettings;
+  readonly log: Log;
   readonly stores: ServedStores;
   readonly stalls: StallWatch;
   readonly bodies: Bodies;

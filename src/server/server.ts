@@ -30,6 +30,7 @@ import { METRICS_ROUTE } from "./routes/metrics.ts";
 import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
+import { STOP_WORK_ROUTES } from "./routes/stop-work.ts";
 import { COUNTERS_ROUTE, HEAP_ROUTE, HISTORY_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
@@ -63,6 +64,7 @@ export const ROUTES: readonly ServerRoute[] = [
   PREVIEW_ROUTE,
   PROCESSES_ROUTE,
   ...TASK_ROUTES,
+  ...STOP_WORK_ROUTES,
   ...CLUSTER_ROUTES,
   ...DRAIN_ROUTES,
   ...NODE_ROUTES,
@@ -90,6 +92,7 @@ export class PlasmidServer {
     if (settings.snapshot !== undefined) this.#snapshots = new Snapshots(served, settings.snapshot, log);
     this.#context = {
       settings,
+      log,
       stores,
       tasks: tasksOf(stores, settings),
       stalls: new StallWatch(settings.stallTimeout),

@@ -60,3 +60,9 @@ export const CACHE_LIST_LOCK_TIMEOUT_MS = 250;
 
 /** How long /metrics waits for those of channels and caches, before it responds without them. Prometheus waits 10 s. */
 export const ACTIVITY_TIMEOUT_MS = 5000;
+
+/** How long the answer to a cancellation waits for the task to end. Longer than stopping it by force takes. */
+export const CANCEL_WAIT_MS = 5000;
+
+/** How long a request to stop an actor waits for the node that has its name. */
+export const ACTOR_SEARCH_TIMEOUT_MS = 5000;

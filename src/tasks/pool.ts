@@ -13,7 +13,7 @@ import type { ActorOptions, ActorPool, FoundActor } from "./client/actor.ts";
 import type { ActorId } from "./client/actor-proxy.ts";
 import { beforeBlocking, PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
-import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
+import { type Progress, ProgressBar } from "./client/progress.ts";
 import type { CloseOptions } from "./client/shutdown.ts";
 import { checkResources } from "./client/submit-options.ts";
 import { type WorkerRange, workerRangeOf } from "./client/worker-range.ts";
@@ -227,7 +227,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    return progressOf(this.#host.report);
+    return this.#host.progress;
   }
 
   /**
@@ -255,7 +255,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
   /** @internal See `Actor.list`. */
   async listActors(): Promise<ActorInfo[]> {
-    return [...this.#host.report.actors];
+    return this.#host.listActors();
   }
 
   /** @internal */

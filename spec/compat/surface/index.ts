@@ -101,11 +101,16 @@ async function metricsOf(checkout: string): Promise<string[]> {
       },
     ],
   };
+  const state = zeros({ config: zeros({ resources: {} }), workers: new Map(), jobs: new Map() });
+  const scheduler = { state, backlog: zeros({ owners: () => [] }) };
+  const progress = { waiting: 0, running: 0, done: 0, failed: 0 };
+  // Up to 0.3, the metrics read only `report`.
+  const host = { report: zeros({ actors: [] }), progress, actors: [], scheduler };
   const context = {
     housekeeping: { list: async () => Buffer.from(JSON.stringify(activity)) },
     startedMs: 0,
     stores: { stats: () => [["main", zeros()]], inspect: () => new Map() },
-    tasks: { hosts: new Map([["main", { report: zeros({ actors: [] }) }]]) },
+    tasks: { hosts: new Map([["main", host]]) },
     node: zeros({ fetches: zeros(), traffic: zeros(), nodes: () => [] }),
   };
   const text = await metricsText(context as unknown as ServerContext);

@@ -1,27 +1,47 @@
-import { reportOf, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
-import { print, printJson } from "../shared/output.ts";
+import type { StoppedActor } from "../../server/routes/stop-work.ts";
+import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
+import { print, printable, printJson } from "../shared/output.ts";
 import { printableTable } from "../shared/text.ts";
+
+interface Options extends TaskOptions {
+  stop?: string[];
+}
 
 export const actors = taskCommand("actors", {
   usage: "[OPTION...]",
-  summary: "list the actors on the local server",
+  summary: "list or stop the actors on the local server",
   about:
     "Lists the live actors of `plasmid serve --workers N`, with the number of pending calls for each. A detached " +
-    "actor is marked as outdated if its source files have changed since it started.",
-  examples: ["plasmid actors", "plasmid actors --json | jq -r .name"],
-}).action(async (options: TaskOptions) => {
-  const { actors: found } = await reportOf(options);
+    "actor is marked as outdated if its source files have changed since it started. --stop disposes of an actor, " +
+    "which does not restart, and waits for its end. A name also finds an actor on another node. Exits with 1 if " +
+    "there is no such actor.",
+  examples: ["plasmid actors", "plasmid actors --json | jq -r .name", "plasmid actors --stop visits"],
+})
+  .option("--stop <NAME...>", "stop the actors with these names or IDs")
+  .action(async (options: Options) => {
+    if (options.stop === undefined) await list(options);
+    else await stopEach("actors", options.stop, options, options.json ? printJson : printStopped);
+  });
+
+function printStopped({ id, name, node }: StoppedActor): void {
+  print(printable(`Actor ${name ?? id} has stopped${node === undefined ? "" : ` on node ${node}`}.`));
+}
+
+async function list(options: Options): Promise<void> {
+  const { actors: found } = await reportOf(options, 0);
   if (options.json) {
     for (const actor of found) printJson(actor);
     return;
   }
-  const rows = found.map(({ type, name, pid, calls, restarts, isOutdated }) => [
+  // A server of 0.3 sends no ID.
+  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated }) => [
     type,
     name === undefined ? "–" : name,
     String(pid),
     String(calls),
     String(restarts),
+    id,
     isOutdated ? "outdated code" : "",
   ]);
-  print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "NOTE"], rows));
-});
+  print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "ID", "NOTE"], rows));
+}

@@ -1,15 +1,49 @@
 import { formatBytes } from "../../base/size-text.ts";
-import { reportOf, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printableTable } from "../shared/text.ts";
+import type { CancelledTask } from "../../server/routes/stop-work.ts";
+import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
+import { count, UsageError } from "../shared/command.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { formatAge, printableTable } from "../shared/text.ts";
+
+interface Options extends TaskOptions {
+  cancel?: string[];
+  limit?: number;
+}
 
 export const tasks = taskCommand("tasks", {
   usage: "[OPTION...]",
-  summary: "list the tasks on the local server",
-  about: "Lists the workers of `plasmid serve --workers N` and the unfinished tasks.",
-  examples: ["plasmid tasks", "plasmid tasks --json | jq .workers"],
-}).action(async (options: TaskOptions) => {
-  const report = await reportOf(options);
+  summary: "list or cancel the tasks on the local server",
+  about:
+    "Lists the workers of `plasmid serve --workers N` and the unfinished tasks, running ones first. AGE counts from " +
+    "when a task's arguments were ready. --cancel aborts a task's signal, and stops it by force a second later. Its " +
+    "caller gets a TaskCancelledError, and it is not retried. In a cluster, use the task's own node or the one that " +
+    "runs it. Exits with 1 if a task is unknown or has already ended.",
+  examples: [
+    "plasmid tasks",
+    "plasmid tasks --json | jq .workers",
+    "plasmid tasks --cancel 5f0c1e7a9b3d4c2e8a6f1d0b7c9e3a24",
+  ],
+})
+  .option("--cancel <ID...>", "cancel these tasks; the ref of a task's result also works")
+  .option("--limit <N>", "list at most N tasks (default: 1000)", count("--limit"))
+  .action(async (options: Options) => {
+    if (options.cancel === undefined) return await list(options);
+    if (options.limit !== undefined) throw new UsageError("--limit does not apply to --cancel");
+    await stopEach("tasks", options.cancel, options, options.json ? printJson : printCancelled);
+  });
+
+const OUTCOMES = {
+  cancelled: "was cancelled",
+  done: "has returned a value before it could be stopped",
+  cancelling: "is being cancelled: its worker or node has not answered yet",
+} as const;
+
+function printCancelled({ id, task, state }: CancelledTask): void {
+  print(printable(`Task ${task} (${id}) ${OUTCOMES[state]}.`));
+}
+
+async function list(options: Options): Promise<void> {
+  const report = await reportOf(options, options.limit);
   if (options.json) {
     const { actors: _actors, ...rest } = report;
     printJson(rest);
@@ -25,6 +59,14 @@ export const tasks = taskCommand("tasks", {
   ];
   print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
-  const rows = found.map(({ task, state, pid }) => [task, state, pid === 0 ? "–" : String(pid)]);
-  print(`\n${printableTable(["TASK", "STATE", "WORKER"], rows)}`);
-});
+  // A server of 0.3 sends neither ID nor age.
+  const rows = found.map(({ id = "–", task, state, pid, ageMs = null, node }) => [
+    task,
+    state,
+    node === undefined ? (pid === 0 ? "–" : String(pid)) : `on ${node}`,
+    ageMs === null ? "–" : formatAge(ageMs),
+    id,
+  ]);
+  print(`\n${printableTable(["TASK", "STATE", "WORKER", "AGE", "ID"], rows)}`);
+  if (found.length < waiting + running) print("… and more: use --limit");
+}

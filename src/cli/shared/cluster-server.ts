@@ -1,10 +1,16 @@
 import type { Command } from "commander";
-import { NodeUnavailableError } from "../../base/errors.ts";
+import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../store/cluster/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
-import { command, type Description, DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
+import { command, type Description, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "./command.ts";
+import { report } from "./output.ts";
 import { printableTable } from "./text.ts";
+
+/** Longer than an actor's grace period, its dispose method and its stop hooks together. */
+const STOP_WAIT_MS = 20_000;
+
+const MAX_PARALLEL_STOPS = 32;
 
 export interface ClusterOptions {
   socket?: string;
@@ -53,12 +59,51 @@ export function taskCommand(name: string, description: Description): Command {
   return withServerOptions(command(name, description).option("--store <NAME>", about));
 }
 
-/** Asks the server for its tasks and actors. @throws NodeUnavailableError, or an error from the server */
-export async function reportOf(options: TaskOptions): Promise<HostReport> {
-  const server = serverOf(options);
+async function storePathOf(server: LocalServer, options: TaskOptions): Promise<string> {
   const { stores } = await server.request<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
-  const store = options.store ?? process.env.PLASMID_STORE ?? stores[0]!.name;
-  return await server.request<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
+  return `/v1/stores/${encodeURIComponent(options.store ?? process.env.PLASMID_STORE ?? stores[0]!.name)}`;
+}
+
+/** Asks the server for its tasks and actors. @throws NodeUnavailableError, or an error from the server */
+export async function reportOf(options: TaskOptions, limit?: number): Promise<HostReport> {
+  const server = serverOf(options);
+  const query = limit === undefined ? "" : `?limit=${limit}`;
+  return await server.request<HostReport>("GET", `${await storePathOf(server, options)}/tasks${query}`);
+}
+
+/**
+ * Cancels tasks or stops actors, and passes each answer to `show`. A key that fails is reported, sets the exit code,
+ * and does not affect the others.
+ */
+export async function stopEach<T>(
+  kind: "tasks" | "actors",
+  keys: readonly string[],
+  options: TaskOptions,
+  show: (answer: T) => void,
+): Promise<void> {
+  // These cannot be a segment of a URL.
+  const unusable = keys.find(key => /^\.{0,2}$/.test(key));
+  if (unusable !== undefined) throw new UsageError(`instead of "${unusable}", pass the ID that plasmid ${kind} shows`);
+  const server = serverOf(options);
+  const path = `${await storePathOf(server, options)}/${kind}`;
+  const stop = async (key: string) => {
+    try {
+      show(await server.request<T>("DELETE", `${path}/${encodeURIComponent(key)}`, { waitMs: STOP_WAIT_MS }));
+    } catch (error) {
+      if (!(error instanceof PlasmidError)) throw error;
+      const what = kind === "tasks" ? "cancel a task" : "stop an actor";
+      if (error.code === "ERR_PLASMID_ROUTE")
+        throw new Failure(`the server is too old to ${what}: restart it with release 0.4 or later`);
+      report(error);
+      process.exitCode = 1;
+    }
+  };
+  // In parallel, so that the next task in the list does not start when a running one has been cancelled.
+  const queue = new Set(keys).values();
+  const work = async () => {
+    for (const key of queue) await stop(key);
+  };
+  await Promise.all(Array.from({ length: MAX_PARALLEL_STOPS }, work));
 }
 
 // Adds a hint to a "server unavailable" error, for users who expect to see a pool that runs inside their application.

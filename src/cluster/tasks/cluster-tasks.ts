@@ -87,6 +87,10 @@ export class ClusterTasks implements Placement {
     return this.#queue.otherWorkers;
   }
 
+  nameOf(node: string): string {
+    return this.#node.recordOf(node)?.name ?? node;
+  }
+
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
     const job = this.#host.scheduler.addAway(call, owner, parent);
@@ -106,6 +110,7 @@ export class ClusterTasks implements Placement {
 
   #submit(job: Job): void {
     if (job.state !== "away") return;
+    job.queuedAt = now();
     const best = bestNodeFor(job.call, this.#store, this.#node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });
     if (typeof best !== "string") void best.then(node => this.#queue.emit({ type: "located", job, node }));

@@ -103,7 +103,7 @@ const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
       }),
     ),
   }),
-  cancel: is.object({ number: is.count }),
+  cancel: is.object({ number: is.count, by: is.optional(is.string) }),
   forget: is.object({ number: is.count, isKept: is.boolean }),
   disconnect: is.object({ client: is.count }),
 };

@@ -97,6 +97,11 @@ export class TaskQueue {
     const next = (this.#state.sessions.get(node)?.receivedCount ?? 0) + 1;
     // What became of the values in a duplicate is no longer known.
     this.#isStored = batch.sequence === next;
+    for (const message of batch.messages) {
+      if (message.type !== "cancel") continue;
+      const job = this.#state.sessions.get(node)?.guests.get(message.number)?.job;
+      if (job !== undefined) job.cancelledBy ??= message.by;
+    }
     this.emit({ type: "received", node, batch });
     const reply = { session: sessionIdFor(this.#state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
@@ -255,6 +260,8 @@ export class TaskQueue {
   }
 
   #encode(message: Message): Message {
+    if (message.type === "cancel")
+      return { ...message, by: this.#parts.host.scheduler.jobs.get(message.number)?.cancelledBy };
     if (message.type !== "grant") return message;
     return {
       ...message,

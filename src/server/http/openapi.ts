@@ -6,7 +6,8 @@ const PATH_PARAMETERS: Record<string, string> = {
   name: "name of the object, or its ref",
   file: "name of the file",
   id: "id of the object",
-  task: "id of the task, from the list of recent tasks",
+  task: "id of the task, from the list of unfinished or of recent tasks",
+  actor: "id or name of the actor",
   format: "version of the message format",
 };
 
@@ -95,7 +96,7 @@ function parameter({ name, about, type = "string" }: Parameter, where: "path" | 
 
 function responseOf(status: number, description: string, gives: readonly string[] = ["application/json"]): object {
   if (status >= 400) return { description, content: ERROR_CONTENT };
-  const hasBody = status === 200 || status === 206 || status === 201;
+  const hasBody = [200, 201, 202, 206].includes(status);
   return { description, ...(hasBody && { content: contentOf(gives) }) };
 }
 

@@ -5,6 +5,7 @@ import { type ForcedCollections, forcedCollectionsOf } from "../../store/admin/f
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
+import { demandOf, type ResourceDemand } from "../tasks/demand.ts";
 import { VERSION_INFO } from "../version.ts";
 import { activityMetrics, type Series } from "./activity-metrics.ts";
 
@@ -96,19 +97,34 @@ function addLineage(registry: Registry, { tasks, bytes, recomputed, refused }: L
 }
 
 function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
-  const reports = [...hosts].map(([store, { report }]) => ({ store, report }));
-  const add = (name: string, help: string, read: (report: TaskHost["report"]) => number) =>
+  const reports = [...hosts].map(([store, { progress, actors, scheduler }]) => ({
+    store,
+    actors,
+    ...progress,
+    ...demandOf(scheduler),
+  }));
+  const add = (name: string, help: string, read: (report: (typeof reports)[number]) => number) =>
     register(
       registry,
       `plasmid_${name}`,
       help,
-      reports.map(({ store, report }) => [{ store }, read(report)]),
+      reports.map(report => [{ store: report.store }, read(report)]),
     );
   add("waiting_tasks", "Tasks not yet assigned to a worker", report => report.waiting);
   add("running_tasks", "Tasks assigned to a worker", report => report.running);
   add("finished_tasks_total", "Finished tasks, including failed ones", report => report.done);
   add("failed_tasks_total", "Tasks that failed or were cancelled", report => report.failed);
   add("actors", "Live actors", report => report.actors.length);
+  const oldest = "How long the oldest queued task has been ready to start; 0 if there is none";
+  add("oldest_queued_task_age_seconds", oldest, report => report.oldestQueuedMs / 1000);
+
+  const byResource = (field: keyof ResourceDemand, labels = {}) =>
+    reports.flatMap(({ store, resources }) =>
+      Object.entries(resources).map(([resource, demand]): Series => [{ store, resource, ...labels }, demand[field]]),
+    );
+  const demand = (["queued", "running"] as const).flatMap(state => byResource(state, { state }));
+  register(registry, "plasmid_resource_demand", "Amount of a resource that queued or running tasks need", demand);
+  register(registry, "plasmid_resource_capacity", "Amount of a resource that the server has", byResource("capacity"));
 }
 
 /** Renders all metrics in the Prometheus text format. They are read on demand, so puts and gets pay nothing. */

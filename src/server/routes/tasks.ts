@@ -2,8 +2,12 @@ import { traceOf } from "../../tasks/protocol/trace.ts";
 import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
+import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
+import { demandOf } from "../tasks/demand.ts";
 import { sendReport } from "./send-report.ts";
+
+const LISTED = { usual: 1000, max: 100_000 };
 
 const RESPONSES = { 200: "the result, as JSON", 404: "the server runs no tasks for this store" } as const;
 
@@ -26,10 +30,17 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks",
-    about: "The workers, the unfinished tasks, and the actors.",
+    about: "The workers, the unfinished tasks, the actors, and the demand for resources.",
     access: "read",
+    query: [
+      { name: "limit", about: `how many tasks to list (${LISTED.usual}; at most ${LISTED.max})`, type: "integer" },
+    ],
     answers: RESPONSES,
-    handle: ({ context, path, response }) => sendJson(response, 200, context.tasks.of(path.store!).report),
+    handle({ context, path, query, response }) {
+      const host = context.tasks.of(path.store!);
+      const limit = wholeNumber(query, "limit", LISTED.usual, LISTED.max, 0);
+      sendJson(response, 200, { ...host.report(limit), ...demandOf(host.scheduler) });
+    },
   },
   {
     method: "GET",

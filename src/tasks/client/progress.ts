@@ -12,10 +12,6 @@ export interface Progress {
   readonly failed: number;
 }
 
-export function progressOf({ waiting, running, done, failed }: Progress): Progress {
-  return { waiting, running, done, failed };
-}
-
 const REDRAW_INTERVAL_MS = 100;
 const WIDTH = 30;
 

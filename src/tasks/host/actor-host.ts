@@ -68,8 +68,8 @@ export class ActorHost {
   #lastNumber = 0;
   #restarts: number;
   #hasEnded = false;
-  /** The reason reported to calls after the actor has stopped. */
-  #why = "it was disposed, its creator exited, or its pool closed";
+  /** Why the actor has stopped, unless it was for one of the usual reasons. */
+  #why: string | undefined;
 
   /** A pending object in the store that is fulfilled when the actor's constructor returns, or rejected if it throws. */
   readonly #made: ObjectRef;
@@ -124,7 +124,8 @@ export class ActorHost {
   }
 
   get endedActor(): EndedActor {
-    return { type: this.#settings.type, why: this.#why, pid: this.#child.pid };
+    const why = this.#why ?? "it was disposed, its creator exited, or its pool closed";
+    return { type: this.#settings.type, why, pid: this.#child.pid };
   }
 
   call(method: string, args: ObjectRef, result: ObjectRef): void {
@@ -153,7 +154,7 @@ export class ActorHost {
     this.#finish(number);
   }
 
-  /** Gives pending calls a grace period, disposes of the actor, and stops its process. Later calls report `why`. */
+  /** Gives pending calls a grace period, disposes of the actor, and stops its process. Failed calls report `why`. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
     const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
@@ -261,7 +262,7 @@ export class ActorHost {
     if (!willRestart && !wasStopped) this.#why = why;
     this.#hasEnded ||= !willRestart;
     const started = willRestart ? pending.splice(0, this.#settings.concurrency) : pending.splice(0);
-    for (const call of started) this.#fail(call, why);
+    for (const call of started) this.#fail(call, this.#why ?? why);
     if (!willRestart) {
       if (!isConstructed) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
       if (!wasStopped) this.onEnd();

@@ -25,6 +25,13 @@ const REQUIRED_DENIALS = 2;
 /** The number of stopped actors remembered, so late calls can be told why they fail. */
 const MAX_ENDED = 1000;
 
+/** The status of a live actor, for operators. */
+export interface ActorReport extends ActorInfo {
+  /** The actor's number on its host. */
+  readonly id: string;
+  readonly isDetached: boolean;
+}
+
 interface Entry {
   readonly host: ActorHost;
   readonly name: string | undefined;
@@ -102,8 +109,13 @@ export class Actors {
     this.#onMessage = onMessage;
   }
 
-  get reports(): ActorInfo[] {
-    return [...this.#entries.values()].map(({ host, name }) => ({ ...host.report, name }));
+  get reports(): ActorReport[] {
+    return [...this.#entries].map(([number, { host, name, owner }]) => ({
+      id: String(number),
+      ...host.report,
+      name,
+      isDetached: owner === undefined,
+    }));
   }
 
   get hasCalls(): boolean {

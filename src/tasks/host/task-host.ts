@@ -1,11 +1,13 @@
+import { now } from "../../base/clock.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import "../client/names.ts";
-import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { idText, ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
+import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import { isCancelled } from "../core/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../core/job.ts";
@@ -29,11 +31,9 @@ import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
-import { Actors, type OtherNodes } from "./actors.ts";
+import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 import type { ModuleRules } from "./module-rules.ts";
-
-const MAX_REPORTED_TASKS = 1000;
 
 export interface HostOptions extends SchedulerOptions {
   /** The maximum number of tasks that compute at once. With 0, tasks run in this process. */
@@ -58,23 +58,24 @@ export interface HostOptions extends SchedulerOptions {
 
 /** The status of an unfinished task. */
 export interface TaskReport {
+  /** The ID in the ref of its result, and so the same on all nodes. */
+  readonly id: string;
   readonly task: string;
   readonly state: "queued" | "running" | "away" | "cancelled";
   /** The worker's process ID, or 0 while the task is queued. */
   readonly pid: number;
+  /** The time since it was queued, or null while it waits for other results. */
+  readonly ageMs: number | null;
+  /** The name of the other node that has it, if any. */
+  readonly node?: string;
 }
 
 /** A snapshot of a host's tasks, workers and actors. */
-export interface HostReport {
-  readonly waiting: number;
-  readonly running: number;
-  /** The number of finished tasks, including failed ones. */
-  readonly done: number;
-  readonly failed: number;
+export interface HostReport extends Progress {
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
-  /** The oldest unfinished tasks, up to `MAX_REPORTED_TASKS`. */
+  /** The unfinished tasks. Those that a worker or another node has come first. */
   readonly tasks: readonly TaskReport[];
-  readonly actors: readonly ActorInfo[];
+  readonly actors: readonly ActorReport[];
 }
 
 /** Routes task and actor calls to the nodes of a cluster. */
@@ -92,6 +93,7 @@ export interface Placement extends OtherNodes {
   readonly otherWorkers: number;
   /** This node's ID. */
   readonly node: string;
+  nameOf(node: string): string;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
@@ -196,9 +198,8 @@ export class TaskHost {
     if (!(await placement.claimName(name).catch(() => false))) this.loseActorName(name);
   }
 
-  get report(): HostReport {
-    const { scheduler } = this;
-    const { jobs, workers } = scheduler;
+  get progress(): Progress {
+    const { jobs, count, history } = this.scheduler;
     let running = 0;
     // Jobs sent to another node are counted in that node's report.
     let sent = 0;
@@ -206,25 +207,53 @@ export class TaskHost {
       if (isOnWorker(state)) running++;
       else if (node !== undefined) sent++;
     }
-    const { doneCount: done, failedCount: failed } = scheduler.history;
+    return { waiting: count - running - sent, running, done: history.doneCount, failed: history.failedCount };
+  }
+
+  get actors(): ActorReport[] {
+    return this.#actors.reports;
+  }
+
+  /** See `Actor.list`. */
+  listActors(): ActorInfo[] {
+    return this.actors.map(({ id: _id, isDetached: _isDetached, ...info }) => info);
+  }
+
+  /** `limit` is the maximum number of tasks to list. */
+  report(limit: number): HostReport {
+    const { scheduler } = this;
     return {
-      waiting: this.scheduler.count - running - sent,
-      running,
-      done,
-      failed,
-      workers: [...workers].map(({ id, jobs, finishedCount: finished, rss }) => ({
+      ...this.progress,
+      workers: [...scheduler.workers].map(({ id, jobs, finishedCount: finished, rss }) => ({
         pid: scheduler.pidOf(id),
         tasks: jobs.size,
         finished,
         rss,
       })),
-      tasks: [...jobs.values().take(MAX_REPORTED_TASKS)].map(job => ({
-        task: job.call.task,
-        state: reportedStateOf(job),
-        pid: scheduler.pidOf(job.worker),
-      })),
-      actors: this.#actors.reports,
+      tasks: [...this.#taskReports().take(limit)],
+      actors: this.actors,
     };
+  }
+
+  *#taskReports(): Generator<TaskReport> {
+    const { scheduler } = this;
+    const { jobs, backlog } = scheduler;
+    const time = now();
+    const ageOf = (queuedAt: number | undefined) => (queuedAt === undefined ? null : Math.round(time - queuedAt));
+    const reportOf = (job: Job): TaskReport => ({
+      id: idText(job.call.results[0]!),
+      task: job.call.task,
+      state: reportedStateOf(job),
+      pid: scheduler.pidOf(job.worker),
+      ageMs: ageOf(job.queuedAt),
+      ...(job.node !== undefined && { node: this.#placement!.nameOf(job.node) }),
+    });
+    const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
+    for (const job of jobs.values()) if (isAssigned(job)) yield reportOf(job);
+    for (const job of jobs.values()) if (!isAssigned(job)) yield reportOf(job);
+    for (const owner of backlog.owners())
+      for (const { task, result, queuedAt } of backlog.summariesOf(owner))
+        yield { id: idText(result), task, state: "queued", pid: 0, ageMs: ageOf(queuedAt) };
   }
 
   /** Whether all tasks and actor calls have finished. */
@@ -310,9 +339,10 @@ export class TaskHost {
     }
   }
 
-  async endActor(actor: ActorAddress): Promise<void> {
+  /** `why` overrides the reason that is reported to the callers of a local actor. */
+  async endActor(actor: ActorAddress, why?: string): Promise<void> {
     if (this.#isRemote(actor)) await this.placement!.endActor(actor);
-    else await this.#actors.end(actor.number);
+    else await this.#actors.end(actor.number, why);
   }
 
   /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
@@ -359,7 +389,7 @@ export class TaskHost {
     },
     trace: ({ answer }) => this.#answer(answer, () => traceOf(this.history)),
     findActor: ({ findActor, answer }) => this.#answer(answer, () => this.findActor(findActor)),
-    listActors: ({ answer }) => this.#answer(answer, () => this.#actors.reports),
+    listActors: ({ answer }) => this.#answer(answer, () => this.listActors()),
     hasTasks: ({ answer }, _, owner) =>
       this.#answer(answer, () => this.scheduler.jobs.values().some(job => job.owner === owner)),
     endActor: ({ endActor, answer }) => this.#answer(answer, () => this.endActor(endActor)),

@@ -1,7 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import { type OwnedCall, PackedCalls } from "./packed-calls.ts";
+import { type OwnedCall, PackedCalls, type PackedSummary } from "./packed-calls.ts";
 
 /** One client's rows in `PackedCalls`, in order. Those before `head` have been taken. */
 interface Rows {
@@ -40,7 +40,7 @@ export class Backlog {
   }
 
   /** Removes and returns a client's oldest call. */
-  shift(owner: number): TaskCall | undefined {
+  shift(owner: number): OwnedCall | undefined {
     const list = this.#lists.get(owner);
     if (list === undefined) return undefined;
     let found: OwnedCall | undefined;
@@ -51,7 +51,16 @@ export class Backlog {
       list.rows = list.rows.slice(list.head);
       list.head = 0;
     }
-    return found?.call;
+    return found;
+  }
+
+  /** A client's calls, oldest first. The backlog must not change during the iteration. */
+  *summariesOf(owner: number): Generator<PackedSummary> {
+    const { rows, head } = this.#lists.get(owner)!;
+    for (let at = head; at < rows.length; at++) {
+      const summary = this.#packed.summaryOf(rows[at]!);
+      if (summary !== undefined) yield summary;
+    }
   }
 
   has(result: ObjectRef): boolean {

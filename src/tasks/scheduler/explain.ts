@@ -12,13 +12,14 @@ const MAX_NAMES = 5;
 /** The process that was involved in a failure. */
 export type Involved = Pick<Executor, "pid" | "exitSummary">;
 
-export function failureFor({ call: { task, module, options } }: Job, cause: Cause, involved?: Involved): JobFailure {
+export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: Involved): JobFailure {
+  const { task, module, options } = call;
   const pid = involved?.pid ?? 0;
   const cancelled = (message: string): JobFailure => ({ kind: "cancelled", message, pid });
   const died = (what: string): JobFailure => ({ kind: "died", message: `${what}: ${involved?.exitSummary}`, pid });
   switch (cause) {
     case "request":
-      return cancelled(cancelledMessage(task, undefined));
+      return cancelled(cancelledMessage(task, undefined) + (cancelledBy === undefined ? "" : ` by ${cancelledBy}`));
     case "timeout":
       return cancelled(cancelledMessage(task, options.timeoutMs));
     case "import":

@@ -1,3 +1,4 @@
+import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { Event } from "../core/events.ts";
@@ -40,6 +41,7 @@ export class Inputs {
     const pending = needs.filter((ref, i) => (!sizes[i] || this.#lost.has(ref)) && isPending(this.#store, ref));
     // The store polls each of its waits, so a large graph of queued jobs waits here instead.
     const producer = pending.map(this.#host.producerOf).find(other => other !== undefined && !isOnWorker(other.state));
+    if (pending.length > 0) job.queuedAt = undefined;
     if (pending.length === 0) {
       this.#report(job);
     } else if (producer === undefined) {
@@ -90,6 +92,7 @@ export class Inputs {
 
   #report(job: Job): void {
     this.#waits.delete(job);
+    job.queuedAt ??= now();
     this.#host.emit({ type: "resolved", job, ...this.#measure(job) });
   }
 

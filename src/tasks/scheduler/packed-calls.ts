@@ -1,5 +1,6 @@
+import { now } from "../../base/clock.ts";
 import { BareRef } from "../../object/bare-ref.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -13,7 +14,11 @@ interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, P
 const OWNER = 1;
 const ARGS = 2;
 const RESULT = 8;
-const ROW_WORDS = 14;
+const QUEUED_AT = 14;
+const ROW_WORDS = 15;
+
+/** The unit of QUEUED_AT. With it, a word lasts for six years of uptime. */
+const TIME_UNIT_MS = 100;
 
 const INITIAL_ROWS = 1024;
 
@@ -27,10 +32,19 @@ const EMPTY = -1;
 export interface OwnedCall {
   readonly call: TaskCall;
   readonly owner: number;
+  /** See `Job`. */
+  readonly queuedAt: number;
+}
+
+/** Describes a call that stays packed. `result` is a non-owning ref. */
+export interface PackedSummary {
+  readonly task: string;
+  readonly result: ObjectRef;
+  readonly queuedAt: number;
 }
 
 /**
- * Compact storage for a long backlog of calls. A row takes 56 bytes, versus about 700 for a call object with its refs.
+ * Compact storage for a long backlog of calls. A row takes 60 bytes, versus about 700 for a call object with its refs.
  * Raw handles keep the arguments and the result alive.
  */
 export class PackedCalls {
@@ -76,6 +90,7 @@ export class PackedCalls {
     const at = row * ROW_WORDS;
     rows[at] = target;
     rows[at + OWNER] = owner;
+    rows[at + QUEUED_AT] = now() / TIME_UNIT_MS;
     writeRef(rows, at + ARGS, args, argsToken);
     writeRef(rows, at + RESULT, result, resultToken);
     if (onEnd !== undefined) this.#callbacks.set(row, onEnd);
@@ -100,6 +115,15 @@ export class PackedCalls {
   /** See `TaskCall.consumes`. */
   consumes(row: number): boolean {
     return this.#targets[this.#rows[row * ROW_WORDS]!]?.consumes === true;
+  }
+
+  /** Undefined if the row's call was removed. */
+  summaryOf(row: number): PackedSummary | undefined {
+    const rows = this.#rows;
+    const at = row * ROW_WORDS;
+    const target = this.#targets[rows[at]!];
+    const queuedAt = rows[at + QUEUED_AT]! * TIME_UNIT_MS;
+    return target && { task: target.task, result: refAt(rows, at + RESULT), queuedAt };
   }
 
   has(result: ObjectRef): boolean {
@@ -132,7 +156,8 @@ export class PackedCalls {
     const onEnd = this.#callbacks.get(row);
     if (onEnd !== undefined) this.#callbacks.delete(row);
     const { module, task, code, each, consumes, options } = target;
-    return { call: { module, task, code, each, consumes, args, results, options, onEnd }, owner: rows[at + OWNER]! };
+    const call = { module, task, code, each, consumes, args, results, options, onEnd };
+    return { call, owner: rows[at + OWNER]!, queuedAt: rows[at + QUEUED_AT]! * TIME_UNIT_MS };
   }
 
   // Returns the index of a call's target, or -1 if there are too many.

@@ -23,6 +23,7 @@ import type { Executor } from "./executor.ts";
 import { failureFor, type Involved, stallWarning } from "./explain.ts";
 import { InlineWorker } from "./inline-worker.ts";
 import { Inputs, type InputsHost } from "./inputs.ts";
+import type { OwnedCall } from "./packed-calls.ts";
 import { inlineCallOf, shortageOf } from "./requirements.ts";
 import { TaskHistory } from "./task-history.ts";
 import { type ProcessHost, WorkerProcess } from "./worker-process.ts";
@@ -140,6 +141,11 @@ export class Scheduler {
     return this.#state.jobs;
   }
 
+  /** The calls that have no job yet. */
+  get backlog(): Pick<Backlog, "size" | "owners" | "summariesOf"> {
+    return this.#backlog;
+  }
+
   get workers(): Iterable<Worker> {
     return this.#state.workers.values();
   }
@@ -203,9 +209,23 @@ export class Scheduler {
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
   cancel(result: ObjectRef): boolean {
     const packed = this.#jobAt(result) === undefined ? this.#backlog.take(result) : undefined;
-    const job = packed === undefined ? this.#jobOf(result) : this.#submit(packed.call, packed.owner);
+    const job = packed === undefined ? this.#jobOf(result) : this.#submitPacked(packed);
     if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
     return job !== undefined;
+  }
+
+  /**
+   * Cancels a job for someone other than its caller, by force after a grace period. Only the ID of `result` counts,
+   * because its slot differs between nodes. Returns undefined if there is no such job.
+   */
+  cancelFor(by: string, result: ObjectRef): Job | undefined {
+    const packed = this.#backlog.take(result);
+    const hasResult = ({ call }: Job) => call.results.some(ref => ref.equals(result));
+    const job = packed === undefined ? this.jobs.values().find(hasResult) : this.#submitPacked(packed);
+    if (job === undefined) return undefined;
+    job.cancelledBy = by;
+    this.emit({ type: "cancel", job, isEnforced: true });
+    return job;
   }
 
   /** Cancels the jobs of a disconnected client. */
@@ -308,15 +328,22 @@ export class Scheduler {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     for (const { slot } of call.results) this.#bySlot.set(slot, job);
     this.emit({ type: "submit", job, isAway });
+    if (job.state === "ready") job.queuedAt = this.#state.now;
+    return job;
+  }
+
+  #submitPacked({ call, owner, queuedAt }: OwnedCall): Job {
+    const job = this.#submit(call, owner);
+    job.queuedAt = queuedAt;
     return job;
   }
 
   // Turns up to `count` of a client's packed calls into jobs.
   #unpack(owner: number, count = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < count; i++) {
-      const call = this.#backlog.shift(owner);
-      if (call === undefined) return;
-      this.#submit(call, owner);
+      const packed = this.#backlog.shift(owner);
+      if (packed === undefined) return;
+      this.#submitPacked(packed);
     }
   }
 
@@ -329,7 +356,7 @@ export class Scheduler {
     for (const owner of this.#backlog.owners()) this.#unpack(owner, REFILL_THRESHOLD - ready.countOf(owner));
     if (this.#backlog.size === 0 || !workers.values().some(({ isFull }) => isFull)) return;
     const consumer = ready.plainJobs().some(({ call }) => call.consumes) ? undefined : this.#backlog.takeConsumer();
-    if (consumer !== undefined) this.#submit(consumer.call, consumer.owner);
+    if (consumer !== undefined) this.#submitPacked(consumer);
   }
 
   #jobAt(result: ObjectRef): Job | undefined {
@@ -476,6 +503,7 @@ export class Scheduler {
     if (ms === undefined) return;
     const fire = () => {
       this.#timers.delete(job);
+      if (job.state === "delayed") job.queuedAt = now();
       this.emit({ type: "timer", job });
     };
     this.#timers.set(job, startUserTimeout(fire, Math.min(ms, MAX_TIMER_MS)));
@@ -489,7 +517,8 @@ export class Scheduler {
   #settle({ job, from, cause, worker }: Extract<Effect, { type: "settle" }>): void {
     const { task, results } = job.call;
     for (const { slot } of results) if (this.#bySlot.get(slot) === job) this.#bySlot.delete(slot);
-    const isLeft = (cause === "request" || cause === "closed") && this.#events.isLeftToOwner(job);
+    const mayBeLeft = (cause === "request" || cause === "closed") && job.cancelledBy === undefined;
+    const isLeft = mayBeLeft && this.#events.isLeftToOwner(job);
     job.hasLeftResults = isLeft;
     // Free the arguments first, because the failure may need their space.
     this.#dropArguments(job.call, isLeft);

@@ -1,0 +1,69 @@
+/** What a host's tasks need, for autoscalers. It is computed on request, so calls pay only for a timestamp. */
+
+import { now } from "../../base/clock.ts";
+import { isCancelled } from "../../tasks/core/cancel.ts";
+import { isOnWorker, type Job } from "../../tasks/core/job.ts";
+import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
+
+/** Clients choose the names of resources. These limits apply to those that this server does not have. */
+const MAX_FOREIGN_RESOURCES = 32;
+const MAX_NAME_LENGTH = 100;
+
+/** Stands for the resources beyond those limits. */
+const OTHERS = "(other)";
+
+export interface ResourceDemand {
+  /** The amount that tasks need which could start now. */
+  queued: number;
+  /** The amount that running tasks hold. */
+  running: number;
+  readonly capacity: number;
+}
+
+export interface Demand {
+  /** How long the oldest queued task has been ready to start; 0 if there is none. */
+  readonly oldestQueuedMs: number;
+  /** By resource. `cpus` counts workers. */
+  readonly resources: Readonly<Record<string, ResourceDemand>>;
+}
+
+/** Each task counts on one node: the one that has been granted it, or else its own. */
+export function demandOf({ state, backlog }: Scheduler): Demand {
+  const time = now();
+  let oldest = time;
+  // Packed calls need one worker each, and nothing else.
+  const cpus = { queued: backlog.size, running: state.usedSlots, capacity: state.config.slots };
+  for (const owner of backlog.owners())
+    oldest = Math.min(oldest, backlog.summariesOf(owner).next().value?.queuedAt ?? time);
+  // Short tasks are sent to a worker in advance.
+  for (const { active } of state.workers.values()) cpus.queued += Math.max(0, active - 1);
+
+  const resources = new Map<string, ResourceDemand>([["cpus", cpus]]);
+  for (const [name, capacity] of Object.entries(state.config.resources))
+    resources.set(labelOf(name), { queued: 0, running: 0, capacity });
+  const maxSize = resources.size + MAX_FOREIGN_RESOURCES;
+  const entryOf = (label: string) => {
+    const isListed = resources.has(label) || (resources.size < maxSize && label.length <= MAX_NAME_LENGTH);
+    return resources.getOrInsert(isListed ? label : OTHERS, { queued: 0, running: 0, capacity: 0 });
+  };
+  for (const job of state.jobs.values()) {
+    const use = isOnWorker(job.state) ? "running" : isQueued(job) ? "queued" : undefined;
+    if (use === undefined) continue;
+    if (use === "queued") {
+      oldest = Math.min(oldest, job.queuedAt!);
+      cpus.queued += job.cpus;
+    }
+    for (const [name, amount] of Object.entries(job.call.options.resources ?? {}))
+      entryOf(labelOf(name))[use] += amount;
+  }
+  return { oldestQueuedMs: Math.round(time - oldest), resources: Object.fromEntries(resources) };
+}
+
+// More workers would not help a task that waits for other results or for its next attempt.
+function isQueued(job: Job): boolean {
+  return job.queuedAt !== undefined && job.node === undefined && job.state !== "delayed" && !isCancelled(job);
+}
+
+function labelOf(resource: string): string {
+  return resource === "cpus" ? "resources.cpus" : resource;
+}
