@@ -2,7 +2,7 @@ import { now } from "../../base/clock.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import type { DrainStatus } from "../../cluster/drain/drain.ts";
+import type { DrainStatus, EndingActor } from "../../cluster/drain/drain.ts";
 import type { LocalServer } from "../../store/cluster/local-server.ts";
 import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
 import { Failure, time } from "../shared/command.ts";
@@ -26,9 +26,10 @@ export const drain = clusterCommand("drain", {
   summary: "retire this node without losing objects",
   about:
     "Stops the local node from taking tasks, waits for the running ones, and hands the objects that are pinned, " +
-    "published or needed elsewhere over to the other nodes. Exits with 0 once the machine can be switched off, and " +
-    "with 1 if the other nodes cannot take the objects. After a timeout or Ctrl-C the server continues: run the " +
-    "command again to wait for it, or with --cancel.",
+    "published or needed elsewhere over to the other nodes. Exits with 0 once that is done, and with 1 if the other " +
+    "nodes cannot take the objects. It lists what cannot move and will end with the node: actors, channels, " +
+    "counters, and objects with only a local name. After a timeout or Ctrl-C the server continues: run the command " +
+    "again to wait for it, or with --cancel.",
   examples: ["plasmid drain && systemctl poweroff", "plasmid drain --timeout 10m --json", "plasmid drain --cancel"],
 })
   .option("--timeout <TIME>", "maximum time to wait, such as 30s or 2m (default: no limit)", time("--timeout"))
@@ -47,7 +48,7 @@ export const drain = clusterCommand("drain", {
     if (status.state === "active") throw new Failure("the drain was cancelled, or the server was restarted");
     if (status.state === "draining")
       throw new Failure(`timed out: ${describe(status)}. The server continues; stop it with plasmid drain --cancel`);
-    if (!options.json) print(`${describe(status)}. It is safe to switch this node off.${leftBehind(status)}`);
+    if (!options.json) print(`${describe(status)}. ${verdictOf(status)}`);
   });
 
 /** Starts the drain, and shows its progress until it ends or the deadline passes. */
@@ -82,6 +83,19 @@ function describe(status: DrainStatus): string {
   ].join(", ");
 }
 
-function leftBehind({ localObjects }: DrainStatus): string {
-  return localObjects === 0 ? "" : `\nNot handed over: ${counted(localObjects, "object")} with only a local name.`;
+// A server of 0.3 reports neither actors nor structures.
+function verdictOf({ actors, localObjects, localStructures = 0 }: Partial<DrainStatus>): string {
+  const losses = [
+    ...(actors?.map(describeActor) ?? ["any actors, channels and counters, which this server is too old to report"]),
+    ...(localObjects ? [`${counted(localObjects, "object")} with only a local name`] : []),
+    ...(localStructures > 0
+      ? [localStructures === 1 ? "1 channel or counter" : `${localStructures} channels or counters`]
+      : []),
+  ];
+  if (losses.length === 0) return "It is safe to switch this node off.";
+  return ["These cannot move, and will end when this node is switched off:", ...losses.map(printable)].join("\n  ");
+}
+
+function describeActor({ id, type, name, isDetached }: EndingActor): string {
+  return `${isDetached ? "detached " : ""}actor ${type}${name === undefined ? "" : ` ${JSON.stringify(name)}`} (ID ${id})`;
 }

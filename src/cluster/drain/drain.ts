@@ -5,6 +5,17 @@ import { HandOver, type Progress } from "./hand-over.ts";
 import type { NodeParts } from "./parts.ts";
 import { DrainFailure } from "./placement.ts";
 
+/** The log names at most this many actors. */
+const MAX_LOGGED_ACTORS = 100;
+
+/** An actor that ends with its node, because actors cannot move. */
+export interface EndingActor {
+  readonly id: string;
+  readonly type: string;
+  readonly name: string | undefined;
+  readonly isDetached: boolean;
+}
+
 /** The tasks of a draining node. */
 export interface DrainedTasks {
   /** Stops taking tasks from other nodes. */
@@ -13,12 +24,15 @@ export interface DrainedTasks {
   resume(): void;
   /** How many tasks have yet to finish. */
   readonly remaining: number;
+  readonly actors: readonly EndingActor[];
 }
 
 export interface DrainStatus extends Progress {
-  /** "drained": the machine can be switched off. After "failed", as with "active", the node is in service. */
+  /** "drained": all that can move has moved. After "failed", as with "active", the node is in service. */
   readonly state: "active" | "draining" | "drained" | "failed";
   readonly remainingTasks: number;
+  /** The live actors. They keep running until the server stops. */
+  readonly actors: readonly EndingActor[];
   /** While draining, what is outstanding. After a failure, its reason. */
   readonly detail?: string;
 }
@@ -29,6 +43,7 @@ const NO_PROGRESS: Progress = {
   remainingObjects: 0,
   remainingBytes: 0,
   localObjects: 0,
+  localStructures: 0,
 };
 
 /** Retires the local node. It runs in the server, so it does not depend on the client that has asked for it. */
@@ -53,7 +68,8 @@ export class Drain {
 
   get status(): DrainStatus {
     const remainingTasks = this.isOutOfService ? this.#tasks.remaining : 0;
-    return { state: this.#state, ...this.#progress, remainingTasks, ...(this.#detail && { detail: this.#detail }) };
+    const detail = this.#detail && { detail: this.#detail };
+    return { state: this.#state, ...this.#progress, remainingTasks, actors: this.#tasks.actors, ...detail };
   }
 
   get isOutOfService(): boolean {
@@ -125,7 +141,12 @@ export class Drain {
     this.#state = state;
     this.#detail = reason;
     const { movedObjects, movedBytes } = this.#progress;
-    this.#log(EVENTS[state], { ...(state === "drained" && { movedObjects, movedBytes }), ...(reason && { reason }) });
+    const actors = this.isOutOfService ? this.#tasks.actors : [];
+    this.#log(EVENTS[state], {
+      ...(state === "drained" && { movedObjects, movedBytes }),
+      ...(actors.length > 0 && { endingActors: actors.length, actors: actors.slice(0, MAX_LOGGED_ACTORS) }),
+      ...(reason && { reason }),
+    });
   }
 }
 

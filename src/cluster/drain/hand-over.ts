@@ -26,6 +26,8 @@ export interface Progress {
   remainingBytes: number;
   /** Objects that stay behind, because only a local name keeps them. */
   localObjects: number;
+  /** Channels and counters, which stay behind too. */
+  localStructures: number;
 }
 
 /** An object that has a new home. */
@@ -46,6 +48,7 @@ export class HandOver implements Disposable {
     remainingObjects: 0,
     remainingBytes: 0,
     localObjects: 0,
+    localStructures: 0,
   };
   readonly #parts: NodeParts;
   readonly #signal: AbortSignal;
@@ -78,6 +81,7 @@ export class HandOver implements Disposable {
       [...this.#surveys.values()].map(({ needs }) => needs),
     );
     this.#signal.throwIfAborted();
+    this.progress.localStructures = inventory.structureCount;
     this.progress.localObjects = inventory.named.filter(
       key => !inventory.items.has(key) && !this.#placed.has(key),
     ).length;

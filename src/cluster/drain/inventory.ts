@@ -38,6 +38,8 @@ export class Inventory {
   readonly unsealed = new Set<string>();
   /** Objects whose only pin is that of a local name. */
   readonly named: string[] = [];
+  /** The number of channels and counters. Unlike locks and limits, they hold data. */
+  structureCount = 0;
   readonly #parts: NodeParts;
 
   constructor(parts: NodeParts) {
@@ -63,6 +65,7 @@ export class Inventory {
     }
     for (const { ref: text, name, pins, pinned, structure } of store.objects()) {
       if (slice.isOver()) await slice.yield();
+      if (structure?.kind === "channel" || structure?.kind === "counter") inventory.structureCount++;
       if (pins === 0 || structure !== undefined) continue;
       const ref = ObjectRef.parse(text);
       const dependents = node.neededBy(ref);

@@ -25,7 +25,8 @@ export const DRAIN_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path,
-    about: "Returns the progress of the drain. In the state `drained`, the machine can be switched off.",
+    about:
+      "Returns the progress of the drain. In the state `drained`, switching the machine off loses only the `actors`, `localObjects` and `localStructures`.",
     access: "read",
     answers,
     handle: call => respond(call),

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
+import type { EndingActor } from "../../cluster/drain/drain.ts";
 import { lineageFileOf } from "../../cluster/lineage/file.ts";
 import { Lineage } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
@@ -178,6 +179,11 @@ export class ServedTasks {
   get remaining(): number {
     const count = this.#hosts.values().reduce((sum, { scheduler }) => sum + scheduler.count, 0);
     return Math.max(count, Number(this.#cluster?.isQuiet === false));
+  }
+
+  get actors(): EndingActor[] {
+    const actors = [...this.#hosts.values()].flatMap(host => host.actors);
+    return actors.map(({ id, type, name, isDetached }) => ({ id, type, name, isDetached }));
   }
 
   /** Like `drain`, but also cancels queued tasks, and waits up to `ms` for running ones. */
