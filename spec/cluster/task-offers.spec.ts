@@ -162,12 +162,12 @@ test("a node pulls only what it has slots for, highest priority first, and a lon
   for (let i = 0; i < 1000; i++) net.home.submit("home", { ...GPU, priority: i === 500 ? 1 : 0 });
   net.run();
   expect(numbersOf(net.other)).toEqual([501, 1]);
-  // The first claim only tests the connection, and the second offer stays with the node.
-  expect(countOf(net.home, "post")).toBe(2);
+  // The first claim only tests the connection, and the third offer, with the lower priority, stays with the node.
+  expect(countOf(net.home, "post")).toBe(3);
   net.other.finish(net.other.started[0]!);
   net.run();
   expect(numbersOf(net.other)).toEqual([501, 1, 2]);
-  expect(countOf(net.home, "post")).toBe(2);
+  expect(countOf(net.home, "post")).toBe(3);
 });
 
 test("a job moves away from its arguments only after waiting as long as they would take to follow it", () => {

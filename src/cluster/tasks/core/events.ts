@@ -47,7 +47,7 @@ export interface Grant {
   readonly usedRetries?: number | undefined;
   /** After an attempt that may be retried, the runner returns the task instead. Release 0.3 neither sets nor reads it. */
   readonly returnsOnFailure?: boolean | undefined;
-  /** The runner returns the task if it has not started by then, because the nodes that it avoids may be idle. */
+  /** The runner returns the task if it has no slot by then, because another node may have one. 0.3 omits it. */
   readonly holdMs?: number | undefined;
 }
 

@@ -30,7 +30,7 @@ export function updateWindow(state: State, lane: Lane, count: number, first: Job
   const size = Math.min(count, nodes.length, MAX_OFFERS);
   for (const [id, { offer, since }] of offers) {
     const hasExpired = state.now - since >= OFFER_TTL_MS;
-    if (size > 0 && !hasExpired && offer.priority >= first!.priority) continue;
+    if (size > 0 && !hasExpired && offer.priority === first!.priority) continue;
     retract(state, lane, id);
     // The nodes may be busy, or unable to reach this one.
     if (hasExpired && !isOverflow) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, sessionWith(state, node));

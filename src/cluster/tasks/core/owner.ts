@@ -1,13 +1,13 @@
 /** The owner's side: grants each attempt of its tasks once, and handles the reports. */
 
 import type { Job } from "../../../tasks/core/job.ts";
-import { MODULE_REFUSAL_TTL_MS } from "../../timeouts.ts";
+import { MAX_GUEST_HOLD_MS, MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import type { Grant, Message } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
 import { MAX_CLAIM } from "./room.ts";
-import { canTake, codeOf, giveToScheduler, isUnpinned, reroute, route } from "./routing.ts";
+import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
 import { send } from "./sessions.ts";
 import { nodeStream, type Session, type State, type Task } from "./state.ts";
 
@@ -18,7 +18,8 @@ type MessageOf<Type extends Message["type"]> = Extract<Message, { type: Type }>;
 
 function newTask(state: State, job: Job, preferred: string): Task {
   const wasReady = job.state === "ready";
-  return { job, state: "new", since: state.now, preferred, wasReady, lane: undefined, session: undefined };
+  const holdMs = PREFETCH_HOLD_MS;
+  return { job, state: "new", since: state.now, preferred, wasReady, holdMs, lane: undefined, session: undefined };
 }
 
 export function submit(state: State, job: Job, node: string | undefined): void {
@@ -102,11 +103,12 @@ function grant(state: State, session: Session, job: Job): Grant {
   state.transition(task, "granted", session);
   session.servedClients.add(job.owner);
   const { number, owner: client, priority, call, retriesLeft } = job;
-  if (call.options.retries === 0) return { number, client, priority, call };
-  const holdMs = Math.ceil((state.failures.get(job)?.until ?? 0) - state.now);
+  // A wide task stays, or it would lose the slots that are being kept free for it.
+  const holdMs = job.cpus === 1 && isMovable(state, job) ? task.holdMs : undefined;
+  const granted = { number, client, priority, call, holdMs };
+  if (call.options.retries === 0) return granted;
   const usedRetries = call.options.retries - retriesLeft;
-  const returnsOnFailure = retriesLeft > 0 && isUnpinned(state, job);
-  return { number, client, priority, call, usedRetries, returnsOnFailure, ...(holdMs > 0 && { holdMs }) };
+  return { ...granted, usedRetries, returnsOnFailure: retriesLeft > 0 && isUnpinned(state, job) };
 }
 
 export function onStreaming(state: State, { granted, node }: Session, number: number): void {
@@ -144,7 +146,11 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
     } else if (reason === "interrupted" && !options.idempotent) {
       lose(state, task, `node ${name} was stopped`);
     } else {
+      const grantedAt = task.since;
+      task.holdMs = Math.min(2 * task.holdMs, MAX_GUEST_HOLD_MS);
       route(state, task, true);
+      // The time at the busy node counts towards the wait before the task moves away from its arguments.
+      if (task.lane !== undefined) task.lane.busySince = Math.min(task.lane.busySince, grantedAt);
     }
   }
   if (reason === "refused") reroute(state);

@@ -220,20 +220,25 @@ export function recall(state: State): void {
  * whose resources another task has taken, or whose `holdMs` is over.
  */
 export function giveBackSurplus(state: State): void {
+  const { resources, usedSlots } = state.scheduler;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
     if (job?.state !== "ready") return false;
-    const isInVain = index >= state.slots || !state.scheduler.resources.fits(job);
-    return state.now - since >= (isInVain ? PREFETCH_HOLD_MS : (grant.holdMs ?? Number.POSITIVE_INFINITY));
+    if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
+    // With a free slot, it only waits for a worker to start.
+    return usedSlots >= state.slots && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
-  for (const { guests, claims } of state.sessions.values()) {
+  for (const { node, guests, claims } of state.sessions.values()) {
     // The answer to a claim would overtake the returned tasks.
     if (claims.length > 0 && !state.isDraining) continue;
     const all = [...guests.values()];
     // Later guests go too, or they would overtake.
     const first = state.isDraining ? 0 : all.findIndex(isStale);
     const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
-    if (surplus.length > 0) state.lastGrantSize = 0;
+    if (surplus.length === 0) continue;
     giveBack(state, surplus, "unstarted");
+    state.lastGrantSize = 0;
+    // Idle nodes get their chance before this one gives the tasks another turn.
+    for (const held of state.held.values()) if (held.offer.owner === node) held.since = state.now;
   }
 }
 

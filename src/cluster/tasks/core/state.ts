@@ -68,6 +68,8 @@ export interface Task {
   preferred: string;
   /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
+  /** See `Grant`. It doubles with each return, so that a long wait costs few messages. */
+  holdMs: number;
   lane: Lane | undefined;
   session: Session | undefined;
 }
@@ -94,9 +96,9 @@ export class Lane {
 /** An offer that this node has read, and will claim when it has room. */
 export interface HeldOffer {
   readonly stream: string;
-  offer: Offer;
-  readonly since: number;
-  expiresAt: number;
+  readonly offer: Offer;
+  since: number;
+  readonly expiresAt: number;
   /** The owner knows that this node is busy. */
   isReported: boolean;
 }
