@@ -38,35 +38,456 @@ const SCHEDULES = scaled(160, 4000);
 const FIRST_SEED = fixedSeed(0);
 
 const TWO = [node(), node()];
+const THREE = [node(), node(), node()];
 const GPU = { resources: { gpu: 1 } };
 const IDEMPOTENT = { idempotent: true, retries: 1 };
 const SLOW: Sketch = { ms: 700 };
+const INSTANT: Sketch = { bytes: 0, steps: [{ type: "compute", ms: 0 }] };
 
 /** What has occurred in all schedules so far. */
 const covered = new Set<string>();
 
-/** Runs a fixed schedule, and returns the results and what has occurred. */
-function run(nodes: NodeSetup[], sketches: Sketch[], incidents: Incident[] = [], plant: Plant = {}) {
-  const { topLevel, seen } = simulate(1, { change: scenarioFrom(nodes, sketches, incidents), plant });
+/** Runs a fixed schedule. Times count from the submission of the first tasks. */
+function run(nodes: NodeSetup[], sketches: Sketch[], incidents: Incident[] = [], change: Partial<Scenario> = {}) {
+  const cluster = simulate(1, { change: { ...scenarioFrom(nodes, sketches, incidents), ...change } });
+  const { topLevel, seen, traffic } = cluster;
   for (const name of seen) covered.add(name);
-  return { results: topLevel.map(task => task.home.entryOf(task).result), seen };
+  const zero = topLevel[0]!.submittedAt;
+  const runs = topLevel.flatMap(({ runs, program }) => runs.map(run => ({ ...run, id: program.id })));
+  return {
+    seen,
+    counts: traffic.counts,
+    results: topLevel.map(task => task.home.entryOf(task).result),
+    failures: topLevel.map(({ failure }) => failure),
+    /** For each task, the nodes of its attempts. */
+    places: topLevel.map(({ runs }) => runs.map(({ node }) => node.id).join("")),
+    /** The IDs of the tasks in the order of their starts. */
+    order: runs.sort((a, b) => a.at - b.at).map(({ id }) => id),
+    starts: topLevel.map(({ runs }) => (runs.at(-1)?.at ?? Infinity) - zero),
+    ends: topLevel.map(({ endedAt }) => endedAt - zero),
+    maxGuests: cluster.nodes.map(({ maxGuests }) => maxGuests),
+    offAt: cluster.nodes.map(({ offAt }) => offAt - zero),
+  };
 }
 
-test.each([
-  [5, 150],
-  [50, 60],
-  [1000, 24],
-])("tasks of %d ms use the workers of all nodes", (ms, count) => {
-  const nodes = [0, 1, 2].map(() => node({ slots: 2 }));
-  const starts = new Map<string, number>();
-  const plant: Plant = {
-    effect: ({ type }, { node }) => {
-      if (type === "start") starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
-      return false;
-    },
-  };
-  run(nodes, Array(count).fill({ steps: [{ type: "sleep", ms }], bytes: 0 }), [], plant);
-  expect([...starts.values()].map(started => started >= count / 5)).toEqual([true, true]);
+const countOf = (places: readonly string[], place: string) => places.filter(other => other === place).length;
+
+describe("placement", () => {
+  test.each<[number, number, Sketch["options"]]>([
+    [5, 150, {}],
+    [50, 36, {}],
+    [300, 12, { resources: { gpu: 0.5 } }],
+    [300, 9, { cpus: 2 }],
+    [300, 9, { cpus: 0, ...GPU }],
+  ])("tasks of %d ms use all nodes: %d with %j", (ms, count, options) => {
+    const nodes = [0, 1, 2].map(() => node({ slots: 2, ...GPU }));
+    const { places } = run(nodes, times(count, { ms, bytes: 0, options }));
+    for (const id of "ABC") expect(countOf(places, id)).toBeGreaterThanOrEqual(count / 5);
+  });
+
+  test("tasks that are shorter than a round trip stay with their owner", () => {
+    const { places } = run(TWO, times(300, INSTANT));
+    expect(countOf(places, "A")).toBeGreaterThan(270);
+  });
+
+  test.each([0, 1])("a task leaves its busy node %d once it has waited as long as its arguments travel", near => {
+    const busy = [0, 1].map(owner => ({ owner, near: owner, ms: 3000, at: owner === near ? 300 : 10 }));
+    const sketches = [...times(2, { near, bytes: 95 }), ...busy, { needs: [0, 1], at: 400 }];
+    const { places, starts } = run(THREE, sketches);
+    expect(places[4]).toBe("C");
+    expect(starts[4]! - 390).toBeWithin(190, near === 0 ? 350 : 900);
+  });
+
+  test.each([
+    ["its owner", [600, 5000, 5000]],
+    ["a third node", [5000, 5000, 600]],
+  ])("a task that waits in the queue of a busy node moves when %s becomes idle", (_, durations) => {
+    const busy = durations.map((ms, owner) => ({ ms, owner, near: owner, at: 200 }));
+    const { starts } = run(THREE, [{ near: 1 }, ...busy, { needs: [0], at: 300 }]);
+    expect(starts[4]).toBeWithin(790, 1250);
+  });
+
+  test.each<Sketch["options"]>([{}, { cpus: 2 }, GPU])("a busy node gives a turn to tasks with %j", options => {
+    const own = times(40, { owner: 1, near: 1, ms: 70 });
+    const nodes = [node(), node({ slots: 2, ...GPU })];
+    const { starts, maxGuests } = run(nodes, [...own, ...times(3, { near: 1, options, at: 100 })]);
+    expect(starts[40]).toBeWithin(140, 330);
+    expect(starts[42]).toBeLessThan(800);
+    expect(maxGuests[1]).toBe(options?.cpus || options?.resources ? 1 : 2);
+  });
+
+  test.each<Sketch>([{ isStream: true }, { options: { cpus: 0 } }])("guests with %j use up no turn", waiting => {
+    const first = { ...waiting, near: 1, ms: 1, children: [{ ms: 1500, near: 0 }] };
+    const own = times(20, { owner: 1, near: 1, ms: 70, at: 100 });
+    expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
+  });
+
+  test("a wide task gets a turn beside narrow guests and their successors", () => {
+    const narrow = Array.from({ length: 16 }, (_, i) => ({ near: 1, ms: i === 0 ? 150 : 300 }));
+    const { starts } = run([node(), node({ slots: 2 })], [...narrow, { options: { cpus: 2 }, at: 100 }]);
+    expect(starts[16]).toBeLessThan(800);
+  });
+
+  test("a node claims no more than it can start", () => {
+    const nodes = [node(), node({ slots: 3, ...GPU }), node()];
+    const claimed = (sketch: Sketch) => {
+      const sketches = [0, 2].flatMap(owner => times(4, { ...sketch, owner, near: 1, ms: 150 }));
+      return run(nodes, sketches).maxGuests[1];
+    };
+    const options = [{}, { cpus: 2 }, { resources: { gpu: 0.5 } }, { cpus: 0, ...GPU }, { cpus: 0 }];
+    expect(options.map(options => claimed({ options }))).toEqual([3, 1, 2, 1, 8]);
+  });
+
+  test("a node whose byte budget is used up claims nothing, and passes on what waits for it", () => {
+    const inputs = times(3, { near: 1, bytes: 60 });
+    const readers = [0, 1, 2].map(index => ({ needs: [index], near: index < 2 ? 2 : undefined, ms: 600, at: 300 }));
+    const { starts } = run([node(), node(), node({ slots: 3 })], [...inputs, ...readers, { near: 2, at: 500 }]);
+    expect(starts[6]).toBeGreaterThan(900);
+  });
+
+  test("more nodes than a lane has offers share the stream of their resource", () => {
+    const nodes = [node(), ...Array.from({ length: 34 }, () => node(GPU))];
+    const { places, seen, starts } = run(nodes, times(34, { options: GPU, ms: 400, bytes: 0 }));
+    expect(new Set(places).size).toBe(34);
+    expect(Math.max(...starts)).toBeLessThan(200);
+    expect(seen).toContain("stream resource");
+  });
+});
+
+describe("order", () => {
+  const BUSY: Sketch = { near: 1, ms: 300 };
+  /** A node's first claim only tests the connection. */
+  const CONTACTS = [0, 2].map(owner => ({ near: 1, owner, ms: owner === 0 ? 300 : 0, at: 100 - 45 * owner }));
+
+  test("clients take turns", () => {
+    const sketches = [1, 2].flatMap(client => times(3, { near: 1, client }));
+    expect(run(TWO, sketches).order).toEqual([1, 4, 2, 5, 3, 6]);
+  });
+
+  test("owners take turns", () => {
+    const sketches = [0, 2].flatMap(owner => times(3, { near: 1, owner, at: 200 + owner }));
+    expect(run(THREE, [...CONTACTS, ...sketches]).order.slice(2)).toEqual([3, 6, 4, 7, 5, 8]);
+  });
+
+  test("a node takes the task with the highest priority, whichever owner or lane has it", () => {
+    const waiting = [0, 2].map(owner => ({ near: 1, owner, at: 200 }));
+    const urgent = [1, 2].map(priority => ({ ...waiting[2 - priority]!, at: 300, options: { priority } }));
+    expect(run(THREE, [...CONTACTS, ...waiting, ...urgent]).order.slice(2, 4)).toEqual([6, 5]);
+  });
+
+  test("a node takes the tasks that need it before those that any node could run", () => {
+    const sketches = [BUSY, { near: 0, ms: 1000 }, { at: 100 }, { near: 1, at: 200 }];
+    expect(run(TWO, sketches).order.slice(2)).toEqual([4, 3]);
+  });
+
+  test("prefetched tasks keep their order when they go back", () => {
+    const sketches = [...times(20, INSTANT), SLOW, ...times(20, INSTANT)].map(one => ({ ...one, near: 1 }));
+    const { order, seen } = run(TWO, sketches);
+    expect(order).toEqual(order.toSorted((a, b) => a - b));
+    expect(seen).toContain("message unstarted");
+  });
+
+  test("tasks that a node refuses return to the front of the queue, in order", () => {
+    const { order } = run([node(), node({ slots: 3, version: 0 })], times(6, { module: "b", ms: 100 }));
+    expect(order).toEqual([1, 2, 3, 4, 5, 6]);
+  });
+
+  test.each<Sketch["stalls"]>(["locating", "arriving"])("a task that is %s holds up its client for 1 s", stalls => {
+    const sketches = [{ stalls }, {}, { client: 2 }].map(one => ({ ...one, near: 1 }));
+    const { starts } = run([node(), node({ slots: 3 })], sketches);
+    expect(starts[1]).toBeWithin(1000, 1100);
+    expect(starts[2]).toBeLessThan(100);
+  });
+
+  test("a guest whose argument list is late keeps its slot for 1 s", () => {
+    const { starts } = run(TWO, [
+      { near: 1, stalls: "arriving" },
+      { near: 0, ms: 3000 },
+      { client: 2, at: 100 },
+    ]);
+    expect(starts[2]).toBeWithin(1000, 1120);
+  });
+});
+
+describe("cost", () => {
+  test.each<[number, number, Sketch["options"], number, number]>([
+    [0, 200, {}, 190, 32],
+    [0, 100, GPU, 260, 37],
+    [3, 40, {}, 400, 65],
+  ])("round trips do not slow down tasks of %d ms: %d with %j", (ms, count, options, maxMs, maxBatches) => {
+    const sketch: Sketch = { near: 1, options, bytes: 0, steps: [{ type: "compute", ms }] };
+    const { ends, counts, maxGuests } = run([node(), node(GPU)], times(count, sketch));
+    expect(ends.at(-1)).toBeLessThan(maxMs);
+    expect(counts.send).toBeLessThan(maxBatches);
+    if (ms > 0) expect(maxGuests[1]).toBeLessThanOrEqual(4);
+  });
+
+  test("a task that runs where it was submitted costs nothing", () => {
+    expect(run(TWO, [SLOW]).counts).toMatchObject({ send: 0, post: 0 });
+  });
+
+  test("a long task on another node costs only heartbeats", () => {
+    const { counts } = run(TWO, [{ near: 1, ms: 10_000 }]);
+    expect(counts.send).toBeWithin(70, 100);
+    expect(counts.setTick).toBeLessThan(500);
+  });
+
+  test("a queue for a busy node costs an offer every 2 s", () => {
+    const { counts } = run(THREE, [
+      ...[0, 1, 2].map(near => ({ near, ms: 5000 })),
+      ...times(5, { near: 1 }),
+      ...times(5, {}),
+    ]);
+    expect(counts.post).toBeLessThan(24);
+    expect(counts.send).toBeLessThan(150);
+  });
+
+  test("requests to a node that does not answer back off", () => {
+    const { counts } = run(TWO, [{ near: 1, ms: 1000 }], [incident(200, "crash", 1, 9000)]);
+    expect(counts.send).toBeLessThan(30);
+  });
+});
+
+describe("a broken node", () => {
+  const cases = BREAKAGES.flatMap(breakage => [0, 1].map(broken => [breakage, broken] as const));
+  test.each(cases)("that %s as node %d fails no task that has a retry", (breakage, broken) => {
+    const nodes = THREE.with(broken, node({ breakage }));
+    const { results, places } = run(nodes, times(9, { options: IDEMPOTENT, at: 0 }));
+    expect(results).not.toContain("failure");
+    if (breakage !== "failsToStart") expect(places.join()).toMatch(broken === 0 ? /A[BC]/ : /B[AC]/);
+  });
+
+  test("is used for a retry only if the task is pinned to it, or has failed as often elsewhere", () => {
+    const nodes = [0, 1].map(() => node({ breakage: "throws" }));
+    const options = { idempotent: true, retries: 3 };
+    expect(run(nodes, [{ options }]).places[0]).toMatch(/^AB(AB|BA)$/);
+    expect(run(nodes, [{ options, near: 1 }]).places).toEqual(["BBBB"]);
+  });
+
+  test.each([
+    [1, "AB"],
+    [2, "AAB"],
+  ])("is avoided beyond 10 s only if no retry is to spare: %d", (retries, places) => {
+    const sketches = [{ owner: 1, near: 1, ms: 13_000 }, { options: { idempotent: true, retries } }];
+    expect(run([node({ breakage: "throws" }), node()], sketches).places[1]).toBe(places);
+  });
+
+  test("gives back a generator that has not yielded", () => {
+    const sketches = [
+      { near: 0, ms: 150 },
+      { isStream: true, throws: 1, ms: 200, options: { retries: 1 } },
+    ];
+    expect(run(TWO, sketches).places[1]).toBe("BA");
+  });
+});
+
+describe("a node that is silent", () => {
+  const CUT = [incident(200, "partition", 1, 45_000)];
+  const ENDLESS: Sketch = { near: 1, ms: Infinity };
+
+  test("loses its tasks after 30 s, stops them, and works again once it answers", () => {
+    const sketches = [ENDLESS, { options: GPU, at: 33_000 }, { options: GPU, at: 60_000 }];
+    const { failures, ends, places } = run([node(), node(GPU)], sketches, CUT);
+    expect(failures[0]).toBe('node B stopped answering while it ran task "task1"');
+    expect(ends[0]).toBeWithin(30_000, 31_500);
+    expect(failures[1]).toStartWith("Node B cannot run it: it and this node cannot reach each other.");
+    expect(places[2]).toBe("B");
+  });
+
+  test("gets no more tasks after 5 s, and those that need it as soon as it answers", () => {
+    const sketches = [
+      { near: 1, ms: 500 },
+      { near: 1, at: 300 },
+      { options: GPU, at: 300 },
+    ];
+    const { places, starts } = run([node(), node(GPU)], sketches, [incident(200, "shortPause", 1, 8000)]);
+    expect(places).toEqual(["B", "A", "B"]);
+    expect(starts[1]).toBeWithin(5000, 6500);
+    expect(starts[2]).toBeWithin(8190, 8800);
+  });
+
+  test("is noticed even if it has no task yet", () => {
+    const { places, starts } = run(TWO, [{ near: 1 }], [incident(0, "partition", 1, 45_000)]);
+    expect(places).toEqual(["A"]);
+    expect(starts[0]).toBeWithin(6900, 8500);
+  });
+
+  test("holds up a cancellation for 5 s, and a timeout no longer than that lasts", () => {
+    const sketches = [ENDLESS, { ...ENDLESS, options: { timeoutMs: 8000 } }, { near: 1, ms: 1000 }];
+    const incidents = [incident(200, "shortPause", 1, 9800), incident(300, "cancel", 0)];
+    const { ends, results } = run([node(), node({ slots: 3 })], sketches, incidents);
+    expect(ends[0]).toBeWithin(5000, 6500);
+    expect(ends[1]).toBeWithin(8000, 9500);
+    expect(results).toEqual(["failure", "failure", 3]);
+  });
+
+  test.each<Incident["type"]>(["kill", "longPause"])("loses its tasks when it is expelled after a %s", type => {
+    const { failures, ends } = run(TWO, [ENDLESS], [incident(200, type, 1, 15_000)]);
+    expect(failures).toEqual(['node B has left while it ran task "task1"']);
+    expect(ends[0]).toBeWithin(10_000, 12_500);
+  });
+
+  test("loses its tasks as soon as its next server is there", () => {
+    const sketches = [ENDLESS, { options: GPU, at: 300 }];
+    const { failures, ends, starts } = run([node(), node(GPU)], sketches, [incident(200, "crash", 1, 7000)]);
+    expect(failures[0]).toBe('node B was restarted or cut off while it ran task "task1"');
+    expect(ends[0]).toBeWithin(7190, 8300);
+    expect(starts[1]).toBeWithin(7190, 8400);
+  });
+
+  test.each<Incident["type"]>(["kill", "crash"])("leaves no task running elsewhere after a %s", type => {
+    expect(run(TWO, [ENDLESS], [incident(200, type, 0, 300)]).places).toEqual(["B"]);
+  });
+});
+
+describe("cancellation on another node", () => {
+  const cancels = (...times: number[]) => times.map(at => incident(at, "cancel", 0));
+
+  test("aborts the signal, and stops the task by force only the second time", () => {
+    expect(run(TWO, [{ near: 1, ms: 5000, obeys: true }], cancels(200)).ends[0]).toBeLessThan(250);
+    expect(run(TWO, [{ near: 1, ms: 5000 }], cancels(200)).results).toEqual([1]);
+    expect(run(TWO, [{ near: 1, ms: Infinity }], cancels(200, 400)).ends[0]).toBeWithin(390, 450);
+  });
+
+  test.each<[string, Sketch]>([
+    ["being located", { stalls: "locating" }],
+    ["on its way", { stalls: "arriving" }],
+    ["waiting for an argument", { needs: [0] }],
+    ["waiting for a slot", { options: { cpus: 2 }, at: 100 }],
+  ])("ends a task that is %s at once", (_, sketch) => {
+    const sketches = [SLOW, sketch].map(one => ({ ...one, near: 1 }));
+    const { places, ends } = run([node(), node({ slots: 2 })], sketches, [incident(200, "cancel", 0, 0, 1)]);
+    expect(places[1]).toBe("");
+    expect(ends[1]).toBeLessThan(250);
+  });
+});
+
+describe("a draining node", () => {
+  test("finishes its running task, returns the others, and leaves", () => {
+    const sketches = [{ near: 1, ms: 2000 }, ...times(3, { near: 1, options: { cpus: 2 } }), { near: 1, at: 1500 }];
+    const { places, offAt, ends } = run([node({ slots: 2 }), node({ slots: 2 })], sketches, [
+      incident(200, "drain", 1, 9000),
+    ]);
+    expect(places).toEqual(["B", "A", "A", "A", "A"]);
+    expect(ends[3]).toBeLessThan(1500);
+    expect(offAt[1]).toBeWithin(2000, 2150);
+  });
+
+  test("starts no task that is granted as the drain begins", () => {
+    for (let at = 10; at < 70; at += 3) {
+      const { places, starts } = run(TWO, [{ near: 1 }], [incident(at, "drain", 1, 3000)]);
+      if (places[0] === "B") expect(starts[0]).toBeLessThan(at - 9);
+    }
+  });
+
+  test("does not make the others miss an offer", () => {
+    const sketches = [{ owner: 1 }, ...times(2, { ms: 400, at: 6000 })];
+    expect(run(THREE, sketches, [incident(100, "drain", 1, 7000)]).places).toEqual(["B", "A", "C"]);
+  });
+
+  test("runs an interrupted task again only if that is idempotent, without using a retry", () => {
+    const sketches = [{ idempotent: true }, {}].map(options => ({ near: 1, ms: 1000, options }));
+    const incidents = [incident(200, "restart", 1, 50)];
+    const { results, failures } = run([node(), node({ slots: 2 })], sketches, incidents, { shutdownMs: 20 });
+    expect([results[0], failures[1]]).toEqual([1, 'node B was stopped while it ran task "task2"']);
+  });
+});
+
+describe("a task that no node can take", () => {
+  const NEEDY: Sketch = { options: GPU, at: 2000 };
+  const NODES = [node(), node(GPU)];
+
+  test("fails at once, with what it needs", () => {
+    const sketches = [{ options: { cpus: 2, ...GPU } }, { options: GPU }, { module: "b", version: 2 }];
+    const { failures, ends } = run(TWO, sketches);
+    expect(failures[0]).toStartWith('Task "task1" needs 2 workers and 1 of "gpu", which no live node has. Check');
+    expect(failures[1]).toStartWith('Task "task2" needs 1 of "gpu", which no live node has.');
+    expect(failures[2]).toStartWith(
+      'Node B cannot run it: it lacks this version of the code. Task "task3" needs version 2 of b,',
+    );
+    expect(Math.max(...ends)).toBeLessThan(100);
+  });
+
+  test("fails with the reasons of three nodes that have what it needs", () => {
+    const others = [{}, { defect: "noWorkers" }, { defect: "wrongSecret" }, { version: 0 }, { version: 2 }] as const;
+    const nodes = [node(), ...others.map((change, index) => node({ ...(index > 0 && GPU), ...change }))];
+    expect(run(nodes, [{ ...NEEDY, module: "b" }]).failures).toEqual([
+      "Node C cannot run it: it was started without --workers. Node D cannot run it: it has another secret. " +
+        'Node E cannot run it: it lacks this version of the code. Task "task1" needs 1 of "gpu", which no other live node has.',
+    ]);
+  });
+
+  test("fails with the reason if its own node exchanges no tasks, or has it only in a bundle", () => {
+    const { failures, ends } = run(NODES, [NEEDY], [incident(0, "missingAcl", 0, 5000)]);
+    expect(failures[0]).toContain("this node exchanges no tasks, because the ACL lacks commands");
+    expect(ends[0]).toBeLessThan(10);
+    const parent = { module: "b", near: 1, children: [{ module: "b", options: GPU }] };
+    expect(run([node(GPU), node({ version: 2, allowsCode: true })], [parent]).results).toEqual(["failure"]);
+  });
+
+  test.each([
+    [incident(0, "drain", 1, 5000), "node B"],
+    [incident(0, "redisOutage", 1, 5000), "the cluster directory"],
+  ])("waits during %j until its timeout", (trouble, what) => {
+    const sketches = [{ ...NEEDY, options: { ...GPU, timeoutMs: 1000 } }, NEEDY, { owner: 1, at: 2000 }];
+    const { failures, ends, results } = run(NODES, sketches, [trouble]);
+    expect(failures[0]).toBe(`task "task1" needs 1 of "gpu", and waited 1000 ms for ${what} to come back`);
+    expect(ends[0]).toBeWithin(1000, 1600);
+    expect(results[1]).toBe(2);
+  });
+
+  test("waits for 10 minutes at most", () => {
+    const { failures, ends } = run(NODES, [NEEDY, { owner: 1 }], [incident(100, "drain", 1, 605_000)]);
+    expect(failures[0]).toContain("waited 600000 ms for node B");
+    expect(ends[0]).toBeWithin(600_000, 600_600);
+  });
+
+  test("waits for nodes to register again after an outage of Redis", () => {
+    const { ends } = run(TWO, [NEEDY], [incident(0, "redisOutage", 0, 3000)]);
+    expect(ends[0]).toBeWithin(11_000, 12_000);
+  });
+
+  test("waits for a node to join if the cluster can scale up", () => {
+    const sketches = [
+      { at: 13_000 },
+      { at: 13_000, options: { ...GPU, timeoutMs: 1000 } },
+      { at: 13_000, options: { cpus: 2 } },
+    ];
+    const { results, ends } = run(
+      NODES,
+      sketches.map(one => ({ ...NEEDY, ...one })),
+      [incident(0, "crash", 1, 15_000)],
+      { scaleUpMs: 4000 },
+    );
+    expect(results).toEqual([1, "failure", "failure"]);
+    expect(ends[1]).toBeWithin(1000, 1600);
+    expect(ends[2]).toBeWithin(4000, 4600);
+  });
+
+  test("fails after three attempts if the only node for it cannot fetch its argument", () => {
+    const sketches = [{ near: 1 }, { options: GPU, needs: [0] }];
+    const { failures, ends } = run([node(), node(), node(GPU)], sketches, [incident(0, "partition", 2, 90_000, 1)]);
+    expect(failures[1]).toStartWith('node C could not fetch the arguments of task "task2"');
+    expect(ends[1]).toBeWithin(45_000, 70_000);
+  });
+});
+
+describe("versions", () => {
+  test("a node that refuses one version of a module still runs another", () => {
+    const sketches = [1, 2, 1].map(version => ({ module: "b", version, near: 1 }));
+    expect(run([node(), node({ version: 2 })], sketches).places).toEqual(["A", "B", "A"]);
+  });
+
+  test("a node that has refused a module is asked again after 10 s", () => {
+    const sketches = [10, 9000, 11_000].map(at => ({ module: "b", near: 1, at }));
+    const { places } = run([node(), node({ version: 0 })], sketches, [incident(500, "deploy", 1)]);
+    expect(places).toEqual(["A", "A", "B"]);
+  });
+
+  test("a task that an idle node cannot run does not keep others from it", () => {
+    const sketches = [...times(3, { module: "b", ms: 300 }), { at: 100 }];
+    expect(run([node(), node({ version: 0 })], sketches).places).toEqual(["A", "A", "A", "B"]);
+  });
 });
 
 describe("schedules that are rare among the random ones", () => {
@@ -287,7 +708,7 @@ const EXPECTED = [
   ...BREAKAGES,
   ...["expelled", "drained", "recomputed", "input lost"],
   ...Object.entries(TRANSITIONS).flatMap(([from, states]) => states.map(to => `task ${from} ${to}`)),
-  ...["any", "node"].map(kind => `stream ${kind}`),
+  ...["any", "node", "resource"].map(kind => `stream ${kind}`),
   ...["dropped", "delayed", "duplicated"].map(fate => `message ${fate}`),
   ...["ping", "pong", "claim", "grant", "streaming", "done", "cancel", "forget", "disconnect"].map(
     type => `message ${type}`,

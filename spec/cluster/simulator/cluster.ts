@@ -350,12 +350,13 @@ export class Cluster {
     if (queue.state.isDraining) return;
     const hasClient = this.topLevel.some(({ home }) => home === node);
     server.setDraining(true);
+    const resume = () => server.isStopping || server.setDraining(false);
+    if (hasClient) return void server.after(ms, resume);
     server.poll(
-      () => !hasClient && node.reachesRedis && state.jobs.size === 0 && isQuiet(queue.state),
+      () => node.reachesRedis && state.jobs.size === 0 && isQuiet(queue.state),
       ms,
       isDrained => {
-        if (server.isStopping) return;
-        if (!isDrained) return server.setDraining(false);
+        if (server.isStopping || !isDrained) return void resume();
         for (const [task, { result }] of node.store) {
           const entry = task.home.store.get(task);
           if (entry?.at !== node || result === undefined) continue;

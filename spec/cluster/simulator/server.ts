@@ -88,7 +88,7 @@ export class Server extends Pool<ServerCall> {
   /** One turn of the event loop. */
   turn(work: () => void): void {
     this.cluster.progress.check();
-    if (this.state.usedSlots + this.queue.guests.size > 0 || this.state.ready.size > 1) this.busyAt = this.now;
+    if (this.#isBusy) this.busyAt = this.now;
     work();
     if (!this.isAlive) return;
     const hasChanged = this.dispatch();
@@ -97,6 +97,12 @@ export class Server extends Pool<ServerCall> {
     if (++this.#turns % (1 + (this.state.jobs.size >> 2)) !== 0) return;
     if (hasChanged) validate(this.state);
     this.queue.validate();
+  }
+
+  get #isBusy(): boolean {
+    const { workers, ready } = this.state;
+    for (const { jobs } of workers.values()) if (jobs.size > 0) return true;
+    return this.queue.guests.size > 0 || ready.size > 1;
   }
 
   log(describe: () => string | undefined): void {
