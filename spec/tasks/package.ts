@@ -9,4 +9,5 @@ import type * as tasks from "../../src/tasks/index.ts";
 
 // At run time these are the same modules. Only the published types differ from those of the sources.
 export const { capture } = codecByName as unknown as typeof codec;
-export const { actor, Pool, propagateContext, task, taskContext } = tasksByName as unknown as typeof tasks;
+export const { actor, onWorkerStop, Pool, propagateContext, task, taskContext } =
+  tasksByName as unknown as typeof tasks;

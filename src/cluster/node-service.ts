@@ -11,6 +11,7 @@ import type { MembershipEvent } from "./directory/members.ts";
 import { MembershipLog } from "./directory/membership-log.ts";
 import type { ClusterNode, NodeState } from "./directory/node.ts";
 import type { NodeParts } from "./drain/parts.ts";
+import type { RequestOptions } from "./link/link-client.ts";
 import { LinkServer, type SignedRequest } from "./link/link-server.ts";
 import { PROTOCOL_VERSION } from "./link/protocol.ts";
 import { Copies } from "./objects/copies.ts";
@@ -292,8 +293,8 @@ export class NodeService {
   }
 
   /** Sends a message to a peer and returns the reply. @throws (rejects) NodeUnavailableError, LinkError */
-  request(node: string, path: string, message: unknown): Promise<unknown> {
-    return this.#peers.send(node, path, message);
+  request(node: string, path: string, message: unknown, options?: RequestOptions): Promise<unknown> {
+    return this.#peers.send(node, path, message, options);
   }
 
   nodes(): NodeStatus[] {

@@ -81,6 +81,9 @@ export const LEAVE_TIMEOUT_MS = 500;
 /** Default timeout of a request to another node. */
 export const PEER_REQUEST_TIMEOUT_MS = 10_000;
 
+/** The same for stopping an actor. Longer than its grace period, its dispose method and its stop hooks together. */
+export const END_ACTOR_TIMEOUT_MS = 14_000;
+
 /** A session expires after this long without a request. */
 export const SESSION_IDLE_TIMEOUT_MS = 3_600_000;
 

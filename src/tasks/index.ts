@@ -12,6 +12,7 @@ export type { MapOptions } from "./client/map.ts";
 export type { Progress } from "./client/progress.ts";
 export { type ContextPropagator, propagateContext } from "./client/propagation.ts";
 export type { CloseOptions } from "./client/shutdown.ts";
+export { onWorkerStop } from "./client/stop-hooks.ts";
 export { RefStream, refStream } from "./client/stream.ts";
 export {
   type BoundTask,

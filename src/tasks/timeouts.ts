@@ -17,7 +17,7 @@ export const BUSY_WORKER_MS = 600_000;
 /** How long the pending calls of a stopping actor may take to finish. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 
-/** How long a disconnected worker may take to exit before it is killed. */
+/** How long a stopping worker may take to exit before it is killed, in addition to the time for its stop hooks. */
 export const WORKER_STOP_GRACE_MS = 1000;
 
 /** How long an exiting process waits for its workers to die. */

@@ -13,7 +13,13 @@ import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
-import { ACTOR_NODE_BACKOFF_MS, LAST_REPORTS_TIMEOUT_MS, NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
+import {
+  ACTOR_NODE_BACKOFF_MS,
+  END_ACTOR_TIMEOUT_MS,
+  LAST_REPORTS_TIMEOUT_MS,
+  NODE_POLL_MS,
+  PEER_RETRY_MS,
+} from "../timeouts.ts";
 import { ActorCalls } from "./actor-calls.ts";
 import { ActorService } from "./actor-service.ts";
 import type { TaskParts } from "./guests.ts";
@@ -171,7 +177,7 @@ export class ClusterTasks implements Placement {
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#node.request(node!, TaskPath.END_ACTOR, [number]);
+    await this.#node.request(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
   }
 
   neededBy(ref: ObjectRef): string[] {

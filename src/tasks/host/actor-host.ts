@@ -227,6 +227,7 @@ export class ActorHost {
       retry: ignore,
       answered: ignore,
       retire: ignore,
+      hasStopHooks: ignore,
     },
     (request, child) => this.#onMessage(request, child),
   );

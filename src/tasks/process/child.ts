@@ -2,9 +2,10 @@ import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
-import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import {
   type FromWorker,
@@ -121,12 +122,20 @@ export function workerProgramFile(program: WorkerProgram | undefined): string {
 /** The live child processes of all hosts in this process. */
 const running = new Set<Child>();
 
-// Kills all children and waits for them to exit. This process must be the last to close a `last-close` store, because a
-// killed worker cannot remove the store.
+// Kills all children, after their stop hooks, and waits for them to exit. This process must be the last to close a
+// `last-close` store, because a killed worker cannot remove the store.
 function killRunning(): void {
-  for (const child of running) child.kill();
-  const end = now() + WORKER_EXIT_TIMEOUT_MS;
-  for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
+  const { stopping = [], others = [] } = Object.groupBy(running, child => (child.hasStopHooks ? "stopping" : "others"));
+  for (const child of others) child.kill();
+  for (const child of stopping) child.send({ stop: true });
+  awaitExits(stopping, timeouts.stopHookMs + WORKER_STOP_GRACE_MS);
+  for (const child of stopping) child.kill();
+  awaitExits(running, WORKER_EXIT_TIMEOUT_MS);
+}
+
+function awaitExits(children: Iterable<Child>, ms: number): void {
+  const end = now() + ms;
+  for (const { pid } of children) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
   flushRelays();
 }
 
@@ -164,6 +173,9 @@ export class Child {
   #startTimer: Timeout | undefined;
   #isOverdue = false;
   #isEnding = false;
+  #ended: Promise<void> | undefined;
+  /** See `onWorkerStop`. */
+  hasStopHooks = false;
 
   /** `file` is a descriptor that the process inherits as fd 3. */
   constructor(program: WorkerProgram = ownProgram(), forwardsLines = false, file?: number) {
@@ -184,6 +196,7 @@ export class Child {
           this.#startTimer.cancel();
           this.#startTimer = undefined;
         }
+        if ("hasStopHooks" in message) this.hasStopHooks = true;
         this.#onMessage?.(message as FromWorker);
       },
       onExit: child => {
@@ -250,11 +263,21 @@ export class Child {
     if (!this.hasEnded) killGroup(this.pid);
   }
 
-  /** Disconnects and waits for the exit. A process too busy to notice is killed after a grace period. */
-  async end(): Promise<void> {
-    if (!this.hasEnded && !this.#isEnding) this.#child.disconnect();
+  /** Stops the process and waits for its exit. One that is too busy to notice is killed after a grace period. */
+  end(): Promise<void> {
+    this.#ended ??= this.#stop();
+    return this.#ended;
+  }
+
+  async #stop(): Promise<void> {
+    this.send({ stop: true });
     this.#isEnding = true;
-    const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS);
+    // A task's result can arrive before the message that its module has a hook. I/O is polled between two turns.
+    await nextTurn();
+    await nextTurn();
+    // Workers of earlier releases exit only on this.
+    if (!this.hasEnded && !this.hasStopHooks) this.#child.disconnect();
+    const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS + (this.hasStopHooks ? timeouts.stopHookMs : 0));
     await this.#child.exited;
     timer.cancel();
     await this.#outputEnded;

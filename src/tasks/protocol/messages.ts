@@ -213,6 +213,8 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
   open: { open: OpenMessage; inherited?: Inherited };
   /** Asks for an `answered` message, which shows that no task blocks the thread. Earlier releases ignore it. */
   probe: { probe: true };
+  /** Runs the stop hooks, and exits. Earlier releases ignore it, and exit when the host disconnects. */
+  stop: { stop: true };
   /** Starts jobs. `run` includes the ref to each job's first result; `more` has the rest for jobs with several. */
   run: {
     run: PackedRuns;
@@ -341,6 +343,8 @@ export interface WorkerReports {
   answered: { answered: true };
   /** The process should be replaced, because a task has left an uncaught error. Earlier releases ignore it. */
   retire: { retire: true };
+  /** The process needs time to stop: see `onWorkerStop`. Earlier releases ignore it. */
+  hasStopHooks: { hasStopHooks: true };
 }
 
 export type FromClient = Message<ClientRequests>;

@@ -4,6 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { taskContext } from "../client/context.ts";
 import type { TaskFunction } from "../client/sent-functions.ts";
+import { hasStopHooks, runStopHooks } from "../client/stop-hooks.ts";
 import { findTask, taskConflictOf } from "../client/task.ts";
 import type { Inspection, Outcome } from "../core/events.ts";
 import type { Job } from "../core/job.ts";
@@ -51,6 +52,7 @@ export class InlineWorker implements Executor {
   /** Weak, because a cancelled function may never return. */
   readonly #attempts = new WeakMap<Job, Attempt>();
   readonly #numbers: JobNumbers = new WeakMap();
+  #stopped: Promise<void> | undefined;
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
   constructor(store: Store, origin: number, worker: Worker, host: ExecutorHost) {
@@ -93,7 +95,10 @@ export class InlineWorker implements Executor {
 
   kill(): void {}
 
-  async stop(): Promise<void> {}
+  async stop(): Promise<void> {
+    if (hasStopHooks()) this.#stopped ??= runStopHooks();
+    await this.#stopped;
+  }
 
   async #run(job: Job): Promise<void> {
     const worker = this.#worker;

@@ -125,6 +125,7 @@ export class WorkerProcess implements Executor {
       retire: () => this.#host.emit({ type: "retire", worker: this.#worker }),
       called: ignore,
       disposed: ignore,
+      hasStopHooks: ignore,
     },
     request => this.#host.onRequest(request, this),
   );

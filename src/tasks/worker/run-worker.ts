@@ -7,6 +7,7 @@ import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
 import { proxyCounts } from "../client/actor-proxy.ts";
 import { enterPool } from "../client/current.ts";
+import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
 import { WorkerStateView } from "../protocol/worker-state.ts";
@@ -30,6 +31,7 @@ let runner: Runner | undefined;
 let pool: LinkedPool;
 let actor: ActorRunner;
 let forward: LineListener | undefined;
+let isStopping = false;
 
 /** Queues the messages that arrive while the preloads or the code of a bundle run. */
 let early: ToWorker[] | undefined;
@@ -43,15 +45,25 @@ export function runWorker(replay?: () => Promise<void>): void {
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
   process.on("message", receive);
-  // Exit with the host, since nothing can use this worker's results without it. The code 1 makes the host kill the
-  // subprocesses of unfinished tasks.
-  process.on("disconnect", () => process.exit(runner?.hasRunningTasks ? 1 : 0));
+  // Exit with the host, since nothing can use this worker's results without it.
+  process.on("disconnect", stop);
+  whenStopHookExists(() => send({ hasStopHooks: true }));
   ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
   watchProxies(proxyCounts);
   // The application may have installed its shutdown handlers meanwhile.
   replayed = replay?.().then(ignoreSignals);
+}
+
+function stop(): void {
+  if (isStopping) return;
+  isStopping = true;
+  // The code 1 makes the host kill the subprocesses of unfinished tasks.
+  const code = runner?.hasRunningTasks ? 1 : 0;
+  if (!hasStopHooks()) process.exit(code);
+  (runner ?? actor)?.end();
+  void runStopHooks().finally(() => process.exit(code));
 }
 
 /**
@@ -89,7 +101,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   send({ ready: true });
   const waiting = early;
   early = undefined;
-  for (const message of waiting) receive(message);
+  if (!isStopping) for (const message of waiting) receive(message);
 }
 
 const dispatch = dispatcher<WorkerCommands, [], ToClient>({
@@ -109,11 +121,12 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
   dispose: () => void actor.dispose(),
   probe: () => send({ answered: true }),
+  stop,
   taken: message => pool.onTaken(message),
 });
 
 function receive(message: ToWorker): void {
-  if (early === undefined) dispatch(message);
+  if (early === undefined || "stop" in message) dispatch(message);
   else early.push(message);
 }
 

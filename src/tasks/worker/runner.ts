@@ -4,6 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
+import { isPending } from "../protocol/arguments.ts";
 import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
 import {
   type FromWorker,
@@ -106,6 +107,7 @@ export class Runner {
   #blocked = 0;
   #wasVacant = false;
   #isFull = false;
+  #hasEnded = false;
   #timer: Timeout | undefined;
 
   constructor(store: Store, send: (message: FromWorker) => void, settings: RunnerSettings) {
@@ -170,6 +172,15 @@ export class Runner {
     return this.#running.size > 0;
   }
 
+  /** Starts no more tasks and stores no more errors, because the stop hooks may take away what a task needs. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#queue.length = 0;
+    // A result that is still pending is left to a later attempt, and must not get the value of an aborted task.
+    for (const { call, cancellation } of this.#running.values())
+      if (!isPending(this.#store, call.results[0]!)) cancellation.abort();
+  }
+
   cancel(job: number): void {
     this.#running.get(job)?.cancellation.abort();
   }
@@ -213,7 +224,7 @@ export class Runner {
   }
 
   #begin({ job, claim, isLight }: QueuedCall): boolean {
-    if (!this.#state.begin(claim)) return false;
+    if (this.#hasEnded || !this.#state.begin(claim)) return false;
     if (!isLight && this.#running.has(job)) this.#begun.add(job);
     return true;
   }
