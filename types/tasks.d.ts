@@ -288,7 +288,8 @@ export interface ContextPropagator<T = unknown> {
   capture(): T | undefined;
   /**
    * Calls `run` once within the captured context, in the process of the task. The promise of `run` settles when the
-   * task has finished, and rejects with what its function threw. Nothing that happens after `run` changes the result.
+   * attempt has finished, and rejects with what its function or generator threw, or with why its result could not be
+   * stored. Nothing that happens after `run` changes the result.
    */
   restore(captured: T, run: () => Promise<void>, task: TaskContext): unknown;
 }
@@ -780,6 +781,22 @@ export interface WorkerRange {
  * ```
  */
 export declare function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C>;
+
+/** Lets task modules finish asynchronous work, such as exporting spans, before their process exits. */
+/**
+ * Calls `hook` before this worker or actor process exits, unless the process is killed or the result is disposed. All
+ * hooks run at once, and get five seconds. Their errors are logged. `pool.close()` and `process.exit()` wait for them.
+ *
+ * In the application's own process, hooks run only when a pool with `workers: 0` closes, once for each such pool.
+ *
+ * @throws InvalidArgumentError if `hook` is not a function.
+ * @example
+ * ```ts
+ * const log = Bun.stderr.writer();
+ * using _flush = onWorkerStop(() => log.flush());
+ * ```
+ */
+export declare function onWorkerStop(hook: () => unknown): Disposable;
 
 /**
  * Carries context from `submit`, `run`, `map` and actor calls into the functions that they run, until the result is

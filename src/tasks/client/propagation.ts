@@ -11,7 +11,8 @@ export interface ContextPropagator<T = unknown> {
   capture(): T | undefined;
   /**
    * Calls `run` once within the captured context, in the process of the task. The promise of `run` settles when the
-   * task has finished, and rejects with what its function threw. Nothing that happens after `run` changes the result.
+   * attempt has finished, and rejects with what its function or generator threw, or with why its result could not be
+   * stored. Nothing that happens after `run` changes the result.
    */
   restore(captured: T, run: () => Promise<void>, task: TaskContext): unknown;
 }
@@ -69,15 +70,20 @@ export function withContext(args: readonly unknown[], context: Captured | undefi
 
 /**
  * Calls a task's function through the propagators. Resolves as soon as `call` does, whereas the propagators also wait
- * for its `outcome`, which includes the body of a generator.
+ * for its `outcome`, which includes the body of a generator. If that is not "done", they get the first of `errors`.
  */
 export function restoreContext<T extends { readonly outcome: unknown }>(
   context: Captured,
   call: () => T | Promise<T>,
+  errors: readonly unknown[],
 ): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>();
   let pending: typeof call | undefined = call;
-  const finished = promise.then(async ({ outcome }) => void (await outcome));
+  const task = taskContext()!;
+  const finished = promise.then(async ({ outcome }) => {
+    // A cancelled generator is ended without an error.
+    if ((await outcome) !== "done") throw errors.length > 0 ? errors[0] : task.signal.reason;
+  });
   // The caller handles the error, so the propagators don't have to.
   finished.catch(() => undefined);
   const enter = (index: number): Promise<void> => {

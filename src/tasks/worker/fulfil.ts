@@ -19,6 +19,8 @@ export interface PendingResults {
   readonly results: readonly ObjectRef[];
   readonly cancellation: { readonly signal: AbortSignal };
   readonly used: UsedArguments;
+  /** Collects the errors that end the call without being thrown by it. Only set if a propagator waits for them. */
+  readonly errors?: unknown[] | undefined;
 }
 
 let waiting = 0;

@@ -80,9 +80,10 @@ export async function runCall(
   return delivery?.outcome ?? "cancelled";
 }
 
-type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure">;
+type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure"> & Pick<PendingResults, "errors">;
 
-function fail(store: Store, { task, results, onFailure }: FailingCall, error: unknown): Outcome {
+function fail(store: Store, { task, results, onFailure, errors }: FailingCall, error: unknown): Outcome {
+  errors?.push(error);
   const failure = failureOf(error, { task, pid: process.pid });
   onFailure?.(failure);
   rejectResults(store, results, failure);
@@ -117,7 +118,9 @@ async function callFunction(
   }
   if (isAborted(cancellation) || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
-  const resultsOf = { task, results, onFailure, cancellation, used: { args, isNeeded: retriesOnCrash } };
+  const { context } = stored;
+  const errors: unknown[] | undefined = context && [];
+  const resultsOf = { task, results, onFailure, errors, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const outcome = storeResults(store, resultsOf, value, isList);
@@ -126,24 +129,24 @@ async function callFunction(
   };
   const call = () =>
     each
-      ? runEach(store, found, { args, list, mayRetry, isOnNode }, cancellation.signal, deliver)
+      ? runEach(store, found, { args, list, mayRetry, isOnNode, errors }, cancellation.signal, deliver)
       : whenReturned(() => run(...values), deliver);
-  const { context } = stored;
   const delivery = runInContext(
     contextOf(task, job, cancellation),
-    context ? () => restoreContext(context, call) : call,
+    context ? () => restoreContext(context, call, errors!) : call,
   );
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
-type Chunk = Pick<RunnableCall, "args" | "mayRetry" | "isOnNode"> & { readonly list: unknown[] };
+type Chunk = Pick<RunnableCall, "args" | "mayRetry" | "isOnNode"> &
+  Pick<PendingResults, "errors"> & { readonly list: unknown[] };
 
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
 // item, so earlier items do not run again.
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
-  { args, list: items, mayRetry, isOnNode }: Chunk,
+  { args, list: items, mayRetry, isOnNode, errors }: Chunk,
   signal: AbortSignal,
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
@@ -171,7 +174,10 @@ async function runEach(
       // Until an item has succeeded, the whole chunk can move to another node.
       const mayMove = isOnNode && results.length === 0;
       if (!(mayMove ? mayRetry : retries < retriesOf(options)) || options.retryOn?.(error) !== true) throw error;
-      if (mayMove) return { outcome: "retry" };
+      if (mayMove) {
+        errors?.push(error);
+        return { outcome: "retry" };
+      }
       await pause(retryDelay(options, retries++, Math.random()), signal);
       // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);

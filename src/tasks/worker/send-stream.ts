@@ -28,7 +28,7 @@ export function isIterator(value: unknown): value is AnyIterator {
  */
 export async function sendStream(
   store: Store,
-  { task, results, cancellation, used }: PendingResults,
+  { task, results, cancellation, used, errors }: PendingResults,
   values: AnyIterator,
 ): Promise<boolean> {
   const [end, first] = results as [ObjectRef, ObjectRef | undefined];
@@ -70,6 +70,7 @@ export async function sendStream(
     }
     if (!isDone) await values.return?.();
   } catch (error) {
+    errors?.push(error);
     isDone = false;
     if (!cancellation.signal.aborted) {
       rejectResults(store, [cell], failureOf(error, { task, pid: process.pid }));
