@@ -75,6 +75,18 @@ test("hooks run when a worker is recycled or idle, after an actor's dispose meth
   expect(await runScene(hooks, main)).toEqual({ lines, ended: well });
 });
 
+test("the hooks of actors and of workers run at the same time when a pool closes", async () => {
+  const hooks = `onWorkerStop(async () => {
+      Pool.current.store.put(true, { name: seen[0], pin: "name" });
+      await Pool.current.store.get(["actor", "task"]);
+      console.log("met");
+    });`;
+  const main = `await using pool = await open();
+    await pool.run(note, "task");
+    await (await Notes.create({ name: "kept" })).note("actor");`;
+  expect(await runScene(hooks, main)).toEqual({ lines: ["met", "met"], ended: well });
+});
+
 test("a hook that hangs or blocks its thread keeps neither later tasks nor the pool's end waiting for good", async () => {
   const hooks = `onWorkerStop(() => { while (seen.includes("blocks")) Bun.sleepSync(10); return new Promise(() => {}); });`;
   const main = `const pool = await open({ maxTasksPerWorker: 1 });

@@ -48,7 +48,7 @@ export class ActorHost {
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
   readonly #calls = new PendingCalls();
-  /** Counts the pending calls while `end` waits for them to finish. */
+  /** Counts the pending calls while `dispose` waits for them to finish. */
   readonly #draining = new WaitGroup();
   readonly #unsent: Call[] = [];
   /** Called when the process has died and will not be restarted. */
@@ -154,8 +154,8 @@ export class ActorHost {
     this.#finish(number);
   }
 
-  /** Gives pending calls a grace period, disposes of the actor, and stops its process. Failed calls report `why`. */
-  async end(why = this.#why): Promise<void> {
+  /** Gives pending calls a grace period, and disposes of the actor. Failed calls report `why`. Call `exit` next. */
+  async dispose(why = this.#why): Promise<void> {
     this.#why = why;
     const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
     this.#hasEnded = true;
@@ -163,12 +163,16 @@ export class ActorHost {
     this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
     await Promise.all([this.#draining.wait(graceMs), race(this.#constructing, { timeoutMs: graceMs })]);
-    if (this.#traits?.isDisposable && !this.#child.hasEnded) await this.#dispose();
+    if (this.#traits?.isDisposable && !this.#child.hasEnded) await this.#callDisposer();
+  }
+
+  /** Stops the actor's process. */
+  async exit(): Promise<void> {
     await this.#child.end();
     freeArguments(this.#store, this.#settings.args);
   }
 
-  async #dispose(): Promise<void> {
+  async #callDisposer(): Promise<void> {
     const timeoutMs = timeouts.actorDisposeMs;
     const what = `Actor "${withoutFingerprints(this.#settings.type)}" was stopped by force`;
     const onTimeout = () =>

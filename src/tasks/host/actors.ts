@@ -79,6 +79,7 @@ export interface OtherNodes {
 /** An actor that is stopping. It holds its name until then, so that it never overlaps with its successor. */
 interface Ending {
   readonly name: string | undefined;
+  readonly disposed: Promise<void>;
   readonly ended: Promise<void>;
 }
 
@@ -237,11 +238,13 @@ export class Actors {
     const entry = this.#entries.get(actor);
     if (entry === undefined) return await this.#ending.get(actor)?.ended;
     this.#entries.delete(actor);
-    const ended = entry.host.end(why).finally(() => {
+    const disposed = entry.host.dispose(why);
+    const exited = disposed.then(() => entry.host.exit());
+    const ended = exited.finally(() => {
       this.#ending.delete(actor);
       entry.withdrawName?.();
     });
-    this.#ending.set(actor, { name: entry.name, ended });
+    this.#ending.set(actor, { name: entry.name, disposed, ended });
     this.#ended.set(actor, entry.host.endedActor);
     if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
     await ended;
@@ -255,12 +258,15 @@ export class Actors {
     await this.#endWhere(entry => entry.owner === owner && entry.name !== undefined);
   }
 
-  async endAll(): Promise<void> {
+  /** Stops all actors. `onDisposed` runs while their processes exit, and is awaited too. */
+  async endAll(onDisposed: () => Promise<void>): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
     for (const claim of this.#claims.values()) claim.isAbandoned = true;
-    await this.#endWhere(() => true);
-    await Promise.all(this.#ending.values().map(({ ended }) => ended));
+    const released = this.#endWhere(() => true);
+    const endings = [...this.#ending.values()];
+    const following = Promise.all(endings.map(({ disposed }) => disposed)).finally(onDisposed);
+    await Promise.all([released, following, ...endings.map(({ ended }) => ended)]);
   }
 
   async #endWhere(matches: (entry: Entry) => boolean): Promise<void> {

@@ -358,7 +358,8 @@ export class TaskHost {
   async close(): Promise<void> {
     // The dispose methods of actors may still run tasks.
     this.scheduler.clear();
-    await this.#actors.endAll().finally(() => this.scheduler.close());
+    // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
+    await this.#actors.endAll(() => this.scheduler.close());
   }
 
   /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
