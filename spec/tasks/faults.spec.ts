@@ -83,7 +83,7 @@ test("a cancelled generator ends while it waits for its reader", async () => {
   expect(error).toBeInstanceOf(TaskCancelledError);
 }, 60_000);
 
-test("a generator is not retried, because its reader may already have values", async () => {
+test("a generator that has yielded is not retried, because its reader may have the values", async () => {
   using folder = temporaryFolder("once");
   const stream = tasks.dyingOnce.submit(join(folder.path, "a"));
   await expect(valuesOf(pool, stream as never)).rejects.toThrow(WorkerDiedError);

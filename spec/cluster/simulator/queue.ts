@@ -3,6 +3,7 @@
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import type { Batch, Effect, Event, Guest, GuestClient } from "../../../src/cluster/tasks/core/events.ts";
 import { handle } from "../../../src/cluster/tasks/core/machine.ts";
+import { isAnnouncedOnYield } from "../../../src/cluster/tasks/core/runner.ts";
 import { sessionIdFor } from "../../../src/cluster/tasks/core/sessions.ts";
 import { State } from "../../../src/cluster/tasks/core/state.ts";
 import { validate } from "../../../src/cluster/tasks/core/validate.ts";
@@ -123,7 +124,7 @@ export class Queue {
   onGuestStart(call: ServerCall): void {
     const { guest, task, program } = call;
     call.hasYielded = program.isStream && task.thrown >= program.throws;
-    if (call.hasYielded && guest!.grant.returnsOnFailure) this.emit({ type: "yielded", guest: guest! });
+    if (call.hasYielded && isAnnouncedOnYield(guest!.grant)) this.emit({ type: "yielded", guest: guest! });
     if (!program.prints) return;
     const printed = `${task.name} ${task.runs.length}`;
     task.unprinted.add(printed);
@@ -230,7 +231,7 @@ export class Queue {
   #announce(guest: Guest): void {
     const call = this.guests.get(guest)!;
     const isDue = call.program.isStream && call.streamsOn === undefined && call.wasOnWorker;
-    check(isDue && (call.hasYielded || !guest.grant.returnsOnFailure), () => `wrongly announced: ${call.task.name}`);
+    check(isDue && (call.hasYielded || !isAnnouncedOnYield(guest.grant)), () => `wrongly announced: ${call.task.name}`);
     call.streamsOn = this.#server.node;
   }
 

@@ -30,7 +30,7 @@ export type Answer = Verdict | "recomputing" | null;
 export const Use = { NONE: 0, REFERENCED: 1, FREED: 2 } as const;
 
 const REASONS: Record<Refusal["cause"], (task: string, detail: string) => string> = {
-  notIdempotent: task => `task "${task}" is not idempotent, or has no retries`,
+  notIdempotent: task => `task "${task}" is not idempotent, or has no retries, or is a generator`,
   actor: method => `"${method}" is an actor's method`,
   dropped: task => `the lineage of task "${task}" was dropped for space (see --lineage-memory)`,
   limit: task => `task "${task}" has reached its limit of recomputations (see its option retries)`,

@@ -70,7 +70,7 @@ export class Records implements CallObserver {
 
   // The call is copied now, because its argument list may be spilled or freed by the time it ends.
   onSubmit(call: TaskCall): void {
-    if (!isResubmittable(call.options) || this.#isStopped) return;
+    if (!isResubmittable(call.options) || call.stream || this.#isStopped) return;
     const { task } = call;
     try {
       const recipe = recipeOf(this.#node.messages, call, (bytes, refCount) => this.graph.accepts(bytes, refCount));
@@ -87,8 +87,8 @@ export class Records implements CallObserver {
     }
   }
 
-  onEnd({ call: { task, options, results }, state }: Job): void {
-    if (!isResubmittable(options)) {
+  onEnd({ call: { task, options, results, stream }, state }: Job): void {
+    if (!isResubmittable(options) || stream) {
       this.#exclude(results, { cause: "notIdempotent", task });
       return;
     }

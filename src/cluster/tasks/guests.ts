@@ -8,12 +8,14 @@ import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { workerProgramFile } from "../../tasks/process/child.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
+import { receivedOptions } from "../../tasks/protocol/messages.ts";
 import { refOf, wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import type { NodeService } from "../node-service.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
 import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./core/events.ts";
+import { isAnnouncedOnYield } from "./core/runner.ts";
 import { type BundleFile, type ModuleTexts, packageDirectoryOf } from "./module-texts.ts";
 import { type HeldResults, promiseResult, readInline, writeInline } from "./results.ts";
 import { checkBundleReply, type SentCall, type SentResults, TaskPath } from "./task-messages.ts";
@@ -118,7 +120,8 @@ export class Guests {
   #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, bundle: BundleFile | undefined): Holdings {
     const { store } = this.#parts;
     const { refs } = store.internals;
-    const { module, task, code, each, stream, options, sizes } = sent;
+    const { module, task, code, each, stream, sizes } = sent;
+    const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
     const results = sent.results.map(words => promiseResult(store, refOf(words)));
     const call: TaskCall = {
@@ -126,6 +129,7 @@ export class Guests {
       task,
       code: code || undefined,
       each: each || undefined,
+      stream: stream || undefined,
       isGuest: true,
       consumes: needs !== undefined,
       needs: needs?.map(ref => refs.borrow(wordsOf(ref))),
@@ -207,8 +211,7 @@ export class Guests {
     this.#byCall.set(call, holdings);
     const job = this.#parts.host.scheduler.addGuest(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
-    if (guest.grant.call.stream && guest.grant.returnsOnFailure && this.#holdings.has(guest))
-      this.#awaitValue(holdings);
+    if (isAnnouncedOnYield(guest.grant) && this.#holdings.has(guest)) this.#awaitValue(holdings);
   }
 
   #awaitValue(holdings: Holdings): void {

@@ -2,6 +2,7 @@ import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../base/c
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Job } from "../../tasks/core/job.ts";
+import { sentOptions } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { MembershipEvent } from "../directory/members.ts";
@@ -285,7 +286,10 @@ export class TaskQueue {
       results: results.map(wordsOf),
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
-      options: usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries },
+      options: sentOptions(
+        usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries },
+        stream,
+      ),
     };
   }
 }

@@ -201,9 +201,7 @@ export abstract class PoolClient implements TaskPool {
   #prepare({ task, args, options, each, hasSignal, held, onEnd }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
-    const chosen = jobOptionsOf(task.options, options, hasSignal);
-    // Never retry a generator: its reader may have consumed values, and a rerun could yield different ones.
-    const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
+    const rules = jobOptionsOf(task.options, options, hasSignal);
     const count = returns ?? (isStream ? 2 : 1);
     const { refs } = this.store.internals;
     const results: ObjectRef[] = held ?? [];

@@ -12,18 +12,20 @@ import { openGate, withoutValues } from "../client/stream.ts";
 import { isCancelled } from "../core/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../core/job.ts";
 import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
+import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
-import type {
-  ActorAddress,
-  ActorInfo,
-  ActorRequest,
-  ActorRules,
-  ActorSource,
-  ClientRequests,
-  Printed,
-  RefWords,
-  SubmitMessage,
-  Welcome,
+import {
+  type ActorAddress,
+  type ActorInfo,
+  type ActorRequest,
+  type ActorRules,
+  type ActorSource,
+  type ClientRequests,
+  type Printed,
+  type RefWords,
+  receivedOptions,
+  type SubmitMessage,
+  type Welcome,
 } from "../protocol/messages.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -177,7 +179,7 @@ export class TaskHost {
       isLeftToOwner: job =>
         this.#draining !== undefined &&
         job.parent === undefined &&
-        (job.call.isGuest === true || job.node !== undefined || this.#clients.resubmits(job.owner, job.call.options)),
+        (job.call.isGuest === true || job.node !== undefined || this.#willBeResubmitted(job)),
       onFetchError: (job, error) => this.#clients.onFetchError(job, error),
     });
   }
@@ -397,10 +399,11 @@ export class TaskHost {
   });
 
   #accept(
-    { args, results, options, parent, needs, near, ...named }: SubmitMessage,
+    { args, results, options: sent, parent, needs, near, ...named }: SubmitMessage,
     owner: number,
     bundle?: string,
   ): void {
+    const options = receivedOptions(sent);
     const isResubmitted = this.#clients.resubmits(owner, options);
     const isTaken = this.#attempt(named.task, results, isResubmitted, promised => {
       const bind = (words: RefWords) => this.#store.internals.refs.bind(refOf(words));
@@ -419,6 +422,10 @@ export class TaskHost {
       this.submit(accepted, owner, parent);
     });
     if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
+  }
+
+  #willBeResubmitted({ owner, call }: Job): boolean {
+    return this.#clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
   }
 
   #openGate(text: string, goesOn: boolean): void {
@@ -524,7 +531,7 @@ export class TaskHost {
   #ended(job: Job): void {
     this.onEnd();
     this.#draining?.set(this.scheduler.count);
-    this.#placement?.onEnd(job, job.hasLeftResults && !this.#clients.resubmits(job.owner, job.call.options));
+    this.#placement?.onEnd(job, job.hasLeftResults && !this.#willBeResubmitted(job));
     if (!job.call.isGuest) this.observer?.onEnd(job);
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);

@@ -5,14 +5,15 @@ import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
-import type {
-  ActorAddress,
-  ActorInfo,
-  FromClient,
-  HostEvents,
-  RefWords,
-  SubmitMessage,
-  Welcome,
+import {
+  type ActorAddress,
+  type ActorInfo,
+  type FromClient,
+  type HostEvents,
+  type RefWords,
+  type SubmitMessage,
+  sentOptions,
+  type Welcome,
 } from "../protocol/messages.ts";
 import { checkRef, wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -160,7 +161,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
   protected request(request: Request): void {
     if (request.call !== undefined) {
       this.#unacknowledged.push(request);
-      if (this.#submitted.push(request.call) === 1) queueMicrotask(() => this.flush());
+      const { call } = request;
+      const sent = call.stream ? { ...call, options: sentOptions(call.options, true) } : call;
+      if (this.#submitted.push(sent) === 1) queueMicrotask(() => this.flush());
       return;
     }
     if ("callActor" in request.message) this.#unacknowledged.push(request);

@@ -1,6 +1,7 @@
 import { PlasmidError } from "../../base/errors.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import { hasYielded } from "../protocol/arguments.ts";
 import { rejectRequest, type TaskRequest } from "./request.ts";
 
 /** A call that the server has. It holds no ref to its results, which would keep them in the store after the task. */
@@ -50,11 +51,15 @@ export class Resubmissions {
     const again: TaskRequest[] = [];
     for (const sent of new Set(this.#calls.values())) {
       const { call, inputs, isCancelled } = sent;
-      const retain = () => call.results.map(words => this.#store.internals.refs.promise(words));
+      const { refs } = this.#store.internals;
+      const borrowed = { stream: call.stream, results: call.results.map(words => refs.borrow(words)) };
+      const isSpent = unlessGone(() => hasYielded(this.#store, borrowed));
+      const retain = () => call.results.slice(0, isSpent ? 1 : undefined).map(words => refs.promise(words));
       const results = unlessGone(() => this.#isUnfinished(sent) && retain());
       if (!results) continue;
       const request = { call, inputs, results, crashes: (sent.crashes ?? 0) + Number(hasCrashed) };
       if (isCancelled) rejectRequest(request, "cancelled", what => `${what} was cancelled`);
+      else if (isSpent) rejectRequest(request, "died", what => `the pool's server stopped after ${what} had yielded`);
       else if (request.crashes > call.options.retries)
         rejectRequest(request, "died", what => `the pool's server died ${request.crashes} times while it had ${what}`);
       else if (!this.#store.contains(inputs[0]!))

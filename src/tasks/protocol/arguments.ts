@@ -3,6 +3,7 @@ import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
 import { wordsOf } from "./ref-words.ts";
+import type { TaskCall } from "./task-call.ts";
 
 /** An argument list for a call: the list itself, a snapshot of it, or its object if it is stored already. */
 export type ListSource = readonly unknown[] | Snapshot | ObjectRef;
@@ -24,9 +25,22 @@ export function isPending(store: Store, ref: ObjectRef): boolean {
   return !store.closed && store.internals.node.isPromised(wordsOf(ref));
 }
 
-/** Whether an argument list is gone, which its worker may cause (see `UsedArguments`). Its call cannot run again. */
-export function isSpent(store: Store, args: ObjectRef): boolean {
-  return !isPending(store, args) && !isStored(store, args);
+/** Whether a call cannot run again: its argument list is gone (see `UsedArguments`), or it has yielded a value. */
+export function isSpent(store: Store, call: TaskCall): boolean {
+  return (!isPending(store, call.args) && !isStored(store, call.args)) || hasYielded(store, call);
+}
+
+/** Whether a generator's reader may have a value, because the first cell is stored, or announced by another node. */
+export function hasYielded(store: Store, { stream, results }: Pick<TaskCall, "stream" | "results">): boolean {
+  if (!stream) return false;
+  if (!isPending(store, results[1]!)) return true;
+  try {
+    const origin = store.internals.originOf(results[1]!);
+    return origin !== undefined && origin.isHere !== true;
+  } catch {
+    // The store is locked. Failing the call is safe, whereas running it again may not be.
+    return true;
+  }
 }
 
 /** Like `Store.contains`, but false if the store is closed or destroyed. */

@@ -236,12 +236,27 @@ export const isJobOptions = is.object<JobOptions>({
   idempotent: is.boolean,
   retries: is.count,
   timeoutMs: is.optional(is.count),
+  beforeYield: is.optional(is.object({ idempotent: is.boolean, retries: is.count })),
   retryDelayMs: is.optional(is.count),
   hasSignal: is.optional(is.boolean),
   priority: is.optional(is.where(is.number, Number.isFinite)),
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
 });
+
+/** Hides a generator's retries from hosts of 0.3, which would also run it again after it has yielded values. */
+export function sentOptions(options: JobOptions, isStream: boolean | undefined): JobOptions {
+  if (!isStream) return options;
+  const { idempotent, retries } = options;
+  return { ...options, idempotent: false, retries: 0, beforeYield: { idempotent, retries } };
+}
+
+/** The inverse of `sentOptions`. */
+export function receivedOptions(options: JobOptions): JobOptions {
+  if (options.beforeYield === undefined) return options;
+  const { beforeYield, ...rest } = options;
+  return { ...rest, idempotent: beforeYield.idempotent, retries: beforeYield.retries };
+}
 
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
 export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest" | "sizes"> & NamedTask;
@@ -363,6 +378,8 @@ export interface JobOptions {
   readonly idempotent: boolean;
   /** Maximum number of retries. */
   readonly retries: number;
+  /** Only in messages: see `sentOptions`. */
+  readonly beforeYield?: { readonly idempotent: boolean; readonly retries: number };
   readonly retryDelayMs?: number;
   readonly timeoutMs?: number;
   /** The caller may cancel the call through a signal, which stops it by force if necessary. */

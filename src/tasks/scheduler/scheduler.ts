@@ -298,7 +298,7 @@ export class Scheduler {
 
   /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
   retryLost(job: Job, failure: JobFailure): boolean {
-    if (isAway(job.state)) this.emit({ type: "lost", job, isSpent: isSpent(this.#store, job.call.args), failure });
+    if (isAway(job.state)) this.emit({ type: "lost", job, isSpent: isSpent(this.#store, job.call), failure });
     return job.state === "away";
   }
 

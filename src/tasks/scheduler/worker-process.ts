@@ -150,7 +150,7 @@ export class WorkerProcess implements Executor {
   #onExit(): void {
     const jobs = [...this.#worker.jobs.values()];
     const inspection = this.#inspect(jobs, ({ call }) => !isPending(this.#store, call.results[0]!));
-    const spent = jobs.filter(({ call }) => call.options.idempotent && isSpent(this.#store, call.args));
+    const spent = jobs.filter(({ call }) => call.options.idempotent && isSpent(this.#store, call));
     this.#sent.clear();
     this.#host.emit({ type: "exited", worker: this.#worker, ...inspection, spent });
   }

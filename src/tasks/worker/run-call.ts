@@ -9,7 +9,7 @@ import { ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
-import { awaitArguments, resolveArguments } from "../protocol/arguments.ts";
+import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { type Failure, failureOf } from "../protocol/failure.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -123,7 +123,7 @@ async function callFunction(
   const resultsOf = { task, results, onFailure, errors, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
-    const outcome = storeResults(store, resultsOf, value, isList);
+    const outcome = storeResults(store, resultsOf, value, isList, options, mayRetry);
     if (typeof outcome === "string") onStored?.(outcome);
     return { outcome };
   };
@@ -194,10 +194,17 @@ function storeResults(
   pending: PendingResults & FailingCall,
   value: unknown,
   isList: boolean,
+  options: TaskFunction["options"],
+  mayRetry: boolean,
 ): Outcome | Promise<Outcome> {
   const { results, used } = pending;
   try {
-    if (isIterator(value)) return outcomeOf(store, pending, sendStream(store, pending, value));
+    if (isIterator(value)) {
+      // An attempt that was given up can yield at the last moment.
+      if (retriesOf(options) > 0 && results.length > 1 && !isPending(store, results[1]!))
+        throw new Error("the generator cannot run again, because an earlier attempt has yielded a value");
+      return outcomeOf(store, pending, sendStream(store, pending, value, mayRetry ? options.retryOn : undefined));
+    }
     const waiting = isList
       ? fulfilAll(store, results, listOf(value, results.length), used)
       : fulfilWhenFits(store, results[0]!, value, used);
@@ -206,16 +213,16 @@ function storeResults(
       : outcomeOf(
           store,
           pending,
-          waiting.then(() => true),
+          waiting.then(() => "done"),
         );
   } catch (error) {
     return fail(store, pending, error);
   }
 }
 
-async function outcomeOf(store: Store, pending: FailingCall, isComplete: Promise<boolean>): Promise<Outcome> {
+async function outcomeOf(store: Store, pending: FailingCall, outcome: Promise<Outcome>): Promise<Outcome> {
   try {
-    return (await isComplete) ? "done" : "cancelled";
+    return await outcome;
   } catch (error) {
     return fail(store, pending, error);
   }

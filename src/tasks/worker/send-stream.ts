@@ -3,6 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
+import type { Outcome } from "../core/events.ts";
 import { failureOf } from "../protocol/failure.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -24,13 +25,15 @@ export function isIterator(value: unknown): value is AnyIterator {
 
 /**
  * Stores a generator's values as a linked list of cells, pausing at gates until the reader catches up. `results` holds
- * the `done` ref and the first cell. Returns false if cancelled; the reader then gets the reason from `done`.
+ * the `done` ref and the first cell. If cancelled, the reader gets the reason from `done`. An error before the first
+ * value leaves both pending, if `retryOn` accepts it.
  */
 export async function sendStream(
   store: Store,
   { task, results, cancellation, used, errors }: PendingResults,
   values: AnyIterator,
-): Promise<boolean> {
+  retryOn: ((error: unknown) => boolean) | undefined,
+): Promise<Outcome> {
   const [end, first] = results as [ObjectRef, ObjectRef | undefined];
   if (first === undefined)
     throw new TypeError("the task returned a generator, but is not a generator function: write `function*`");
@@ -53,9 +56,11 @@ export async function sendStream(
       if (turn !== undefined) await turn;
       const stored = await whenReturned(resume, ({ done, value }) => {
         isDone = done === true;
-        return isDone ? undefined : putWhenFits(store, value, cancellation.signal, used);
+        // A generator that has yielded never runs again, so it has no further use for its stored arguments.
+        return isDone ? undefined : putWhenFits(store, value, cancellation.signal, { ...used, isNeeded: false });
       });
-      if (stored === undefined) break;
+      // The first cell of an aborted attempt may belong to the next one.
+      if (stored === undefined || (count === 0 && cancellation.signal.aborted)) break;
       const { ref: item, bytes } = stored;
       const next = store.internals.refs.promise();
       const isGate = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
@@ -71,19 +76,21 @@ export async function sendStream(
     if (!isDone) await values.return?.();
   } catch (error) {
     errors?.push(error);
+    const hasYielded = isDone !== undefined;
     isDone = false;
     if (!cancellation.signal.aborted) {
+      if (!hasYielded && retryOn?.(error) === true) return "retry";
       rejectResults(store, [cell], failureOf(error, { task, pid: process.pid }));
       throw error;
     }
   }
   if (!isDone && cancellation.signal.aborted) {
-    store.internals.node.fail(wordsOf(cell), Code.LOST);
-    return false;
+    if (count > 0) store.internals.node.fail(wordsOf(cell), Code.LOST);
+    return "cancelled";
   }
   await fulfilWhenFits(store, cell, null);
   await fulfilWhenFits(store, end, count);
-  return true;
+  return "done";
 }
 
 /** Pauses a generator until its reader asks for more. Returns false if the reader stopped or the task was cancelled. */

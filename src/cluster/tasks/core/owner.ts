@@ -143,7 +143,7 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
       onFailed(state, task, session.node);
     } else if (reason === "lost") {
       lose(state, task, `node ${name} could not fetch the arguments (${detail})`);
-    } else if (reason === "interrupted" && !options.idempotent) {
+    } else if (reason === "interrupted" && (!options.idempotent || task.job.call.stream)) {
       lose(state, task, `node ${name} was stopped`);
     } else {
       const grantedAt = task.since;

@@ -125,8 +125,7 @@ export function onGrant(state: State, session: Session, grants: readonly Grant[]
     session.guests.set(grant.number, guest);
     state.guests.add(guest);
     state.preparing.add(guest);
-    // The owner must not look for values here while the generator may still be returned.
-    if (grant.call.stream && !grant.returnsOnFailure) state.unannounced.add(guest);
+    if (grant.call.stream && !isAnnouncedOnYield(grant)) state.unannounced.add(guest);
     state.guestResources.charge(grant, 1);
     state.arriving.add(client, guest, state.now + state.config.orderMs);
     state.effects.push({ type: "prepare", guest });
@@ -163,6 +162,11 @@ export function start(state: State, guests: readonly Guest[]): void {
     moveGuest(state, guest, "scheduled");
     state.effects.push({ type: "start", guest });
   }
+}
+
+/** Whether a guest is a generator with retries. Its owner can retry it only until it has been told to read from here. */
+export function isAnnouncedOnYield({ call, usedRetries }: Grant): boolean {
+  return call.stream === true && usedRetries !== undefined;
 }
 
 /** Tells the owners of generators that have started. Until then, a generator may still be returned. */
