@@ -58,7 +58,8 @@ describe.skipIf(withoutDirectory)("tasks on another node", () => {
     const resources = { disk: 1 };
     const blocking = markThenBlock.with({ resources, cpus: 0 }).submit(log, gate);
     await until(() => startsIn(log) === 1);
-    const unstarted = tasks.mark.with({ resources }).submit(log);
+    // Only a call of the same task joins that worker. Its gate exists already.
+    const unstarted = markThenBlock.with({ resources, cpus: 0 }).submit(log, log);
     await until(async () => (await reportOf(single)).running === 2);
     await stop(single);
     await expect(pool.get(blocking)).rejects.toThrow(WorkerDiedError);
