@@ -1,4 +1,4 @@
-/** Where tasks and their retries run on three nodes. */
+/** Where tasks and their retries run on three nodes. `task-placement.spec.ts` has more cases, on virtual time. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
