@@ -72,10 +72,12 @@ const REFS_APP = `
 
 /** Runs on both nodes at once. Prints what becomes of tasks that need the other node, of its actor and of its published name. */
 const TASKS_APP = `
+  import { appendFileSync, readFileSync } from "node:fs";
   import { SharedMap } from "plasmid-store/collections";
   import { actor, Pool, task } from "plasmid-store/tasks";
   const echo = task(import.meta, "echo", (...args) => ({ server: process.ppid, worker: Bun.main, args }));
   const fail = task(import.meta, "fail", () => { throw new RangeError("no"); });
+  const flaky = task(import.meta, "flaky", file => { appendFileSync(file, "x"); throw new Error("no"); }, { retries: 2, retryDelayMs: 1, retryOn: () => true });
   const count = task(import.meta, "count", function* (to) { for (let i = 1; i <= to; i++) yield i; });
   const Host = actor(import.meta, "Host", class { server() { return process.ppid; } });
   if (import.meta.main) {
@@ -98,6 +100,7 @@ const TASKS_APP = `
       worker,
       echoed: Bun.deepEquals([args[0], args[1].get("a"), args[2], compact.getIn("a", "b")], [rows, [1], samples, 1], true),
       error: await pool.run(fail.with(far)).catch(error => error.cause.name),
+      attempts: await pool.run(flaky.with(far), directory + "/attempts").catch(() => readFileSync(directory + "/attempts").length),
       stream: await pool.store.get(await Array.fromAsync(count.with(far).submit(3))),
       actor: await (await Host.lookup(other)).server(),
     }));
@@ -189,6 +192,7 @@ for (const release of LATER_RELEASES) {
               worker: join(other.checkout, "src/tasks/worker/main.ts"),
               echoed: true,
               error: "RangeError",
+              attempts: 3,
               stream: [1, 2, 3],
               actor: other.server.child.pid,
             });
