@@ -157,6 +157,19 @@ test("a guest whose resource was taken while it arrived goes to another node", (
   expect(job.node).toBe("late");
 });
 
+test("a task that goes back and forth still gets its turn while all nodes have long tasks of their own", () => {
+  const net = netOf(PLAIN, PLAIN);
+  for (const node of net.nodes) submit(node, 20);
+  net.run();
+  const job = net.home.submit("other");
+  for (let round = 0; round < 6; round++) {
+    net.run(5000, 100);
+    for (const node of net.nodes) node.end(node.running[0]!);
+  }
+  net.run();
+  expect(job.state).toBe("done");
+});
+
 describe("a retry", () => {
   const retries = (count: number) => ({ retries: count, retryDelayMs: 10 });
 
@@ -226,15 +239,16 @@ describe("a retry", () => {
   test.each<[string, Partial<JobOptions>]>([
     ["its resource", gpu(1)],
     ["its worker", {}],
+    ["its workers", { cpus: 2 }],
   ])("waits only for a limited time while the healthy node never frees %s", (_, options) => {
-    const net = netOf(withGpu(1, 1), withGpu(1, 1));
+    const net = netOf(withGpu(1, options.cpus ?? 1), withGpu(1, options.cpus ?? 1));
     submit(net.other, 1, options);
     const job = net.home.submit(undefined, { ...retries(2), ...options });
     expect(attemptsOf(net, ["home"], SPARE_RETRY_WAIT_MS - 1000, 100)).toEqual(["home"]);
     expect(attemptsOf(net, ["home"], 4000, 100)).toEqual(["home"]);
     // The last retry is not risked so soon.
-    expect(attemptsOf(net, ["home"], PARKED_TASK_TIMEOUT_MS - 10_000, 500)).toEqual([]);
-    expect([attemptsOf(net, [], 20_000, 500), job.state]).toEqual([["home"], "done"]);
+    expect(attemptsOf(net, ["home"], PARKED_TASK_TIMEOUT_MS - 10_000, 2000)).toEqual([]);
+    expect([attemptsOf(net, [], 60_000, 2000), job.state]).toEqual([["home"], "done"]);
   });
 
   test("does not follow if the task was cancelled while its failure was being reported", () => {

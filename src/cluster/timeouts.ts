@@ -225,9 +225,6 @@ export const BUSY_NODE_TURN_MS = 50;
 /** A prefetched task goes back to its owner if it has not started after this long. */
 export const PREFETCH_HOLD_MS = 200;
 
-/** A task that could run on another node waits in the queue of a busy one for at most this long at a time. */
-export const MAX_GUEST_HOLD_MS = 1600;
-
 /** Interval between two pings of a node that has tasks of this one, or whose tasks are here. */
 export const HEARTBEAT_MS = 500;
 

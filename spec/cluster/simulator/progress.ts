@@ -1,6 +1,6 @@
 /** Checks that nothing which is due takes longer than a few messages, while the cluster has no fault to recover from. */
 
-import { ARGUMENT_ARRIVAL_MS, MAX_GUEST_HOLD_MS, PREFETCH_HOLD_MS } from "../../../src/cluster/timeouts.ts";
+import { ARGUMENT_ARRIVAL_MS, PREFETCH_HOLD_MS } from "../../../src/cluster/timeouts.ts";
 import { isCancelled } from "../../../src/tasks/core/cancel.ts";
 import { isOnWorker, type Job } from "../../../src/tasks/core/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
@@ -89,7 +89,7 @@ function* idleNodesFor(call: ServerCall, server: Server, servers: readonly Serve
   // A wide guest waits for the slots that are being kept free for it.
   if (guest !== undefined && job.cpus > 1) return;
   const heldMs = server.queue.heldMsOf(call);
-  const holdMs = Math.min(PREFETCH_HOLD_MS * 2 ** (task.grants - 1), MAX_GUEST_HOLD_MS);
+  const holdMs = PREFETCH_HOLD_MS * 2 ** (task.grants - 1);
   const extraMs = transferMsOf(task) + (guest === undefined ? 0 : PREFETCH_HOLD_MS + holdMs);
   for (const other of heldMs > 0 ? [] : servers)
     if (hasRoomFor(other, job) && bestFor(task).includes(other.node))

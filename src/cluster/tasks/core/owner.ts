@@ -1,7 +1,7 @@
 /** The owner's side: grants each attempt of its tasks once, and handles the reports. */
 
 import type { Job } from "../../../tasks/core/job.ts";
-import { MAX_GUEST_HOLD_MS, MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import type { Grant, Message } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { retract } from "./offers.ts";
@@ -103,12 +103,18 @@ function grant(state: State, session: Session, job: Job): Grant {
   state.transition(task, "granted", session);
   session.servedClients.add(job.owner);
   const { number, owner: client, priority, call, retriesLeft } = job;
-  // A wide task stays, or it would lose the slots that are being kept free for it.
-  const holdMs = job.cpus === 1 && isMovable(state, job) ? task.holdMs : undefined;
-  const granted = { number, client, priority, call, holdMs };
+  const granted = { number, client, priority, call, holdMs: holdMsOf(state, task) };
   if (call.options.retries === 0) return granted;
   const usedRetries = call.options.retries - retriesLeft;
   return { ...granted, usedRetries, returnsOnFailure: retriesLeft > 0 && isUnpinned(state, job) };
+}
+
+function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
+  // A wide task stays, or it would lose the slots that are being kept free for it.
+  const ms = job.cpus === 1 && isMovable(state, job) ? holdMs : undefined;
+  // Any retry comes back in time to run on the nodes that it has avoided.
+  const leftMs = Math.ceil((state.failures.get(job)?.until ?? 0) - state.now);
+  return leftMs > 0 ? Math.min(leftMs, ms ?? leftMs) : ms;
 }
 
 export function onStreaming(state: State, { granted, node }: Session, number: number): void {
@@ -147,7 +153,7 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
       lose(state, task, `node ${name} was stopped`);
     } else {
       const grantedAt = task.since;
-      task.holdMs = Math.min(2 * task.holdMs, MAX_GUEST_HOLD_MS);
+      if (state.now - grantedAt >= task.holdMs) task.holdMs *= 2;
       route(state, task, true);
       // The time at the busy node counts towards the wait before the task moves away from its arguments.
       if (task.lane !== undefined) task.lane.busySince = Math.min(task.lane.busySince, grantedAt);

@@ -68,7 +68,7 @@ export interface Task {
   preferred: string;
   /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
-  /** See `Grant`. It doubles with each return, so that a long wait costs few messages. */
+  /** See `Grant`. It doubles each time that it runs out. With a limit, the task would never outlast longer local ones. */
   holdMs: number;
   lane: Lane | undefined;
   session: Session | undefined;
