@@ -6,7 +6,7 @@ import { joinWords } from "./ref-key.ts";
 export class TrackedObjects<T extends { readonly words: Uint32Array }> {
   readonly #access: NodeAccess;
   /** A slot has several records if they are of the same object, or if the removal of one is not known yet. */
-  readonly #bySlot = new Map<number, T[]>();
+  readonly #bySlot = new Map<number, T | Set<T>>();
   readonly #changed = new Set<T>();
   /** Records that wait for the store's lock. */
   readonly #untracked = new Set<T>();
@@ -30,22 +30,25 @@ export class TrackedObjects<T extends { readonly words: Uint32Array }> {
 
   /** `record.words` holds the object's slot in this store and its id. */
   add(record: T): void {
-    const others = this.#bySlot.get(record.words[0]!);
-    this.#bySlot.set(record.words[0]!, others === undefined ? [record] : [...others, record]);
+    const slot = record.words[0]!;
+    const others = this.#bySlot.get(slot);
+    if (others instanceof Set) others.add(record);
+    else this.#bySlot.set(slot, others === undefined ? record : new Set([others, record]));
   }
 
   delete(record: T): void {
     const slot = record.words[0]!;
-    const others = this.#bySlot.get(slot)?.filter(other => other !== record) ?? [];
-    if (others.length === 0) this.#bySlot.delete(slot);
-    else this.#bySlot.set(slot, others);
+    const records = this.#bySlot.get(slot);
+    if (records === record || (records instanceof Set && records.delete(record) && records.size === 0))
+      this.#bySlot.delete(slot);
     this.#changed.delete(record);
     this.#untracked.delete(record);
   }
 
   slotChanged(slot: number): void {
     const records = this.#bySlot.get(slot);
-    if (records !== undefined) for (const record of records) this.#changed.add(record);
+    if (records instanceof Set) for (const record of records) this.#changed.add(record);
+    else if (records !== undefined) this.#changed.add(records);
   }
 
   /** Includes a record in the next `takeChanged`. */
