@@ -375,7 +375,8 @@ export class NodeService {
     this.#updates.renewPins();
     const access = this.#store.internals.node;
     const isRestarting = restartGraceMs > 0 && access.leaveForRestart(restartGraceMs);
-    if (isRestarting) this.#savedNames.save(this.#directory.publishedNames, restartGraceMs);
+    if (isRestarting)
+      this.#savedNames.save(this.#directory.publishedNames, this.#directory.nameHistory, restartGraceMs);
     await this.#directory.close(isRestarting ? { restartGraceMs } : {}).catch(() => undefined);
     if (!isRestarting) access.lock.run(() => this.#store.closed || access.leave());
     this.#store.close();
@@ -404,7 +405,7 @@ export class NodeService {
       node,
       tls: { ca: authority, client: certificate },
       timeoutMs: this.#settings.nodeTimeoutMs,
-      names: this.#savedNames.read(),
+      ...this.#savedNames.read(),
       onMembership: event => {
         membershipLog.membership(event);
         this.#membershipChanged(event);

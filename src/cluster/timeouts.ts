@@ -58,6 +58,9 @@ export const DIRECTORY_OUTAGE_MS = timeouts.renewalMs + DIRECTORY_REPLY_TIMEOUT_
 /** Time for nodes to rewrite their entries after the directory lost them. Publishes and lookup misses wait for it. */
 export const DIRECTORY_SETTLE_MS = timeouts.renewalMs + 2 * DIRECTORY_RETRY_MS;
 
+/** How far a connected node's view of the cluster clock can be behind. */
+export const MAX_CLOCK_LAG_MS = 1000;
+
 /** Delay before a command is retried while the nodes are still rewriting entries that the directory lost. */
 export const SETTLING_RETRY_MS = 50;
 

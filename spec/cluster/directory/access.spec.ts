@@ -8,7 +8,7 @@ import { join } from "./join.ts";
 /** The user of a cluster needs exactly these commands and keys. */
 const COMMANDS =
   "+hello +auth +select +ping +eval +evalsha +subscribe +unsubscribe +publish +exists +del +get +set +incr +pexpire +hget +hset +hdel +hexists " +
-  "+pttl +smembers +sismember +sadd +srem +rpush +lrange +ltrim";
+  "+pttl +smembers +sismember +sadd +srem +rpush +lrange +ltrim +sscan +unlink";
 const rules = (cluster: string) => `on >secret ~plasmid:${cluster}:* &plasmid:${cluster}:* ${COMMANDS}`.split(" ");
 
 describe.skipIf(withoutDirectory)("access to the directory", () => {

@@ -6,12 +6,15 @@ import { checkObjectName } from "../../store/name.ts";
 import { NAME_POLL_MS, SETTLING_RETRY_MS, SETTLING_TIMEOUT_MS } from "../timeouts.ts";
 import type { Connection } from "./connection.ts";
 import { Connector, type DirectoryAddress } from "./connector.ts";
-import { actorField, Entries, objectField, type PublishedName, readField } from "./entries.ts";
+import { actorField, Entries, type NameHistory, objectField, type PublishedName, readField } from "./entries.ts";
 import { Members, type MembershipEvent } from "./members.ts";
 import { type ClusterNode, checkNode, readNode } from "./node.ts";
 import { Publications } from "./publications.ts";
 import { type ContactEvent, Registration } from "./registration.ts";
 import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
+
+/** Number of names whose last version a node remembers having read. */
+const MAX_READ_VERSIONS = 10_000;
 
 export interface DirectoryOptions extends DirectoryAddress {
   /** Cluster name. All keys have the prefix `plasmid:NAME:`. */
@@ -20,8 +23,10 @@ export interface DirectoryOptions extends DirectoryAddress {
   readonly node: ClusterNode;
   /** The longest pause of this node that does not count as its death, in milliseconds. */
   readonly timeoutMs?: number | undefined;
-  /** The `publishedNames` of the node's previous server, for the case that the directory has lost them. */
+  /** The `publishedNames` of the node's previous server. Without them, those in the directory are taken over. */
   readonly names?: readonly PublishedName[] | undefined;
+  /** Its `nameHistory`. */
+  readonly history?: NameHistory | undefined;
   readonly onMembership?: ((event: MembershipEvent) => void) | undefined;
   readonly onContact?: ((event: ContactEvent) => void) | undefined;
   /** Called when another node takes a name from this node, by using `replace` or while this node was unreachable. */
@@ -57,6 +62,8 @@ export class Directory {
   readonly #entries: Entries;
   readonly #registration: Registration;
   readonly #publications: Publications;
+  /** Least recently read first. */
+  readonly #readVersions = new Map<string, number>();
 
   private constructor({ url, tls, resolve, cluster, node, onNameLost, onActorLost, ...options }: DirectoryOptions) {
     if (!/^[\w.-]{1,64}$/.test(cluster)) {
@@ -71,7 +78,7 @@ export class Directory {
     this.#connector = new Connector({ url, tls, resolve }, prefix);
     // Listeners run in a microtask, so that an error in one does not fail the renewal.
     this.#members = new Members(node.id, event => queueMicrotask(() => options.onMembership?.(event)));
-    this.#entries = new Entries(options.names ?? [], field => {
+    this.#entries = new Entries(options.names, options.history, field => {
       const { name, isActor } = readField(field);
       (isActor ? onActorLost : onNameLost)?.(name);
     });
@@ -163,6 +170,10 @@ export class Directory {
     return this.#entries.objectNames;
   }
 
+  get nameHistory(): NameHistory {
+    return { withdrawn: this.#entries.withdrawn, version: this.#registration.version };
+  }
+
   /** Updates this node's record. A change of `state` or `tasks` is published at once, others with a later renewal. */
   update(changes: Partial<Omit<ClusterNode, "id" | "epoch" | "version">>): void {
     this.#registration.update(checkNode({ ...this.#registration.node, ...changes }));
@@ -225,8 +236,21 @@ export class Directory {
   }
 
   async #read(field: string): Promise<string | undefined> {
-    const reply = await this.#settled(() => this.#registration.run(LOOK_UP, [field]));
+    const reply = await this.#settled(async () => {
+      const found = await this.#registration.run(LOOK_UP, [field]);
+      return Array.isArray(found) && !this.#acceptVersion(field, found[1]) ? "SETTLING" : found;
+    });
     return reply === null ? undefined : (reply as [string])[0];
+  }
+
+  /** After a failover, the node with a newer binding gets time to reconnect before a reader goes back to an older one. */
+  #acceptVersion(field: string, version: number): boolean {
+    const versions = this.#readVersions;
+    if (version < (versions.get(field) ?? 0) && now() - this.steadySince < SETTLING_TIMEOUT_MS) return false;
+    versions.delete(field);
+    versions.set(field, version);
+    if (versions.size > MAX_READ_VERSIONS) versions.delete(versions.keys().next().value!);
+    return true;
   }
 
   /**

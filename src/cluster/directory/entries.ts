@@ -1,9 +1,11 @@
 import { nextTurn } from "../../base/clock.ts";
+import { LIST, READ } from "./batches.ts";
 import type { Script } from "./connection.ts";
+import { BATCH } from "./keys.ts";
 import { ADD, REMOVE, RESTORE } from "./scripts.ts";
 
-/** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
-const BATCH = 500;
+/** Number of its own withdrawals that a node remembers. */
+const MAX_WITHDRAWALS = 10_000;
 
 /** Sends a script to the directory. */
 export type Send = (script: Script, args: readonly string[]) => Promise<unknown>;
@@ -18,8 +20,13 @@ export interface PublishedName extends Published {
   readonly name: string;
 }
 
-/** A name or copy that the directory has kept for this node. Only a name has a version and a ref. */
-export type AdoptedField = readonly [field: string, version: number, ref: string];
+/** What a server passes on about the names that it no longer has. */
+export interface NameHistory {
+  /** Its latest withdrawals, oldest first. */
+  readonly withdrawn: readonly (readonly [field: string, version: number])[];
+  /** The highest version that it has seen. Up to this one, only the names that it passes on are current. */
+  readonly version: number;
+}
 
 /** Prefixes of name fields in a node's hash. They differ so that an object and an actor can share a name. */
 const OBJECT = "name:";
@@ -45,6 +52,13 @@ const copyField = (id: string) => `${COPY}${id}`;
 export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
+  /**
+   * The last version of names that this node no longer has, oldest first. After a rollback, these end the bindings that
+   * it had replaced, whose nodes may never have heard of that.
+   */
+  readonly #withdrawn: Map<string, number>;
+  /** Names up to this version are not taken over from the directory, because the previous server has passed on its own. */
+  readonly #passedOnVersion: number;
   /** Number of `publish` calls in progress for each name. `settle` does not write these names meanwhile. */
   readonly #busy = new Map<string, number>();
   /** Fields whose state in the directory may differ from the local state. */
@@ -53,9 +67,23 @@ export class Entries {
   readonly #adoptedCopies = new Set<string>();
   readonly #onLost: (name: string) => void;
 
-  constructor(names: readonly PublishedName[], onLost: (name: string) => void) {
-    for (const { name, ref, version } of names) this.#names.set(objectField(name), { ref, version });
+  constructor(
+    names: readonly PublishedName[] | undefined,
+    history: NameHistory | undefined,
+    onLost: (name: string) => void,
+  ) {
+    for (const { name, ref, version } of names ?? []) this.#names.set(objectField(name), { ref, version });
+    this.#withdrawn = new Map(history?.withdrawn);
+    this.#passedOnVersion = history?.version ?? (names === undefined ? 0 : Number.POSITIVE_INFINITY);
     this.#onLost = onLost;
+  }
+
+  get hasNames(): boolean {
+    return this.#names.size > 0;
+  }
+
+  get withdrawn(): NameHistory["withdrawn"] {
+    return [...this.#withdrawn];
   }
 
   get objectNames(): PublishedName[] {
@@ -63,12 +91,39 @@ export class Entries {
     return Array.from(objects, ([field, published]) => ({ name: readField(field).name, ...published }));
   }
 
-  /** Takes over the entries of the previous server. They are more recent than the names given to the constructor. */
-  adopt(fields: readonly AdoptedField[]): void {
-    this.#names.clear();
-    for (const [field, version, ref] of fields) {
-      if (field.startsWith(COPY)) this.#adoptedCopies.add(field);
-      else this.#names.set(field, { ref, version });
+  /**
+   * Marks for writing whatever the directory may have wrong: it may lack entries, or have ones that have ended. A new
+   * server first takes over the names that its predecessor has not passed on, as after a crash.
+   */
+  async reconcile(send: Send, isNewServer: boolean): Promise<void> {
+    for (const name of this.#names.keys()) this.#dirty.add(name);
+    for (const id of this.#copies) this.#dirty.add(copyField(id));
+    this.repeatWithdrawals();
+    let cursor = "0";
+    do {
+      const [next, listed] = (await send(LIST, [cursor])) as [string, string[]];
+      for (const field of listed) {
+        if (isNewServer && field.startsWith(COPY)) this.#adoptedCopies.add(field);
+        else if (field !== "") this.#dirty.add(field);
+      }
+      if (isNewServer) await this.#adopt(listed, send);
+      cursor = next;
+    } while (cursor !== "0");
+  }
+
+  /** Marks the remembered withdrawals for writing. */
+  repeatWithdrawals(): void {
+    for (const name of this.#withdrawn.keys()) this.#dirty.add(name);
+  }
+
+  async #adopt(fields: readonly string[], send: Send): Promise<void> {
+    const names = fields.filter(field => field.startsWith(OBJECT));
+    for (let from = 0; from < names.length; from += BATCH) {
+      const found = (await send(READ, names.slice(from, from + BATCH))) as [string, number, string][];
+      for (const [name, version, ref] of found) {
+        if (version > this.#passedOnVersion) this.#set(name, { ref, version });
+        if (this.#names.get(name)?.version === version) this.#dirty.delete(name);
+      }
     }
   }
 
@@ -82,7 +137,7 @@ export class Entries {
   async publish(name: string, ref: string, work: () => Promise<number>): Promise<void> {
     this.#busy.set(name, (this.#busy.get(name) ?? 0) + 1);
     try {
-      this.#names.set(name, { ref, version: await work() });
+      this.#set(name, { ref, version: await work() });
     } catch (error) {
       this.#dirty.add(name);
       throw error;
@@ -96,7 +151,22 @@ export class Entries {
   /** Marks a name for removal from the directory. Returns whether this node had published it. */
   unpublish(name: string): boolean {
     this.#dirty.add(name);
-    return this.#names.delete(name);
+    const own = this.#names.get(name);
+    if (own === undefined) return false;
+    this.#names.delete(name);
+    this.#withdrawn.set(name, own.version);
+    if (this.#withdrawn.size > MAX_WITHDRAWALS) this.#withdrawn.delete(this.#withdrawn.keys().next().value!);
+    return true;
+  }
+
+  /** Marks all actor names for removal from the directory. */
+  releaseActors(): void {
+    for (const name of this.#names.keys()) if (name.startsWith(ACTOR)) this.unpublish(name);
+  }
+
+  #set(name: string, published: Published): void {
+    this.#names.set(name, published);
+    this.#withdrawn.delete(name);
   }
 
   /** Drops names that other nodes have taken over. Each entry is "VERSION NAME", with the version this node had. */
@@ -109,9 +179,8 @@ export class Entries {
       const name = entry.slice(space + 1);
       const own = this.#names.get(name);
       if (own === undefined || own.version > Number(entry.slice(0, space))) continue;
-      this.#names.delete(name);
-      // Queue the name for removal from the directory, because a concurrent write may have restored it there.
-      this.#dirty.add(name);
+      // This also removes it from the directory, where a concurrent write may have restored it.
+      this.unpublish(name);
       queueMicrotask(() => this.#onLost(name));
     }
   }
@@ -122,12 +191,6 @@ export class Entries {
       else this.#copies.delete(id);
       this.#dirty.add(copyField(id));
     }
-  }
-
-  /** Marks every entry for rewriting, because the directory may have lost them all. */
-  markAllDirty(): void {
-    for (const name of this.#names.keys()) this.#dirty.add(name);
-    for (const id of this.#copies) this.#dirty.add(copyField(id));
   }
 
   /** Writes all dirty fields to the directory. After a failure, the next call writes the rest. */
@@ -161,7 +224,7 @@ export class Entries {
       const published = this.#names.get(field);
       if (published !== undefined) names.push(field, String(published.version), published.ref);
       else if (field.startsWith(COPY) && this.#copies.has(field.slice(COPY.length))) added.push(field);
-      else removed.push(field);
+      else removed.push(field, String(this.#withdrawn.get(field) ?? 0));
     }
     const work: Promise<unknown>[] = [];
     if (added.length > 0) work.push(send(ADD, added));

@@ -1,4 +1,11 @@
 import { DIRECTORY_SETTLE_MS, LEGACY_NODE_LIFE_MS } from "../timeouts.ts";
+import { TICKS_PER_MS } from "./cluster-clock.ts";
+
+/** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
+export const BATCH = 500;
+
+/** Maximum fields that a script purges if it had to read a node's whole set, because the ACL lacks SSCAN. */
+const MAX_PURGED = 20_000;
 
 /** Number of membership changes that the directory remembers. A node that has missed more reads the whole list. */
 const MAX_CHANGES = 1024;
@@ -12,11 +19,14 @@ const MAX_CHANGES = 1024;
  * Legacy nodes (release 0.2) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those
  * are maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
  *
- * Every script takes the prefix, the node's id, its fence, and how many milliseconds it has been in contact with the
- * directory. A delayed command from an earlier start or connection carries a stale fence and has no effect.
+ * Every script takes the prefix, the node's id, its fence, and a list of numbers: how many milliseconds the node has been
+ * in contact with the directory, its cluster time, the highest version that it has seen, the sequence number of the
+ * last call whose effect it relies on, and that of this call. A delayed command from an earlier start or connection
+ * carries a stale fence and has no effect.
  */
 export const KEYS = `
-local prefix, id, fence, steady = ARGV[1], ARGV[2], ARGV[3], tonumber(ARGV[4])
+local prefix, id, fence = ARGV[1], ARGV[2], ARGV[3]
+local steady, time, seen_version, relied_on, sequence = unpack(cjson.decode(ARGV[4]))
 local cluster, nodes, versions = prefix .. 'cluster', prefix .. 'nodes', prefix .. 'version'
 local origin, settling = prefix .. 'origin', prefix .. 'settling'
 local function key(kind, node) return prefix .. kind .. ':' .. node end
@@ -42,6 +52,18 @@ local maybe_legacy = nodes_ttl <= ${LEGACY_NODE_LIFE_MS}
 
 -- At maxmemory, Redis refuses to allocate only until the script's first write. Deleting a missing key counts as one.
 local function ignore_maxmemory() redis.call('DEL', prefix .. 'none') end
+
+-- Frees large keys in the background, if the ACL allows it.
+local function unlink(...)
+  if not tonumber(redis.pcall('UNLINK', ...)) then redis.call('DEL', ...) end
+end
+
+-- The cluster time. \`head.time\` is that of the last sweep, which also set the TTL of \`nodes\`.
+local function clock(margin_ms)
+  local elapsed = maybe_legacy and 0 or math.max(0, head.ttl - nodes_ttl)
+  -- TTLs are rounded. Without a margin, nodes that hand the time back would push it ahead.
+  return math.max(time, head.version, (head.time or 0) + (elapsed - (margin_ms or 1)) * ${TICKS_PER_MS})
+end
 
 local members, ids, ids_changed = {}, nil, false
 
@@ -96,7 +118,20 @@ local function save()
   redis.call('HSET', cluster, 'head', cjson.encode(head))
 end
 
-local function is_current() return head and member(id) and member(id).fence == fence end
+local last_call
+
+-- Only the node itself raises its sequence number, so the writes of others cannot hide a rollback from it.
+local function lacks_calls()
+  last_call = tonumber(redis.call('HGET', own, 'sequence'))
+  return last_call and last_call < relied_on
+end
+
+-- A call that was sent again after NOSCRIPT may run behind a later one.
+local function record_call() redis.call('HSET', own, 'sequence', math.max(sequence, last_call or 0)) end
+
+local function is_current()
+  return head and member(id) and member(id).fence == fence and head.version >= seen_version and not lacks_calls()
+end
 
 -- Also requires the node's own keys, which Redis may have evicted.
 local function is_intact() return is_current() and redis.call('EXISTS', own, own_entries) == 2 end
@@ -107,57 +142,67 @@ local function is_new() return head.new and steady < ${DIRECTORY_SETTLE_MS} end
 -- Names and copies refer to their node by "ID/TENURE". The tenure survives a restart but not an expulsion.
 local function owner_of(entry) return entry.id .. '/' .. entry.tenure end
 
+local function node_of(owner) return string.match(owner, '^[^/]*') end
+
 local function living_member(owner)
-  local entry = member(string.match(owner, '^[^/]*'))
+  local entry = member(node_of(owner))
   return entry and entry.tenure and owner_of(entry) == owner and entry
 end
 
 local function is_copy(field) return string.sub(field, 1, 5) == 'copy:' end
 
-local function other_holders(field, owner)
+local function other_holders(field, node)
   local others = {}
   for _, holder in ipairs(words(redis.call('HGET', cluster, field))) do
-    if holder ~= owner then others[#others + 1] = holder end
+    if node_of(holder) ~= node then others[#others + 1] = holder end
   end
   return others
 end
 
-local function unindex(field, owner)
+local function unindex(field, node)
+  redis.call('SREM', key('entries', node), field)
   if is_copy(field) then
-    local others = other_holders(field, owner)
+    local others = other_holders(field, node)
     if #others > 0 then return redis.call('HSET', cluster, field, table.concat(others, ' ')) end
-  elseif string.match(redis.call('HGET', cluster, field) or '', '^%S*') ~= owner then
+  elseif node_of(redis.call('HGET', cluster, field) or '') ~= node then
     return
   end
   redis.call('HDEL', cluster, field)
 end
 
-local function remove_entry(entry, field)
-  unindex(field, owner_of(entry))
-  redis.call('HDEL', key('node', entry.id), field)
-  redis.call('SREM', key('entries', entry.id), field)
+-- Returns the next cursor and about a batch of a node's fields, or all of them if the ACL lacks SSCAN.
+local function scan(node, cursor)
+  local page = redis.pcall('SSCAN', key('entries', node), cursor, 'COUNT', ${BATCH})
+  if page.err then return '0', redis.call('SMEMBERS', key('entries', node)) end
+  return page[1], page[2]
 end
 
-local function fields_of(entry)
-  local fields = {}
-  for _, field in ipairs(redis.call('SMEMBERS', key('entries', entry.id))) do
-    if field ~= '' then fields[#fields + 1] = field end
+-- The fields of a former member no longer count, so they can be deleted later.
+local function discard_fields(node)
+  if redis.call('PEXPIRE', key('entries', node), head.ttl) == 0 then return end
+  head.garbage = head.garbage and head.garbage .. ' ' .. node or node
+end
+
+-- Deletes about a batch of discarded fields. A node that has returned deals with its own.
+local function purge()
+  local queue, budget = words(head.garbage), ${BATCH}
+  while #queue > 0 and budget > 0 do
+    local node, fields = queue[1], {}
+    local is_back = member(node) and member(node).tenure
+    if not is_back then head.cursor, fields = scan(node, head.cursor or '0') end
+    for i = 1, math.min(#fields, ${MAX_PURGED}) do unindex(fields[i], node) end
+    budget = budget - #fields - 1
+    if is_back or redis.call('PEXPIRE', key('entries', node), head.ttl) == 0 then
+      table.remove(queue, 1)
+      head.cursor = nil
+    end
   end
-  return fields
-end
-
-local function unindex_all(entry)
-  if not (entry and entry.tenure) then return end
-  for _, field in ipairs(fields_of(entry)) do unindex(field, owner_of(entry)) end
-end
-
-local function delete_keys(node)
-  redis.call('DEL', key('node', node), key('entries', node), key('lost', node), key('lease', node))
+  head.garbage = queue[1] and table.concat(queue, ' ')
 end
 
 local function remove_member(entry, reason)
-  unindex_all(entry)
-  delete_keys(entry.id)
+  discard_fields(entry.id)
+  unlink(key('node', entry.id), key('lost', entry.id), key('lease', entry.id))
   redis.call('SREM', nodes, entry.id)
   set_member(entry.id, false)
   announce({ id = entry.id, gone = reason })
@@ -183,6 +228,18 @@ local function legacy_ids()
   return legacy
 end
 
+local notices = {}
+
+-- A legacy node takes a name without updating the index.
+local function is_taken_by_legacy(node, name, version)
+  if not maybe_legacy then return false end
+  if not notices[node] then
+    notices[node] = {}
+    for _, notice in ipairs(redis.call('LRANGE', key('lost', node), 0, -1)) do notices[node][notice] = true end
+  end
+  return notices[node][version .. ' ' .. name]
+end
+
 -- Returns the node, version and ref of a name, or nothing if no living node has it.
 local function holder_of(name)
   for _, node in ipairs(legacy_ids()) do
@@ -191,11 +248,6 @@ local function holder_of(name)
   end
   local owner, version, ref = string.match(redis.call('HGET', cluster, name) or '', '^(%S+) (%d+) (.*)$')
   local holder = owner and living_member(owner)
-  if not holder then return end
-  -- A legacy node takes a name without updating the index.
-  for _, taken in ipairs(maybe_legacy and redis.call('LRANGE', key('lost', holder.id), 0, -1) or {}) do
-    if taken == version .. ' ' .. name then return end
-  end
-  return holder.id, tonumber(version), ref
+  if holder and not is_taken_by_legacy(holder.id, name, version) then return holder.id, tonumber(version), ref end
 end
 `;

@@ -10,13 +10,16 @@ import {
   MIN_RENEWAL_INTERVAL_MS,
   renewalIntervalMs,
 } from "../timeouts.ts";
+import { PURGE } from "./batches.ts";
+import { ClusterClock, initialTime } from "./cluster-clock.ts";
 import type { Connection, Script } from "./connection.ts";
 import type { Connector } from "./connector.ts";
-import type { AdoptedField, Entries } from "./entries.ts";
+import type { Entries, Send } from "./entries.ts";
+import { BATCH } from "./keys.ts";
 import type { Members } from "./members.ts";
 import { type ClusterNode, writeNode } from "./node.ts";
-import { type Head, type Report, readReport } from "./report.ts";
-import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
+import { type Head, originOf, type Report, readReport } from "./report.ts";
+import { ADD, LEAVE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
 
 /** Every node reads every changed record, so the whole cluster publishes about this many routine changes per renewal. */
 const ROUTINE_CHANGES = 10;
@@ -78,9 +81,20 @@ export class Registration {
   /** Number of names that the directory's last reply reported as taken over by other nodes. */
   #lostNames = 0;
   /** The directory's state as of its last report. */
-  #head: Pick<Head, "generation" | "changes" | "notices"> = { generation: "", changes: 0, notices: 0 };
-  /** The highest version seen in this generation. */
+  #head = { origin: "", changes: 0, notices: 0 };
+  /** The highest version seen with this origin. */
   #version = 0;
+  /** The version that the last idle renewal saw. */
+  #idleVersion = 0;
+  /** Numbers the calls of scripts. The directory records that of each write, which reveals a rollback. */
+  #sequence = 0;
+  /** The number of the last call whose effect or report this node relies on. */
+  #reliedOn = 0;
+  readonly #clock = new ClusterClock();
+  readonly #startedAt = Date.now();
+  /** Whether some nodes may still have to rewrite their names after data loss. */
+  #isRecovering = false;
+  #isPurging = false;
   /** Set, with the reason, once this node has left the cluster. */
   #closeReason: Error | undefined;
   /** Whether it has left of its own accord. */
@@ -104,6 +118,11 @@ export class Registration {
 
   get node(): ClusterNode {
     return this.#node;
+  }
+
+  /** The highest version of the directory that this node has seen. */
+  get version(): number {
+    return this.#version;
   }
 
   /** Monotonic time since which the directory has been continuously reachable. */
@@ -176,14 +195,14 @@ export class Registration {
   /** Writes pending changes. If that fails, the next renewal retries. */
   settle(): Promise<void> {
     this.#settled = this.#settled.then(async () => {
-      if (this.isAvailable) await this.#write().catch(() => {});
+      if (this.isAvailable) await this.#entries.settle((script, args) => this.#sendBatch(script, args)).catch(() => {});
     });
     return this.#settled;
   }
 
   /** Ends the grace period of another node that is restarting. If that fails, the period runs out by itself. */
   async dismiss({ id, epoch }: ClusterNode): Promise<void> {
-    const args = [this.#prefix, id, `${epoch}/closed`, "0", "", "0"];
+    const args = [this.#prefix, id, `${epoch}/closed`, "[0,0,0,0,0]", "", "0"];
     await this.#connection?.run(LEAVE, [`${this.#prefix}nodes`], args).catch(() => {});
   }
 
@@ -191,11 +210,15 @@ export class Registration {
     // Without the announcement, the others would only wait for the node timeout. So outlast a restart of the directory.
     if (restartGraceMs > 0 && !this.isAvailable)
       await race(this.#registered?.promise, { timeoutMs: this.#repliedAt + DIRECTORY_OUTAGE_MS - now() });
+    if (restartGraceMs > 0) {
+      this.#entries.releaseActors();
+      await race(this.settle(), { timeoutMs: LEAVE_TIMEOUT_MS });
+    }
     if (this.#closeReason !== undefined) return;
     this.#hasLeft = true;
     this.#closeReason = new DirectoryUnavailableError("the connection to the directory was closed in this process");
     const record = writeNode({ ...this.node, state: "restarting" });
-    const args = [record, String(Math.ceil(restartGraceMs))];
+    const args = [record, String(Math.ceil(restartGraceMs)), this.#entries.hasNames ? "0" : "1"];
     if (this.#connection?.isOpen) await this.#send(LEAVE, args, LEAVE_TIMEOUT_MS).catch(() => {});
     this.#connection?.close();
     this.#wake();
@@ -203,11 +226,21 @@ export class Registration {
 
   async #send(script: Script, args: readonly string[], timeoutMs?: number): Promise<unknown> {
     const fence = `${this.node.epoch}/${this.#session}`;
-    const own = [this.#prefix, this.node.id, fence, String(Math.floor(now() - this.#steadySince))];
+    const sequence = ++this.#sequence;
+    const numbers = [Math.floor(now() - this.#steadySince), this.#clock.time, this.#version, this.#reliedOn, sequence];
+    const own = [this.#prefix, this.node.id, fence, JSON.stringify(numbers)];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // A numeric reply is the directory's version. Remember the highest value seen.
-    if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
+    // A numeric reply is the directory's version after a write.
+    if (typeof reply === "number") this.#observe(reply, sequence);
+    else if ((script === RESTORE || script === ADD) && reply !== "STALE") this.#observe(0, sequence);
     return reply;
+  }
+
+  /** Notes a version of the directory, and the number of a call that it must not forget. */
+  #observe(version: number, sequence = 0): void {
+    this.#version = Math.max(this.#version, version);
+    this.#reliedOn = Math.max(this.#reliedOn, sequence);
+    this.#clock.observe(version);
   }
 
   /** Renews the entry at regular intervals, until the node leaves the cluster. */
@@ -221,6 +254,7 @@ export class Registration {
       try {
         const sweepInMs = (await this.#refresh()) ?? Number.POSITIVE_INFINITY;
         waitMs = Math.max(0, Math.min(start + this.#renewalMs - now(), sweepInMs + 1));
+        if (this.#lostNames === BATCH) waitMs = 0;
         this.#entries.releaseAdoptedCopies();
         if (this.#failure !== undefined) this.#onContact({ type: "reachable" });
         this.#failure = undefined;
@@ -260,13 +294,23 @@ export class Registration {
     this.#recordReply();
     this.#listedAt = start;
     void this.settle();
+    if (report?.sweepInMs !== undefined && report.head.garbage !== undefined) void this.#purge();
     return report?.sweepInMs;
+  }
+
+  /** Deletes the fields of former members. After a failure, the node that sweeps next goes on. */
+  async #purge(): Promise<void> {
+    if (this.#isPurging) return;
+    this.#isPurging = true;
+    while ((await this.run(PURGE, []).catch(() => undefined)) === "MORE");
+    this.#isPurging = false;
   }
 
   /** Extends the lease with three plain commands, which is all that an idle node sends. Returns whether that suffices. */
   async #renewIfIdle(): Promise<boolean> {
     if (this.#isUrgent || this.#lostNames > 0 || this.#recordToPublish() !== this.#published.record) return false;
     const connection = this.#connection!;
+    const version = this.#version;
     const [hasLease, text, ttl] = await Promise.all([
       connection.command(["PEXPIRE", `${this.#prefix}lease:${this.node.id}`, String(this.timeoutMs + KEY_SPARE_MS)]),
       connection.command(["HGET", `${this.#prefix}cluster`, "head"]),
@@ -275,11 +319,28 @@ export class Registration {
     ]);
     if (hasLease !== 1 || text === null) return false;
     const head: Head = JSON.parse(text as string);
-    const { generation, changes, notices } = this.#head;
-    if (head.generation !== generation || head.changes !== changes || head.notices !== notices) return false;
-    this.#version = Math.max(this.#version, head.version);
+    const { origin, changes, notices } = this.#head;
+    if (originOf(head) !== origin || head.changes !== changes || head.notices !== notices) return false;
+    // Redis can go back to older data without closing connections, for example behind a proxy.
+    if (head.version < version || (head.version !== this.#idleVersion && (await this.#lacksCalls()))) return false;
+    this.#idleVersion = head.version;
+    this.#observe(head.version);
+    this.#finishRecovery(head);
     const canExpel = head.steady !== undefined && now() - this.#steadySince >= head.steady;
     return !head.new && !canExpel && ttl > head.due && ttl <= head.ttl;
+  }
+
+  async #lacksCalls(): Promise<boolean> {
+    const reliedOn = this.#reliedOn;
+    const recorded = await this.#connection!.command(["HGET", `${this.#prefix}node:${this.node.id}`, "sequence"]);
+    return Number(recorded) < reliedOn;
+  }
+
+  /** Nodes of 0.3 restore their names without regard to withdrawals, so those are repeated once all nodes are back. */
+  #finishRecovery(head: Head): void {
+    if (!this.#isRecovering || head.new || head.awaited > 0) return;
+    this.#isRecovering = false;
+    this.#entries.repeatWithdrawals();
   }
 
   #recordToPublish(): string {
@@ -291,29 +352,39 @@ export class Registration {
   async #renew(): Promise<Report> {
     for (let attempt = 0; attempt <= MAX_REGISTRATIONS; attempt++) {
       if (this.#registered !== undefined) await this.#register();
-      const record = this.#recordToPublish();
-      this.#isUrgent = false;
-      const intervalMs = Math.ceil(Math.min(now() - this.#repliedAt, this.#renewalMs));
-      const counts = [this.#lostNames, this.#head.changes, intervalMs].map(String);
-      const reply = await this.#send(RENEW, [record, ...counts, ...this.#members.lostEntries]);
-      if (reply === "STALE") {
-        this.#registered ??= Promise.withResolvers<void>();
-        continue;
-      }
-      if (record !== this.#published.record) this.#published = { record, at: now() };
-      this.#members.clearLost();
-      const report = readReport(reply);
-      await this.#apply(report);
-      return report;
+      const report = await this.#runRenewal({ isComplete: true });
+      if (report !== undefined) return report;
+      this.#registered ??= Promise.withResolvers<void>();
     }
     throw evictionError();
   }
 
-  async #apply(report: Report): Promise<void> {
+  /** `isComplete`: the directory has all of this node's entries. Returns undefined if the node must register again. */
+  async #runRenewal({ isComplete }: { isComplete: boolean }): Promise<Report | undefined> {
+    const record = this.#recordToPublish();
+    this.#isUrgent = false;
+    const intervalMs = Math.ceil(Math.min(now() - this.#repliedAt, this.#renewalMs));
+    const numbers = [this.#lostNames, this.#head.changes, intervalMs, Number(isComplete)].map(String);
+    const sequence = this.#sequence + 1;
+    const reply = await this.#send(RENEW, [record, ...numbers, ...this.#members.lostEntries]);
+    if (reply === "STALE") return undefined;
+    if (record !== this.#published.record) this.#published = { record, at: now() };
+    this.#members.clearLost();
+    const report = readReport(reply);
+    await this.#apply(report, sequence);
+    if (isComplete) this.#finishRecovery(report.head);
+    return report;
+  }
+
+  /** `sequence` is the number of the call that returned the report. */
+  async #apply(report: Report, sequence: number): Promise<void> {
     const { head, lost } = report;
-    const hasLostData = head.generation !== this.#head.generation;
-    this.#head = head;
-    this.#version = hasLostData ? head.version : Math.max(this.#version, head.version);
+    const hasLostData = originOf(head) !== this.#head.origin;
+    const hasNews = hasLostData || head.changes !== this.#head.changes || lost.length > 0;
+    this.#head = { origin: originOf(head), changes: head.changes, notices: head.notices };
+    this.#isRecovering ||= hasLostData;
+    this.#observe(head.version, hasNews ? sequence : 0);
+    this.#clock.observe(report.time);
     this.#lostNames = lost.length;
     this.#members.apply(report, hasLostData);
     await this.#entries.lose(lost);
@@ -332,33 +403,48 @@ export class Registration {
     this.#session++;
     this.#steadySince = now();
     const record = writeNode(this.node);
-    const seen = [this.#head.generation, String(this.#version), String(this.#head.changes)];
+    const seen = [this.#head.origin, this.#head.changes, this.#startedAt, initialTime()].map(String);
+    const sequence = this.#sequence + 1;
     const reply = await this.#send(REGISTER, [record, String(this.timeoutMs), isFirst ? "1" : "0", ...seen]);
     if (reply === "REPLACED") {
       this.#closeReason = new NodeUnavailableError(`another server of node ${this.node.id} has joined the cluster`);
       throw this.#closeReason;
     }
-    const [outcome, adopted, report] = reply as [string, AdoptedField[], unknown];
-    if (outcome === "ADOPTED") this.#entries.adopt(adopted);
+    const [outcome, report] = reply as [string, unknown];
     if (outcome === "EXPELLED") this.#onContact({ type: "expelled" });
     this.#published = { record, at: now() };
     this.#steadySince = now();
-    await this.#apply(readReport(report));
-    this.#entries.markAllDirty();
-    await this.#write();
+    await this.#apply(readReport(report), sequence);
+    await this.#rewrite(isFirst);
     this.#repliedAt = now();
     this.#registered?.resolve();
     this.#registered = undefined;
     if (!isFirst) this.#onContact({ type: "returned" });
   }
 
-  /** Writes pending changes to the directory. Uses `#send`, because `run` retries and could resend outdated state. */
-  #write(): Promise<void> {
-    return this.#entries.settle(async (script, args) => {
-      const reply = await this.#send(script, args);
-      if (reply !== "STALE") return reply;
-      this.#unregister();
-      throw evictionError();
-    });
+  /** Makes the directory's entries match this node's. That can take longer than the node timeout, so it renews too. */
+  async #rewrite(isFirst: boolean): Promise<void> {
+    let renewedAt = now();
+    const renew = async () => {
+      renewedAt = now();
+      if ((await this.#runRenewal({ isComplete: false })) === undefined) throw evictionError();
+      this.#recordReply();
+    };
+    const send: Send = async (script, args) => {
+      const reply = await this.#sendBatch(script, args);
+      if (now() - renewedAt > this.#renewalMs) await renew();
+      return reply;
+    };
+    while (this.#lostNames === BATCH) await renew();
+    await this.#entries.reconcile(send, isFirst);
+    await this.#entries.settle(send);
+  }
+
+  /** Uses `#send`, because `run` retries and could resend outdated state. */
+  async #sendBatch(script: Script, args: readonly string[]): Promise<unknown> {
+    const reply = await this.#send(script, args);
+    if (reply !== "STALE") return reply;
+    this.#unregister();
+    throw evictionError();
   }
 }

@@ -2,10 +2,16 @@ import { type ClusterNode, readNode } from "./node.ts";
 
 /** The fields of the directory's `head` that nodes read. See "The cluster directory" in docs/internals/format.md. */
 export interface Head {
-  /** Changes whenever the directory has lost its data. */
+  /** Changes whenever the directory has lost its data. Missing until a node later than 0.3 has registered. */
+  readonly origin?: string;
+  /** The same for nodes of 0.3. It also changes when the directory may have lost data unnoticed. */
   readonly generation: string;
-  /** Counts all changes. A lower value in the same generation means that Redis has restarted from older data. */
+  /** Rises with every change. A lower value with the same origin means that Redis has restarted from older data. */
   readonly version: number;
+  /** Number of members that have yet to rewrite their names. */
+  readonly awaited: number;
+  /** Former members whose fields have yet to be deleted. */
+  readonly garbage?: string;
   /** Number of the last membership change. */
   readonly changes: number;
   /** Changes when some node has lost a name or one of its keys. */
@@ -18,6 +24,8 @@ export interface Head {
   /** Set if a suspect can be expelled by any node that has been in contact with the directory for this long. */
   readonly steady?: number;
 }
+
+export const originOf = (head: Head): string => head.origin ?? head.generation;
 
 /** A member of the cluster, or the news that it is gone. */
 export interface MemberEntry {
@@ -39,10 +47,12 @@ export interface Report {
   readonly changes: readonly MemberEntry[];
   /** All members, if the changes do not suffice. */
   readonly members: readonly MemberEntry[] | undefined;
-  /** Names that other nodes have taken over, as "VERSION NAME". */
+  /** The first batch of the names that other nodes have taken over, as "VERSION NAME". */
   readonly lost: readonly string[];
   /** Milliseconds until the next sweep, if this call ran one. */
   readonly sweepInMs: number | undefined;
+  /** The cluster time. */
+  readonly time: number;
 }
 
 function readEntry(text: string): MemberEntry {
@@ -53,12 +63,20 @@ function readEntry(text: string): MemberEntry {
 }
 
 export function readReport(reply: unknown): Report {
-  const [head, changes, members, lost, sweepInMs] = reply as [string, string[], string[], string[], number];
+  const [head, changes, members, lost, sweepInMs, time] = reply as [
+    string,
+    string[],
+    string[],
+    string[],
+    number,
+    number,
+  ];
   return {
     head: JSON.parse(head),
     changes: changes.map(readEntry),
     members: members.length === 0 ? undefined : members.map(readEntry),
     lost,
     sweepInMs: sweepInMs < 0 ? undefined : sweepInMs,
+    time,
   };
 }

@@ -17,7 +17,7 @@ local function import_legacy_nodes()
   for _, node in ipairs(legacy_ids()) do
     local previous, record = member(node), redis.call('HGET', key('node', node), 'record')
     if not previous or previous.record ~= record or previous.deadline or previous.awaited then
-      unindex_all(previous)
+      discard_fields(node)
       local life = ${LEGACY_NODE_LIFE_MS}
       set_member(node, { id = node, record = record, legacy = true, timeout = life, life = life })
       announce(member(node))
@@ -89,7 +89,7 @@ local function sweep(interval)
   local ttl = tonumber(redis.pcall('PTTL', cluster))
   local elapsed = ttl and head.ttl - ttl or math.floor(interval / #member_ids())
   head.clock = head.clock + math.max(0, math.min(elapsed, head.ttl - head.due + ${timeouts.renewalMs}))
-  head.steady = nil
+  head.steady, head.time = nil, clock(0)
   import_legacy_nodes()
   local lefts, soonest, latest, has_legacy = {}, ${KEY_UPKEEP_MS}, 0, false
   for _, node in ipairs(member_ids()) do
@@ -100,7 +100,8 @@ local function sweep(interval)
     end
   end
   head.ttl = latest + ${KEY_SPARE_MS}
-  head.due = head.ttl - soonest
+  head.due, nodes_ttl = head.ttl - soonest, head.ttl
+  purge()
   if maybe_legacy or head.clock + soonest > head.upkeep + ${KEY_UPKEEP_MS} then extend_keys(lefts, has_legacy) end
   redis.call('PEXPIRE', cluster, head.ttl)
   redis.call('PEXPIRE', nodes, has_legacy and ${LEGACY_NODE_LIFE_MS} or head.ttl)

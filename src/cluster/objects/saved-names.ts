@@ -1,6 +1,6 @@
 import { isCount } from "../../base/arguments.ts";
 import { Store } from "../../store/store.ts";
-import type { PublishedName } from "../directory/entries.ts";
+import type { NameHistory, PublishedName } from "../directory/entries.ts";
 import type { ErrorLog } from "./fetcher.ts";
 
 function isPublishedName(value: unknown): value is PublishedName {
@@ -8,9 +8,15 @@ function isPublishedName(value: unknown): value is PublishedName {
   return typeof name === "string" && typeof ref === "string" && isCount(version);
 }
 
+function isHistory(value: unknown): value is NameHistory {
+  const { withdrawn, version } = Object(value) as Partial<NameHistory>;
+  const isWithdrawal = (item: unknown) => Array.isArray(item) && typeof item[0] === "string" && isCount(item[1]);
+  return isCount(version) && Array.isArray(withdrawn) && withdrawn.every(isWithdrawal);
+}
+
 /**
  * A node's published names, kept in an object of its store while its server restarts. The directory has them too, but
- * may lose its data meanwhile, and then nobody else could write them again.
+ * may lose data meanwhile, and then nobody else could write them again.
  */
 export class SavedNames {
   readonly #open: () => Store;
@@ -24,18 +30,21 @@ export class SavedNames {
   }
 
   /** Keeps the names for at least `ttlMs`. */
-  save(names: readonly PublishedName[], ttlMs: number): void {
-    if (names.length === 0) return;
-    this.#use("saving", store =>
-      store.put(JSON.stringify(names), { name: this.#name, replace: true }).export({ ttlMs }),
-    );
+  save(names: readonly PublishedName[], history: NameHistory, ttlMs: number): void {
+    if (names.length + history.withdrawn.length === 0) return;
+    // A server of 0.3 skips the item that is no name.
+    const text = JSON.stringify([history, ...names]);
+    this.#use("saving", store => store.put(text, { name: this.#name, replace: true }).export({ ttlMs }));
   }
 
-  /** The names that the previous server saved, if any. */
-  read(): PublishedName[] {
-    const read = (store: Store) =>
-      (JSON.parse(store.peek<string>(this.#name) ?? "[]") as unknown[]).filter(isPublishedName);
-    return this.#use("reading", read) ?? [];
+  /** What the previous server saved, if anything. */
+  read(): { names: PublishedName[]; history: NameHistory | undefined } | undefined {
+    return this.#use("reading", store => {
+      const text = store.peek<string>(this.#name);
+      if (text === undefined) return undefined;
+      const items = JSON.parse(text) as unknown[];
+      return { names: items.filter(isPublishedName), history: items.find(isHistory) };
+    });
   }
 
   delete(): void {
