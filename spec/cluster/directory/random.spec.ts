@@ -2,9 +2,11 @@ import { expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
-import { SEED } from "../../support/random.ts";
+import { randomFrom, SEED } from "../../support/random.ts";
 import { until } from "../../support/until.ts";
 import { join, PATIENT_MS, someNode } from "./join.ts";
+import { Replicated } from "./replicated.ts";
+import { RollbackModel } from "./rollback-model.ts";
 
 const RUN_MS = scaled(6000, 20_000);
 const NAMES = Array.from({ length: 12 }, (_, i) => `name ${i}`);
@@ -37,6 +39,7 @@ class ModelNode {
       node: someNode({ id }),
       timeoutMs: PATIENT_MS,
       names: this.directory?.publishedNames,
+      history: this.directory?.nameHistory,
       onNameLost: name => names.delete(name),
       onMembership: event => event.type === "left" && event.reason !== "restarted" && this.left.push(event.node.id),
     });
@@ -53,8 +56,6 @@ class ModelNode {
     );
     const adopted = this.directory.adoptedNames;
     for (const name of this.names.keys()) if (!adopted.has(name)) this.names.delete(name);
-    // An unpublish that the previous server could not write any more is lost.
-    for (const [name, ref] of adopted) this.names.set(name, ref);
     this.directory.addCopies(this.copies);
   }
 
@@ -110,45 +111,63 @@ async function untilRenewed(nodes: readonly ModelNode[], used: number): Promise<
   await until(() => nodes.every(({ directory }) => directory.nodes().every(node => node.used === used)));
 }
 
-test.skipIf(withoutDirectory)(
-  `the directory has exactly its nodes' entries after random failures (PLASMID_TEST_SEED=${SEED})`,
-  async () => {
-    const choose = randomNumbers(SEED);
-    await using server = await startDirectory();
-    const nodes = ["a", "b", "c", "d"].map(digit => new ModelNode(digit.repeat(16)));
-    for (const node of nodes) await node.join(server.url);
-    const end = performance.now() + RUN_MS;
-    const work = nodes.map(async node => {
+test
+  .skipIf(withoutDirectory)
+  .concurrent(
+    `the directory has exactly its nodes' entries after random failures (PLASMID_TEST_SEED=${SEED})`,
+    async () => {
+      const choose = randomNumbers(SEED);
+      await using server = await startDirectory();
+      const nodes = ["a", "b", "c", "d"].map(digit => new ModelNode(digit.repeat(16)));
+      for (const node of nodes) await node.join(server.url);
+      const end = performance.now() + RUN_MS;
+      const work = nodes.map(async node => {
+        while (performance.now() < end) {
+          await node.step(choose).catch(error => expect(error.code).toMatch(/NAME_TAKEN|DIRECTORY_UNAVAILABLE/));
+          if (choose(150) === 0) await node.restart(server.url);
+          await Bun.sleep(choose(20));
+        }
+      });
       while (performance.now() < end) {
-        await node.step(choose).catch(error => expect(error.code).toMatch(/NAME_TAKEN|DIRECTORY_UNAVAILABLE/));
-        if (choose(150) === 0) await node.restart(server.url);
-        await Bun.sleep(choose(20));
+        await disturbances[choose(disturbances.length)]!(server, choose(3500));
+        await Bun.sleep(choose(1500));
       }
-    });
-    while (performance.now() < end) {
-      await disturbances[choose(disturbances.length)]!(server, choose(3500));
-      await Bun.sleep(choose(1500));
-    }
-    await Promise.all(work);
+      await Promise.all(work);
 
-    const expected = () => NAMES.map(name => nodes.map(node => node.names.get(name)).filter(ref => ref !== undefined));
-    const found = (directory: Directory) => Promise.all(NAMES.map(name => directory.lookUp(name)));
-    await until(() =>
-      nodes.every(({ directory }) => directory.isAvailable && directory.nodes().length === nodes.length),
-    );
-    // Lost names and changes of copies arrive with the next renewal.
-    for (const used of [1, 2]) await untilRenewed(nodes, used);
-    expect(nodes[0]!.directory.nodes().map(({ state }) => state)).toEqual(nodes.map(() => "active"));
-    for (const { directory, left } of nodes) {
-      expect(left).toEqual([]);
-      const refs = (await found(directory)).map(ref => (ref === undefined ? [] : [ref]));
-      expect(refs).toEqual(expected());
-    }
-    for (const name of NAMES) {
-      const holders = (await nodes[0]!.directory.holders(name)).map(({ id }) => id).sort();
-      expect(holders).toEqual(nodes.filter(node => node.copies.has(name)).map(({ id }) => id));
-    }
-    await Promise.all(nodes.map(({ directory }) => directory.close()));
-    expect(await server.command("KEYS", "*")).toEqual([]);
+      const expected = () =>
+        NAMES.map(name => nodes.map(node => node.names.get(name)).filter(ref => ref !== undefined));
+      const found = (directory: Directory) => Promise.all(NAMES.map(name => directory.lookUp(name)));
+      await until(() =>
+        nodes.every(({ directory }) => directory.isAvailable && directory.nodes().length === nodes.length),
+      );
+      // Lost names and changes of copies arrive with the next renewal.
+      for (const used of [1, 2]) await untilRenewed(nodes, used);
+      expect(nodes[0]!.directory.nodes().map(({ state }) => state)).toEqual(nodes.map(() => "active"));
+      for (const { directory, left } of nodes) {
+        expect(left).toEqual([]);
+        const refs = (await found(directory)).map(ref => (ref === undefined ? [] : [ref]));
+        expect(refs).toEqual(expected());
+      }
+      for (const name of NAMES) {
+        const holders = (await nodes[0]!.directory.holders(name)).map(({ id }) => id).sort();
+        expect(holders).toEqual(nodes.filter(node => node.copies.has(name)).map(({ id }) => id));
+      }
+      await Promise.all(nodes.map(({ directory }) => directory.close()));
+      expect(await server.command("KEYS", "*")).toEqual([]);
+    },
+  );
+
+test.skipIf(withoutDirectory).concurrent(
+  `the newest binding of each name survives random rollbacks and restarts (PLASMID_TEST_SEED=${SEED})`,
+  async () => {
+    await using server = await startDirectory();
+    const run = async (_: unknown, i: number) => {
+      await using model = await RollbackModel.start(new Replicated(server, `model-${i}`), randomFrom(SEED + i * 7919));
+      for (let round = 0; round < scaled(3, 12); round++) await model.round();
+    };
+    // A model mostly waits for its nodes to reconnect.
+    const results = await Promise.allSettled(Array.from({ length: 12 }, run));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   },
+  scaled(90_000, 300_000),
 );
