@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { join as joinPath } from "node:path";
 import type { Directory } from "../../src/cluster/directory/directory.ts";
 import { join, joinAndWatch, joinFromProcess, PATIENT_MS, someNode, TIMEOUT_MS } from "../cluster/directory/join.ts";
+import { Replicated } from "../cluster/directory/replicated.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import { installForTests } from "./installed.ts";
@@ -128,6 +129,33 @@ for (const release of LATER_RELEASES) {
       await Promise.all([old.publish("later", "ref"), current.lookUp("missing")]);
       expect([left, current.events]).toEqual([[], ["joined old"]]);
     });
+
+    if (release.isAtLeast("0.3")) {
+      test.each([
+        ["old", "new", "v2"],
+        ["old", "new", undefined],
+        ["new", "old", "v2"],
+      ])("after a failover, the %s node reconnects first, and the %s one's %p wins", async (first, _, ref) => {
+        await using server = await startDirectory();
+        const redis = new Replicated(server, "tests");
+        await using a = await redis.join("a", {}, first === "old" ? joinOld : join);
+        await using b = await redis.join("b", {}, first === "old" ? join : joinOld);
+        await a.publish("name", "v1");
+        await redis.settle(a, b);
+        await redis.cutOff(a);
+        const replica = await redis.replicate();
+        await b.publish("name", "v2", { replace: true });
+        if (ref === undefined) await b.unpublish("name");
+        await redis.cutOff(b);
+        await redis.promote(replica);
+        await redis.reconnect(a);
+        for (let i = 0; i < 5; i++) await a.publish(`other ${i}`, "ref");
+        await redis.reconnect(b);
+        await until(() => a.publishedNames.length === 5);
+        await redis.settle(a, b);
+        expect([await a.lookUp("name"), await b.lookUp("name"), await b.lookUp("other 0")]).toEqual([ref, ref, "ref"]);
+      });
+    }
 
     test("a node can be upgraded and downgraded", async () => {
       await using server = await startDirectory();
