@@ -31,3 +31,14 @@ export const crashes = task(
   },
   { ...RETRIES, idempotent: true },
 );
+
+export const yields = task(
+  import.meta,
+  "yields",
+  function* (attempts: Attempts) {
+    const server = attempt(attempts);
+    // These are more than a generator yields before it waits for its reader.
+    for (let i = 0; i < 40; i++) yield server;
+  },
+  RETRIES_ERRORS,
+);

@@ -10,7 +10,7 @@ import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { meet, pidOf } from "../tasks/defined.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";
-import { type Attempts, crashes, throws } from "./spreading-tasks.ts";
+import { type Attempts, crashes, throws, yields } from "./spreading-tasks.ts";
 import { serverPid } from "./unloadable-tasks.ts";
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "2", "--resources", "gpu=1", "--modules", join(root, "spec")];
@@ -107,4 +107,15 @@ describe.skipIf(withoutDirectory)("on three nodes with a GPU each", () => {
     const run = pool.run.bind(pool) as (...args: unknown[]) => Promise<number>;
     expect(await run(serverPid, putOn(cluster.nodes[1]!, 0))).toBe(servers[2]);
   }, 60_000);
+
+  test.each([0, 2])(
+    "a generator that has yielded nothing is retried on node %d",
+    async healthy => {
+      const call = brokenOn(...[0, 1, 2].filter(index => index !== healthy));
+      const values: number[] = [];
+      for await (const ref of yields.submit(putOn(cluster.nodes[1]!, call))) values.push(await pool.get(ref));
+      expect(values).toEqual(Array(40).fill(servers[healthy]));
+    },
+    60_000,
+  );
 });
