@@ -1,0 +1,235 @@
+/**
+ * Orders a graph of tasks so that few of its results exist at once, and admits its tasks in that order. Like Dask's, the
+ * order is depth-first, and tasks that only produce are held back while earlier results await their consumers.
+ */
+
+/** An input with more consumers than this is shared data, which none of them is likely to free. */
+const MAX_SHARERS = 8;
+
+/** A call in a graph. It stays after its end for as long as others need its results. */
+export class Step {
+  readonly inputs: Step[] = [];
+  /** The unfinished steps that read its results. */
+  readonly consumers = new Set<Step>();
+  /** The inputs whose refs are inside an argument. The task may want to run before those have ended. */
+  nested: Set<Step> | undefined;
+  state: "held" | "released" | "started" | "ended" = "held";
+  /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
+  isDoomed = false;
+  /** The size of its results, once it has ended. */
+  bytes = 0;
+  /** Its position among the calls of its plan. */
+  sequence = 0;
+  /** The bytes for which it counts against the budget, or undefined if it has not been admitted. */
+  charge: number | undefined;
+
+  constructor(
+    readonly task: string,
+    readonly priority: number,
+  ) {}
+
+  get isLinked(): boolean {
+    return this.inputs.length + this.consumers.size > 0;
+  }
+
+  /** Adds an input, which must be older than this step. */
+  read(input: Step, isNested: boolean): void {
+    if (input.consumers.has(this)) return;
+    this.inputs.push(input);
+    input.consumers.add(this);
+    if (!isNested) return;
+    this.nested ??= new Set();
+    this.nested.add(input);
+  }
+}
+
+export interface Limits {
+  /** The bytes that the results of admitted steps may take until they are consumed. */
+  readonly budget: number;
+  /** Whatever the budget, this many steps are admitted beyond the first consumer, so that all workers have work. */
+  readonly window: number;
+}
+
+/** The unfinished calls of one client or task. Does no I/O: its owner applies the states of the steps to the jobs. */
+export class Plan {
+  /** In order of submission. */
+  readonly steps = new Set<Step>();
+  /** Whether `sort` is needed, because the graph has grown or sizes were misjudged. */
+  isStale = true;
+  /** The total charge of the steps. */
+  chargedBytes = 0;
+  readonly #sizeOf: (task: string) => number;
+  /** The steps that have inputs or consumers. Others are independent, and are never held for the budget. */
+  #order: Step[] = [];
+  /** Indexes into `#order`: the next step to admit, and the first unfinished consumer. */
+  #cursor = 0;
+  #head = 0;
+  /** The steps that may have become ready for release. */
+  readonly #due = new Set<Step>();
+  #lastSequence = 0;
+  /** The largest number of unfinished steps. No step overtakes another that is older by more than this. */
+  #peak = 0;
+
+  /** `sizeOf` estimates the results of a call. */
+  constructor(sizeOf: (task: string) => number) {
+    this.#sizeOf = sizeOf;
+  }
+
+  /** Adds a step that has all its inputs. */
+  add(step: Step): void {
+    step.sequence = ++this.#lastSequence;
+    this.#peak = Math.max(this.#peak, this.steps.add(step).size);
+    if (step.inputs.length > 0) this.isStale = true;
+    else this.#due.add(step);
+  }
+
+  end(step: Step, bytes: number, hasFailed = false): void {
+    this.steps.delete(step);
+    step.state = "ended";
+    step.bytes = bytes;
+    this.#charge(step, step.consumers.size > 0 ? bytes : 0);
+    for (const consumer of step.consumers) {
+      consumer.isDoomed ||= hasFailed;
+      if (consumer.charge !== undefined || isFree(consumer)) this.#due.add(consumer);
+    }
+    for (const input of step.inputs.splice(0)) {
+      input.consumers.delete(step);
+      if (input.consumers.size === 0 && input.state === "ended") this.#charge(input, 0);
+    }
+    step.nested = undefined;
+  }
+
+  /** The estimated size of the results that no known step will consume. */
+  get finalBytes(): number {
+    let bytes = 0;
+    for (const { task, consumers } of this.steps) if (consumers.size === 0) bytes += this.#sizeOf(task);
+    return bytes;
+  }
+
+  /** Computes the order, and holds all steps that have not started. */
+  sort(): void {
+    this.isStale = false;
+    this.#order = this.#depthFirst([...this.steps].filter(step => step.isLinked));
+    this.#cursor = 0;
+    this.#head = 0;
+    this.#due.clear();
+    for (const step of this.steps) {
+      if (step.state === "released") step.state = "held";
+      this.#charge(step, step.state === "started" && step.isLinked ? this.#sizeOf(step.task) : undefined);
+      for (const input of step.inputs) if (input.state === "ended") this.#charge(input, input.bytes);
+      if (isFree(step)) this.#due.add(step);
+    }
+  }
+
+  /** Returns the steps that may run now, in order. */
+  release({ budget, window }: Limits): Step[] {
+    const order = this.#order;
+    // All steps before the first consumer must run before any result is freed, so holding them would gain nothing.
+    while (order[this.#head]?.inputs.length === 0) this.#head++;
+    for (; this.#cursor < order.length; this.#cursor++) {
+      const step = order[this.#cursor]!;
+      if (step.charge !== undefined) continue;
+      const bytes = this.#sizeOf(step.task);
+      if (this.#cursor > this.#head + window && this.chargedBytes + bytes > budget) break;
+      this.#charge(step, bytes);
+      this.#due.add(step);
+    }
+    const released: Step[] = [];
+    for (const step of this.#due) {
+      this.#due.delete(step);
+      if (step.state !== "held" || !isRunnable(step)) continue;
+      step.state = "released";
+      released.push(step);
+      for (const consumer of step.consumers)
+        if (consumer.nested?.has(step) && (consumer.charge !== undefined || isFree(consumer))) this.#due.add(consumer);
+    }
+    return released;
+  }
+
+  /** Whether a step should go ahead of independent ones. An endless chain must not starve those. */
+  isPreferred(step: Step): boolean {
+    return step.isLinked && step.sequence - this.steps.values().next().value!.sequence <= 2 * this.#peak;
+  }
+
+  #charge(step: Step, bytes: number | undefined): void {
+    this.chargedBytes += (bytes ?? 0) - (step.charge ?? 0);
+    step.charge = bytes;
+  }
+
+  // Whether the inputs that a step helps to free are at least `ratio` times as large as its results.
+  #frees({ task, inputs }: Step, ratio: number): boolean {
+    let bytes = 0;
+    for (const input of inputs)
+      if (input.consumers.size <= MAX_SHARERS)
+        bytes += input.state === "ended" ? input.bytes : this.#sizeOf(input.task);
+    return bytes > 0 && bytes >= ratio * this.#sizeOf(task);
+  }
+
+  // Inputs precede their consumers in `steps`.
+  #depthFirst(steps: readonly Step[]): Step[] {
+    const marks = new Map<Step, Mark>();
+    for (const step of steps) marks.set(step, this.#markOf(step, marks));
+    const markOf = (step: Step) => marks.get(step)!;
+    const order = new Set<Step>();
+    // A consumer follows its last input at once, even if it belongs to another tree over the same leaves.
+    const append = (first: Step) => {
+      for (const stack = [first]; stack.length > 0; ) {
+        const step = stack.pop()!;
+        order.add(step);
+        for (const consumer of step.consumers)
+          if (--markOf(consumer).missing === 0 && this.#frees(consumer, 1 / 2)) stack.push(consumer);
+      }
+    };
+    const sinks = steps.filter(({ consumers }) => consumers.size === 0);
+    sinks.sort((a, b) => b.priority - a.priority || markOf(a).age - markOf(b).age);
+    const isUrgent = (step: Step) => step.priority === sinks[0]!.priority && markOf(step).missing === 0;
+    for (const step of steps) if (isUrgent(step) && !order.has(step) && this.#frees(step, 3 / 2)) append(step);
+    for (const stack = sinks.reverse(); stack.length > 0; ) {
+      const step = stack.at(-1)!;
+      if (order.has(step)) stack.pop();
+      else if (markOf(step).missing === 0) append(step);
+      else {
+        // The heaviest input goes first, since the results of earlier ones stay while later ones are computed.
+        const inputs = step.inputs.filter(input => input.state !== "ended" && !order.has(input));
+        for (const input of inputs.reverse().sort((a, b) => markOf(a).weight - markOf(b).weight)) stack.push(input);
+      }
+    }
+    return [...order];
+  }
+
+  #markOf(step: Step, marks: ReadonlyMap<Step, Mark>): Mark {
+    const mark = { weight: step.state === "started" ? 1 + this.#sizeOf(step.task) : 1, age: step.sequence, missing: 0 };
+    let storedBytes = 0;
+    for (const input of step.inputs) {
+      const { weight = input.bytes, age = mark.age } = marks.get(input) ?? {};
+      mark.weight += weight / input.consumers.size;
+      mark.age = Math.min(mark.age, age);
+      if (input.state === "ended") storedBytes += input.bytes / input.consumers.size;
+      else mark.missing++;
+    }
+    // Work that has begun is finished before other work begins.
+    if (storedBytes > this.#sizeOf(step.task) / 2) mark.age = Math.min(mark.age, step.sequence - this.#peak);
+    return mark;
+  }
+}
+
+/** What the order of a step depends on, including all that it needs. */
+interface Mark {
+  /** The bytes of the results that exist or are being computed, plus the number of steps. */
+  weight: number;
+  /** The lowest sequence number. */
+  age: number;
+  /** The number of its inputs that are not in the order yet. */
+  missing: number;
+}
+
+// Whether a step needs no admission: it is independent or doomed, or its caller wants it to run before its consumers.
+function isFree(step: Step): boolean {
+  return !step.isLinked || step.isDoomed || step.consumers.values().some(({ priority }) => priority < step.priority);
+}
+
+function isRunnable({ inputs, nested, isDoomed }: Step): boolean {
+  if (isDoomed) return true;
+  // Inputs tend to end in order, so the search is short from this side.
+  return !inputs.findLast(input => input.state === "held" || (input.state !== "ended" && !nested?.has(input)));
+}
