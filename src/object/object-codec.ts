@@ -382,6 +382,17 @@ export class ObjectCodec {
     }
   }
 
+  /** Like `leasedParts`, for all its refs. */
+  leasedRefs(): ObjectRef[] {
+    const segment = this.#segment;
+    const token = segment.counts[Exchange.inbandToken >> 2]!;
+    const buffers = leasedBuffers(segment);
+    const references = leasedReferences(segment, this.#home);
+    if (token !== 0) segment.core.plasmid_forget(segment.at, token);
+    releaseLeases(segment, buffers, references);
+    return references;
+  }
+
   #leased(buffersOf: typeof leasedBuffers, remember?: (views: CachedViews) => void): ValueWithBuffers {
     const segment = this.#segment;
     const { counts, words } = segment;

@@ -81,6 +81,14 @@ export class ServerAccess {
     return this.#codec.leasedParts().flatMap(part => this.objectInfo(part) ?? []);
   }
 
+  /** The refs in an object, without decoding it, or undefined if it is not in memory. They retain nothing. */
+  referencesOf(ref: ObjectRef): ObjectRef[] | undefined {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.referencesOf(ref));
+    const { core, at } = this.#segment;
+    const code = core.plasmid_lease_nonblocking(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    return this.#segment.checkLock(code) < 0 ? undefined : this.#codec.leasedRefs();
+  }
+
   /** The total size of the parts that `partsOf` finds. */
   partBytesOf(info: ObjectInfo): number {
     return this.partsOf(info).reduce((sum, { bytes }) => sum + bytes, 0);

@@ -13,6 +13,8 @@ const MAX_ROUNDS = 3;
 
 /** Lets a writer reuse the space of collectable objects instead of taking new pages from the system. */
 export class SpaceReuse {
+  /** The total size of the writes that have been announced. */
+  requestedBytes = 0;
   readonly #segment: Segment;
   readonly #gc: Governor;
   readonly #maxWaitMs: number;
@@ -33,6 +35,7 @@ export class SpaceReuse {
 
   /** Collects this thread's garbage before a write, if that is worthwhile. Returns true if others may have some too. */
   collect(bytes: number): boolean {
+    this.requestedBytes += bytes;
     this.#written += bytes;
     if (this.#written < MIB) return false;
     this.#written = 0;

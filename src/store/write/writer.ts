@@ -71,6 +71,11 @@ export class Writer {
     this.#smallItem = new SmallItem(segment.exchangeAt);
   }
 
+  /** The total size of the results and large objects that this Store has written or tried to write. */
+  get requestedBytes(): number {
+    return this.#reclaimer.reuse.requestedBytes;
+  }
+
   // Loaded on first use, because few values have parts.
   #partWriter(): PartWriter {
     const { PartWriter } = require("./part-writer.ts") as typeof import("./part-writer.ts");
@@ -165,6 +170,7 @@ export class Writer {
     if (this.codec.busy) return this.codec.reentrant(() => this.#beginFulfil(ref, value));
     const encoded = this.codec.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
+      this.#reclaimer.reuse.requestedBytes += encoded;
       const code = this.#core.plasmid_fulfil(this.#at, ref.slot, ref.a, ref.b, ref.c, ref.d, encoded);
       if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
     }
