@@ -31,6 +31,8 @@ export const DEFAULT_TIMEOUTS = {
   moduleVersionMs: 1000,
   /** If a task's result doesn't fit in the store, its arguments are kept this long for a retry, then released. */
   keptArgumentsMs: 5000,
+  /** Tasks whose results would fill the store wait for their consumers until the caller is silent for this long. */
+  quietCallerMs: 300,
   /** The minimum time that the worker of a bundle gets to start. */
   bundleStartMs: 30_000,
   /** How long a task with a shorter `timeoutMs` may wait for its module to load. */

@@ -123,6 +123,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       ...(maxMemory !== undefined && { maxMemory }),
     });
     this.#host.onEnd = () => this.wake(1);
+    this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     beforeBlocking(store, missing => {
       if (missing.some(ref => this.#host.scheduler.isWaiting(ref))) {
@@ -204,7 +205,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
   /** @internal */
   protected get isQueueFull(): boolean {
-    return this.#jobCount >= this.#limit && !this.#isClosed;
+    return this.#jobCount >= this.#limit + this.allowance && !this.#isClosed;
   }
 
   /**
@@ -321,7 +322,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   protected override checkSpace(): void {
     this.checkOpen();
-    if (this.#jobCount >= this.#limit) throw new TaskQueueFullError(this.#limit);
+    if (this.#jobCount >= this.#limit + this.allowance) throw new TaskQueueFullError(this.#limit);
   }
 
   get #jobCount(): number {

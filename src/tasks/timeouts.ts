@@ -89,6 +89,26 @@ export const SUBTASK_STALL_MS = 10_000;
 /** The same if only top-level tasks are queued. */
 export const STALL_MS = 30_000;
 
+// Graphs whose results may not fit in the store
+
+/** How often the planner checks on its plans. */
+export const PLAN_POLL_MS = 25;
+
+/** The longest time for which large tasks wait while their caller keeps submitting. */
+export const MAX_PAUSE_MS = 5000;
+
+/** After such a wait was in vain, calls of the same task do not wait again for this long. */
+export const FUTILE_PAUSE_BACKOFF_MS = { initial: 10_000, max: 600_000 };
+
+/** If none of a plan's tasks has succeeded for this long and none computes, more are admitted. */
+export const PLAN_STALL_MS = 80 * PLAN_POLL_MS;
+
+/** The same while some seem to compute. */
+export const BUSY_PLAN_STALL_MS = 15 * PLAN_STALL_MS;
+
+/** How often the size of a task's results is requested from other nodes. */
+export const REMOTE_SIZE_INTERVAL_MS = 100;
+
 // Polling and retries
 
 /** How often the host checks on a worker with queued or timed tasks. Tasks that take longer are sent one at a time. */

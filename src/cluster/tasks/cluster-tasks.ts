@@ -51,7 +51,7 @@ export class ClusterTasks implements Placement {
     this.#host = host;
     this.#log = log;
     this.#held = new HeldResults(node, host);
-    this.#queue = new TaskQueue({ ...parts, taskNode, held: this.#held, log });
+    this.#queue = new TaskQueue({ ...parts, taskNode, held: this.#held, log, place: job => this.#place(job) });
     this.#actorCalls = new ActorCalls(node, store, host);
     this.#actorService = new ActorService(node, store, host, this.#held, log);
     node.onActorLost = name => host.loseActorName(name);
@@ -99,7 +99,10 @@ export class ClusterTasks implements Placement {
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
-    const job = this.#host.scheduler.addAway(call, owner, parent);
+    this.#place(this.#host.scheduler.addAway(call, owner, parent));
+  }
+
+  #place(job: Job): void {
     this.#store.internals.lock.run(() => this.#submitWhenReady(job));
   }
 
@@ -115,7 +118,7 @@ export class ClusterTasks implements Placement {
   }
 
   #submit(job: Job): void {
-    if (job.state !== "away") return;
+    if (job.state !== "away" || job.isHeld) return;
     job.queuedAt = now();
     const best = bestNodeFor(job.call, this.#store, this.#node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });

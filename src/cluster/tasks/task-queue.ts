@@ -5,6 +5,7 @@ import type { Job } from "../../tasks/core/job.ts";
 import { sentOptions } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { MembershipEvent } from "../directory/members.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
 import { MIN_SESSION_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
@@ -15,7 +16,14 @@ import { State } from "./core/state.ts";
 import { Guests, type TaskParts } from "./guests.ts";
 import { collectResults, type HeldResults, readInline } from "./results.ts";
 import { Streams } from "./streams.ts";
-import { type BatchReply, checkBatchReply, type SentCall, type SentResults, TaskPath } from "./task-messages.ts";
+import {
+  type BatchReply,
+  checkBatchReply,
+  checkNumbers,
+  type SentCall,
+  type SentResults,
+  TaskPath,
+} from "./task-messages.ts";
 import type { TaskNode } from "./task-node.ts";
 
 const DISPATCH: Event = { type: "dispatch" };
@@ -24,10 +32,12 @@ export interface QueueParts extends TaskParts {
   readonly taskNode: TaskNode;
   readonly held: HeldResults;
   readonly log: ErrorLog;
+  /** Chooses a node for a job that is away, and submits it. */
+  readonly place: (job: Job) => void;
 }
 
 /** Drives the state machine in `core`: feeds it events, and performs its effects. */
-export class TaskQueue {
+export class TaskQueue implements ClusterQueue {
   readonly #parts: QueueParts;
   readonly #state: State;
   readonly #streams: Streams;
@@ -66,11 +76,7 @@ export class TaskQueue {
       onChange: () => this.update(),
     });
     taskNode.onProblem = () => this.update();
-    host.scheduler.queue = {
-      withdraw: job => this.emit({ type: "cancel", job }),
-      retry: job => this.emit({ type: "retry", job }),
-      onDispatch: this.#dispatchSoon,
-    };
+    host.scheduler.queue = this;
     this.#stopListening = node.onMembership(event => this.#onMembership(event));
     for (const id of node.peerIds) this.#onMembership({ type: "joined", node: node.recordOf(id)! });
     this.#dispatchSoon();
@@ -87,6 +93,26 @@ export class TaskQueue {
 
   isLocating(client: number): boolean {
     return this.#state.locating.has(client);
+  }
+
+  withdraw(job: Job): void {
+    this.emit({ type: "cancel", job });
+  }
+
+  retry(job: Job): void {
+    this.emit({ type: "retry", job });
+  }
+
+  hold(job: Job): void {
+    if (this.has(job)) this.emit({ type: "closed", job, isKept: false });
+  }
+
+  resume(job: Job): void {
+    this.#parts.place(job);
+  }
+
+  onDispatch(): void {
+    this.#dispatchSoon();
   }
 
   readonly emit = (event: Event): void => {
@@ -215,7 +241,7 @@ export class TaskQueue {
         );
         break;
       case "collect":
-        this.#collect(effect.job.call, effect.node, effect.results as SentResults | undefined);
+        this.#collect(effect.job, effect.node, effect.results as SentResults | undefined);
         break;
       case "lose":
         if (host.scheduler.retryLost(effect.job, effect.failure))
@@ -232,7 +258,8 @@ export class TaskQueue {
     }
   }
 
-  #collect({ results }: TaskCall, node: string, sent: SentResults = []): void {
+  #collect(job: Job, node: string, sent: SentResults = []): void {
+    const { results } = job.call;
     let isStored = false;
     this.#parts.store.internals.lock.run(() => {
       isStored = collectResults(this.#parts.store, results, node, sent);
@@ -240,6 +267,12 @@ export class TaskQueue {
     this.#isStored &&= isStored;
     for (const [i, value] of sent.entries())
       if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
+    if (job.call.stream || !sent.some(value => typeof value === "number")) return;
+    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results.map(String)));
+  }
+
+  async #bytesOn(node: string, refs: readonly string[]): Promise<number> {
+    return checkNumbers(await this.#parts.node.request(node, TaskPath.BYTES, refs)).reduce((a, b) => a + b, 0);
   }
 
   async #send(node: string, batch: Batch): Promise<void> {

@@ -85,6 +85,8 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The number of workers on other nodes, which `map` also keeps busy. */
   protected otherWorkers = 0;
+  /** @internal How many calls the queue accepts beyond its limit for now. */
+  protected allowance = 0;
   /** @internal */
   protected readonly shutdown = new Shutdown();
 
@@ -176,6 +178,12 @@ export abstract class PoolClient implements TaskPool {
     }
   }
 
+  /** @internal The host holds queued tasks back until their consumers are submitted, so those must find room. */
+  protected allow(count: number): void {
+    this.allowance = count;
+    this.wake(count);
+  }
+
   /** @internal Wakes up to `count` of the calls that wait for space in the queue. */
   protected wake(count: number): void {
     for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
@@ -209,6 +217,7 @@ export abstract class PoolClient implements TaskPool {
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
+    const directRefs = consumes && args.some(mayContainRefs) ? args.filter(isRef).length : undefined;
     const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : undefined;
     const { near, signal } = options;
     return storedArgs => {
@@ -220,6 +229,7 @@ export abstract class PoolClient implements TaskPool {
         each: each || undefined,
         stream: isStream || undefined,
         consumes: consumes || undefined,
+        directRefs,
         args: storedArgs,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
@@ -441,6 +451,10 @@ function discard(result: BareRef): void {
 function mayFreeSpace(argument: unknown): boolean {
   const first = Array.isArray(argument) ? argument[0] : argument;
   return isRef(first) || first instanceof RefStream;
+}
+
+function mayContainRefs(argument: unknown): boolean {
+  return typeof argument === "object" && argument !== null && !isRef(argument);
 }
 
 /** Patches `store.getSync` to call `prepare` with the still pending results before it blocks the thread. */

@@ -53,6 +53,12 @@ export class Clients {
     this.#entries.get(owner)?.client.send(message);
   }
 
+  /** Lets a client exceed its `queue` option by `allowance` calls. */
+  allow(owner: number, allowance: number): void {
+    const entry = this.#entries.get(owner);
+    entry?.client.send({ running: entry.running, allowance });
+  }
+
   /** Tells the clients that will resubmit tasks to hold back new ones. */
   announceStop(): void {
     for (const { client } of this.#entries.values()) if (client.resubmits) client.send({ stopping: true });

@@ -131,6 +131,8 @@ export class TaskHost {
   observer: CallObserver | undefined;
   /** Called whenever a job finishes. */
   onEnd: () => void = () => undefined;
+  /** Lets a client exceed its `queue` option by `count` calls. */
+  onAllowance = (owner: number, count: number): unknown => this.#clients.allow(owner, count);
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
 
@@ -162,6 +164,7 @@ export class TaskHost {
         code,
         gc: store.internals.gc.mode,
         forwardsLines,
+        takesBack: true,
         ...this.welcome,
       },
       ...(program !== undefined && { program }),
@@ -180,6 +183,7 @@ export class TaskHost {
         this.#draining !== undefined &&
         job.parent === undefined &&
         (job.call.isGuest === true || job.node !== undefined || this.#willBeResubmitted(job)),
+      onAllowance: (owner, count) => this.onAllowance(owner, count),
       onFetchError: (job, error) => this.#clients.onFetchError(job, error),
     });
   }

@@ -125,7 +125,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal */
   protected override get isQueueFull(): boolean {
-    return this.#jobCount >= this.#settings.queue && !this.#closing.signal.aborted;
+    return this.#jobCount >= this.#settings.queue + this.allowance && !this.#closing.signal.aborted;
   }
 
   readonly #receive = dispatcher<HostEvents>({
@@ -135,7 +135,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       this.#resubmissions.onEnded(ended, this.#jobCount === 0);
     },
     stopping: () => (this.#isServerStopping = true),
-    running: ({ running }) => (this.#runningCount = running),
+    running: ({ running, allowance }) => {
+      this.#runningCount = running;
+      if (allowance !== undefined) this.allow(allowance);
+    },
     printed: ({ printed, isError }) => {
       // Unlike a write to process.stdout, console.log does not throw if the pipe is closed.
       if (this.#settings.logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));
@@ -277,7 +280,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   protected override checkSpace(): void {
     this.checkOpen();
-    if (this.#jobCount >= this.#settings.queue) throw new TaskQueueFullError(this.#settings.queue);
+    if (this.#jobCount >= this.#settings.queue + this.allowance) throw new TaskQueueFullError(this.#settings.queue);
   }
 
   /** @internal */
@@ -332,6 +335,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
     const lost = this.#jobCount - held.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
+    this.allow(0);
     this.#countFinished(lost, lost);
     void reconnect(this.#settings.server, this.#closing.signal, {
       onLink: link => this.#onReconnect(link),

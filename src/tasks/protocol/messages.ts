@@ -81,6 +81,9 @@ export type PackedReports = readonly number[];
 
 export const REPORT_WORDS = 4;
 
+/** Workers report the size of a job's results if it is at least this. */
+export const MIN_REPORTED_BYTES = 1024;
+
 /** The settings of a worker. */
 export interface OpenMessage extends Welcome {
   readonly store: string;
@@ -95,6 +98,8 @@ export interface OpenMessage extends Welcome {
   readonly code: boolean;
   /** See `OpenOptions`. Earlier releases neither send nor read it. */
   readonly gc?: string;
+  /** Set if the host handles `returnsQueue`. Earlier releases neither send nor read it. */
+  readonly takesBack?: boolean;
 }
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
@@ -191,8 +196,11 @@ export interface HostEvents {
   taken: { taken: number; otherWorkers?: number };
   /** How many of the client's tasks have finished since the last such message, and how many of those failed. */
   ended: { ended: number; failed?: number };
-  /** The number of the client's tasks that are assigned to workers or other nodes. */
-  running: { running: number };
+  /**
+   * The number of the client's tasks that are assigned to workers or other nodes. From now on, the client may exceed
+   * its `queue` option by `allowance` calls, if that is set. Earlier releases ignore it.
+   */
+  running: { running: number; allowance?: number };
   /** The server is shutting down: it cancels queued tasks, and disconnects when the running ones have finished. */
   stopping: { stopping: true };
   printed: Printed;
@@ -271,6 +279,7 @@ const isSubmit = is.object({
   each: is.optional(is.boolean),
   stream: is.optional(is.boolean),
   consumes: is.optional(is.boolean),
+  directRefs: is.optional(is.count),
   args: isRefWords,
   results: is.array(isRefWords, 1, MAX_RESULTS),
   options: isJobOptions,
@@ -341,9 +350,17 @@ export interface WorkerReports {
   ready: { ready: true };
   /**
    * `ms` is the time since the previous report, `rss` the process's private memory in bytes. A server's workers add the
-   * `errors` of failed jobs, by job number.
+   * `errors` of failed jobs, by job number. `sizes` has the bytes of large results. With `returnsQueue`, the worker waits
+   * for the host to take back its queued jobs. Earlier releases neither send nor read these two.
    */
-  done: { done: PackedReports; ms: number; rss: number; errors?: Record<number, ErrorText> | undefined };
+  done: {
+    done: PackedReports;
+    ms: number;
+    rss: number;
+    errors?: Record<number, ErrorText> | undefined;
+    sizes?: Record<number, number> | undefined;
+    returnsQueue?: true | undefined;
+  };
   retry: { retry: number };
   /** Whether results are waiting for space in the store. */
   isFull: { isFull: boolean };

@@ -16,6 +16,8 @@ export interface TaskCall extends NamedTask {
   readonly options: JobOptions;
   /** The arguments include refs or streams, so finishing the task may free store space. */
   readonly consumes?: boolean | undefined;
+  /** With `consumes`, how many arguments are refs. Set only if others are objects, which may contain more refs. */
+  readonly directRefs?: number | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
   /** For a guest, the number of retries that were used before it came. `options.retries` counts only the rest. */

@@ -33,4 +33,21 @@ export interface ExecutorHost {
   readonly emit: (event: Event) => void;
   /** Adds an attempt to the trace. */
   readonly record: (task: FinishedTask, job: Job, error?: ErrorText) => void;
+  /** Precedes "finished" if a job's results have at least `MIN_REPORTED_BYTES`. */
+  readonly onLargeResults: (job: Job, bytes: number) => void;
+}
+
+/** The cluster's side of the jobs that are away. */
+export interface ClusterQueue {
+  /** The number of workers that other nodes have for this one's jobs. */
+  readonly otherWorkers: number;
+  /** See the effect "withdraw". */
+  withdraw(job: Job): void;
+  /** See the effect "retry". */
+  retry(job: Job): void;
+  /** Stops offering a job that no node has been granted, until `resume`. */
+  hold(job: Job): void;
+  resume(job: Job): void;
+  /** Called when slots may have become free, or jobs have been queued. */
+  onDispatch(): void;
 }

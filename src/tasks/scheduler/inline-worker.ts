@@ -14,6 +14,7 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { IDLE_TASK_POLL_MS } from "../timeouts.ts";
 import { Cancellation } from "../worker/cancellation.ts";
+import { largeResultBytes } from "../worker/fulfil.ts";
 import { runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
@@ -105,6 +106,7 @@ export class InlineWorker implements Executor {
     const attempt = new Attempt(this.#numbers, job.number);
     this.#attempts.set(job, attempt);
     const start = now();
+    const mark = this.#store.internals.writer.requestedBytes;
     const onWait = (change: number) => {
       attempt.waits += change;
       this.#checkWaitsLater();
@@ -119,6 +121,8 @@ export class InlineWorker implements Executor {
         job,
       );
     }
+    const bytes = outcome === "done" ? largeResultBytes(this.#store, job.call.results, mark) : 0;
+    if (bytes > 0) this.#host.onLargeResults(job, bytes);
     this.#host.emit({ type: "finished", worker, job, outcome });
     if (job.call.stream) this.#reportBlocked();
   }

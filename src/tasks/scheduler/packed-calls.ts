@@ -6,7 +6,9 @@ import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /** The task and options of a call. They are stored once and shared by all packed calls that use them. */
-interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, Pick<TaskCall, "consumes"> {
+interface Target
+  extends Pick<NamedTask, "module" | "task" | "code" | "each">,
+    Pick<TaskCall, "consumes" | "directRefs"> {
   readonly options: JobOptions;
 }
 
@@ -155,13 +157,13 @@ export class PackedCalls {
     const results = [node.adopt(rows[at + RESULT + 5]!, rows, at + RESULT)];
     const onEnd = this.#callbacks.get(row);
     if (onEnd !== undefined) this.#callbacks.delete(row);
-    const { module, task, code, each, consumes, options } = target;
-    const call = { module, task, code, each, consumes, args, results, options, onEnd };
+    const { module, task, code, each, consumes, directRefs, options } = target;
+    const call = { module, task, code, each, consumes, directRefs, args, results, options, onEnd };
     return { call, owner: rows[at + OWNER]!, queuedAt: rows[at + QUEUED_AT]! * TIME_UNIT_MS };
   }
 
   // Returns the index of a call's target, or -1 if there are too many.
-  #targetOf({ module, task, code, each, consumes, options }: TaskCall): number {
+  #targetOf({ module, task, code, each, consumes, directRefs, options }: TaskCall): number {
     const isSame = (target: Target | undefined) =>
       target !== undefined &&
       target.task === task &&
@@ -169,12 +171,13 @@ export class PackedCalls {
       target.code === code &&
       target.each === each &&
       target.consumes === consumes &&
+      target.directRefs === directRefs &&
       (target.options === options || Bun.deepEquals(target.options, options));
     // Try the newest entry first: consecutive calls usually have the same task and options.
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
     if (found >= 0 || this.#targets.length === MAX_TARGETS) return found;
-    return this.#targets.push({ module, task, code, each, consumes, options }) - 1;
+    return this.#targets.push({ module, task, code, each, consumes, directRefs, options }) - 1;
   }
 
   #grow(): void {

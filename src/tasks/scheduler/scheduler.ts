@@ -19,11 +19,12 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
 import { Backlog } from "./backlog.ts";
-import type { Executor } from "./executor.ts";
+import type { ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, stallWarning } from "./explain.ts";
 import { InlineWorker } from "./inline-worker.ts";
 import { Inputs, type InputsHost } from "./inputs.ts";
 import type { OwnedCall } from "./packed-calls.ts";
+import type { Planner } from "./planner.ts";
 import { inlineCallOf, shortageOf } from "./requirements.ts";
 import { TaskHistory } from "./task-history.ts";
 import { type ProcessHost, WorkerProcess } from "./worker-process.ts";
@@ -55,16 +56,8 @@ export interface SchedulerEvents extends Pick<ProcessHost, "onRequest">, Pick<In
   readonly onEnd: (job: Job) => void;
   /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
   readonly isLeftToOwner: (job: Job) => boolean;
-}
-
-/** The cluster's side of the jobs that are away. */
-export interface ClusterQueue {
-  /** See the effect "withdraw". */
-  withdraw(job: Job): void;
-  /** See the effect "retry". */
-  retry(job: Job): void;
-  /** Called when slots may have become free, or jobs have been queued. */
-  onDispatch(): void;
+  /** See `PlannerHost.allow`. */
+  readonly onAllowance: (owner: number, count: number) => void;
 }
 
 /** Drives the state machine in `core`: turns calls into events, and performs the effects. */
@@ -83,6 +76,7 @@ export class Scheduler {
   /** Why a worker has no executor. */
   readonly #spawnErrors = new WeakMap<Worker, Involved>();
   #inline: InlineWorker | undefined;
+  #planner: Planner | undefined;
   /** The unfinished jobs by the slots of their results in the object table. */
   readonly #bySlot = new Map<number, Job>();
   /** For each job, the callbacks of those waiting in `ended`. */
@@ -120,7 +114,7 @@ export class Scheduler {
     const { onFetchError } = events;
     this.#inputs = new Inputs(store, settings.open.isNode, {
       emit: this.emit,
-      producerOf: ref => this.#jobAt(ref),
+      producerOf: ref => this.producerOf(ref),
       onFetchError,
     });
     this.dispatch();
@@ -181,6 +175,7 @@ export class Scheduler {
   /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
   isWaiting(result: ObjectRef): boolean {
     if (this.#inline === undefined) {
+      this.#planner?.abandon();
       // Workers can wait for arguments themselves.
       for (const job of this.jobs.values())
         if (job.state === "waiting" && job.call.options.resources === undefined)
@@ -208,7 +203,7 @@ export class Scheduler {
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
   cancel(result: ObjectRef): boolean {
-    const packed = this.#jobAt(result) === undefined ? this.#backlog.take(result) : undefined;
+    const packed = this.producerOf(result) === undefined ? this.#backlog.take(result) : undefined;
     const job = packed === undefined ? this.#jobOf(result) : this.#submitPacked(packed);
     if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
     return job !== undefined;
@@ -230,7 +225,7 @@ export class Scheduler {
 
   /** Cancels the jobs of a disconnected client. */
   cancelAll(owner: number): void {
-    this.#unpack(owner);
+    this.unpack(owner);
     for (const job of [...this.jobs.values()])
       if (job.owner === owner) this.emit({ type: "cancel", job, isEnforced: true });
   }
@@ -266,6 +261,17 @@ export class Scheduler {
     this.emit({ type: "close" });
     this.#tick?.cancel();
     await Promise.all([...this.workers].map(worker => this.#executors.get(worker)?.stop()));
+  }
+
+  /** Created for the first large result. */
+  get planner(): Planner {
+    this.#planner ??= new (require("./planner.ts") as typeof import("./planner.ts")).Planner(this.#store, this);
+    return this.#planner;
+  }
+
+  /** See `PlannerHost`. */
+  allow(owner: number, count: number): void {
+    this.#events.onAllowance(owner, count);
   }
 
   // What the cluster needs to move jobs between nodes, besides `queue` and `emit`.
@@ -316,10 +322,11 @@ export class Scheduler {
   #add(call: TaskCall, owner: number, parent: number | undefined): void {
     // Cluster nodes have no backlog, because they identify a peer's job by its call object.
     const isInLine = parent === undefined && !call.options.priority && isPlain(call) && !this.#settings.open.isNode;
-    if (isInLine && (this.#backlog.hasOwner(owner) || this.#state.ready.countOf(owner) >= PACK_THRESHOLD)) {
+    const isLong = isInLine && (this.#backlog.hasOwner(owner) || this.#state.ready.countOf(owner) >= PACK_THRESHOLD);
+    if (isLong && !this.#planner?.plans(owner)) {
       if (this.#backlog.add(call, owner)) return;
       // The call must not overtake those in the backlog.
-      this.#unpack(owner);
+      this.unpack(owner);
     }
     this.#submit(call, owner, parent);
   }
@@ -329,6 +336,7 @@ export class Scheduler {
     for (const { slot } of call.results) this.#bySlot.set(slot, job);
     this.emit({ type: "submit", job, isAway });
     if (job.state === "ready") job.queuedAt = this.#state.now;
+    this.#planner?.onSubmit(job);
     return job;
   }
 
@@ -338,8 +346,8 @@ export class Scheduler {
     return job;
   }
 
-  // Turns up to `count` of a client's packed calls into jobs.
-  #unpack(owner: number, count = Number.POSITIVE_INFINITY): void {
+  /** Turns up to `count` of a client's packed calls into jobs. */
+  unpack(owner: number, count = Number.POSITIVE_INFINITY): void {
     for (let i = 0; i < count; i++) {
       const packed = this.#backlog.shift(owner);
       if (packed === undefined) return;
@@ -348,26 +356,28 @@ export class Scheduler {
   }
 
   #unpackAll(): void {
-    for (const owner of this.#backlog.owners()) this.#unpack(owner);
+    for (const owner of this.#backlog.owners()) this.unpack(owner);
   }
 
   #refill(): void {
     const { ready, workers } = this.#state;
-    for (const owner of this.#backlog.owners()) this.#unpack(owner, REFILL_THRESHOLD - ready.countOf(owner));
+    for (const owner of this.#backlog.owners()) this.unpack(owner, REFILL_THRESHOLD - ready.countOf(owner));
     if (this.#backlog.size === 0 || !workers.values().some(({ isFull }) => isFull)) return;
     const consumer = ready.plainJobs().some(({ call }) => call.consumes) ? undefined : this.#backlog.takeConsumer();
     if (consumer !== undefined) this.#submitPacked(consumer);
   }
 
-  #jobAt(result: ObjectRef): Job | undefined {
+  /** The unfinished job with this result, whose ref must have its slot in this store. */
+  producerOf(result: ObjectRef): Job | undefined {
     const job = this.#bySlot.get(result.slot);
     return job?.call.results.some(ref => ref.equals(result)) ? job : undefined;
   }
 
   #jobOf(result: ObjectRef): Job | undefined {
     // A ref that was parsed but never used may have the slot of another store or node.
-    const local = this.#jobAt(result) || this.#store.closed ? result : this.#store.internals.server.localRef(result);
-    return local && this.#jobAt(local);
+    const local =
+      this.producerOf(result) || this.#store.closed ? result : this.#store.internals.server.localRef(result);
+    return local && this.producerOf(local);
   }
 
   readonly emit = (event: Event): void => {
@@ -384,6 +394,7 @@ export class Scheduler {
 
   /** Assigns queued jobs to workers. Every event also schedules this for the next microtask. */
   readonly dispatch = (): void => {
+    this.#planner?.update();
     this.#isDispatchDue = false;
     this.#handle(DISPATCH);
     this.#refill();
@@ -467,7 +478,8 @@ export class Scheduler {
   #spawn(worker: Worker): void {
     const { open, program } = this.#settings;
     const { onRequest } = this.#events;
-    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest };
+    const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
+    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults };
     if (this.#state.config.isInline) {
       this.#inline = new InlineWorker(this.#store, open.origin, worker, host);
       this.#executors.set(worker, this.#inline);
@@ -529,6 +541,7 @@ export class Scheduler {
     if (cause !== undefined || !isAway(from)) this.history.count(job, failure);
     else this.history.journal?.forget(job);
     this.#inputs.onLeftQueue(job);
+    this.#planner?.onEnd(job, isAway(from));
     this.#events.onEnd(job);
     job.call.onEnd?.();
     if (this.#awaited.size === 0) return;

@@ -130,7 +130,7 @@ export class WorkerProcess implements Executor {
     request => this.#host.onRequest(request, this),
   );
 
-  #onDone({ done, ms, rss, errors }: WorkerReports["done"]): void {
+  #onDone({ done, ms, rss, errors, sizes, returnsQueue }: WorkerReports["done"]): void {
     const { pid } = this;
     const worker = this.#worker;
     for (let at = 0; at < done.length; at += REPORT_WORDS) {
@@ -139,12 +139,14 @@ export class WorkerProcess implements Executor {
       const hasFailed = done[at + 3] !== 0;
       const run = { task: job.call.task, pid, start: done[at + 1]!, duration: done[at + 2]!, hasFailed };
       this.#host.record(run, job, errors?.[job.number]);
+      if (sizes?.[job.number] !== undefined) this.#host.onLargeResults(job, sizes[job.number]!);
       // A worker reports a cancelled task as failed, and leaves its results pending.
       const hasGivenUp = hasFailed && isCancelled(job) && isPending(this.#store, job.call.results[0]!);
       const outcome = hasGivenUp ? "cancelled" : hasFailed ? "failed" : "done";
       this.#host.emit({ type: "finished", worker, job, outcome });
     }
     this.#host.emit({ type: "reported", worker, count: done.length / REPORT_WORDS, ms, rss });
+    if (returnsQueue) this.#host.emit({ type: "unqueue", worker });
   }
 
   #onExit(): void {

@@ -4,6 +4,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeArguments } from "../protocol/arguments.ts";
+import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The argument list of a function that has returned. It can be freed to make room for the result. */
@@ -22,6 +23,9 @@ export interface PendingResults {
   /** Collects the errors that end the call without being thrown by it. Only set if a propagator waits for them. */
   readonly errors?: unknown[] | undefined;
 }
+
+/** Measuring smaller results would cost more than an overestimate. */
+const MIN_MEASURED_BYTES = 65_536;
 
 let waiting = 0;
 let unstored = 0;
@@ -85,4 +89,23 @@ export function fulfilWhenFits(
   if (typeof done === "boolean") return undefined;
   unstored++;
   return watchWait(store, done, used).finally(() => unstored--);
+}
+
+/**
+ * Estimates the size of a call's results, or returns 0 if they are small. `mark` is `Writer.requestedBytes` at the
+ * call's start. What was written since then may include other objects.
+ */
+export function largeResultBytes(store: Store, results: readonly ObjectRef[], mark: number): number {
+  const written = store.internals.writer.requestedBytes - mark;
+  if (written < MIN_MEASURED_BYTES) return written < MIN_REPORTED_BYTES ? 0 : written;
+  try {
+    const { server } = store.internals;
+    const infos = results.map(result => server.objectInfo(result));
+    // The task has probably written the objects that its results contain.
+    if (infos.some(info => info === undefined || info.references > 0)) return written;
+    const bytes = infos.reduce((sum, info) => sum + info!.bytes, 0);
+    return bytes < MIN_REPORTED_BYTES ? 0 : bytes;
+  } catch {
+    return 0; // The store has been closed or destroyed.
+  }
 }

@@ -108,8 +108,15 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      const { origin, forwardsLines: reportsErrors = false, isNode } = settings;
-      runner = new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin, reportsErrors, isNode });
+      const { origin, forwardsLines: reportsErrors = false, isNode, takesBack, workers } = settings;
+      const sharers = takesBack ? workers : 0;
+      runner = new Runner(store, send, {
+        state: new WorkerStateView(STATE_FILE),
+        origin,
+        reportsErrors,
+        isNode,
+        sharers,
+      });
       catchStrayErrors(runner);
     }
     runner.add(message);

@@ -20,13 +20,16 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import type { WorkerStateView } from "../protocol/worker-state.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
-import { unstoredResults, watchSpace } from "./fulfil.ts";
+import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
 import { type RunnableCall, runCall } from "./run-call.ts";
 
 /** Once this many results wait for store space, a worker starts only tasks that may free some. */
 const MAX_UNSTORED = 8;
+
+/** The part of the store that the workers of a pool may fill with the results of tasks that were sent in advance. */
+const BATCH_SHARE = 1 / 16;
 
 const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
 
@@ -47,6 +50,8 @@ interface QueuedCall extends RunnableCall {
 interface RunningCall {
   readonly call: QueuedCall;
   readonly start: number;
+  /** See `largeResultBytes`. */
+  readonly mark: number;
   readonly cancellation: Cancellation;
   isReported: boolean;
   error: ErrorText | undefined;
@@ -59,6 +64,8 @@ export interface RunnerSettings {
   /** Whether to tell the host why tasks have failed. */
   readonly reportsErrors: boolean;
   readonly isNode: boolean;
+  /** The number of workers in the pool, or 0 if the host does not take back queued tasks on request. */
+  readonly sharers: number;
 }
 
 /**
@@ -95,6 +102,13 @@ export class Runner {
   #done: number[] = [];
   /** The errors of the tasks in `#done`, by job number. */
   #errors: Record<number, ErrorText> | undefined;
+  /** The sizes of the large results of the tasks in `#done`. */
+  #sizes: Record<number, number> | undefined;
+  readonly #maxBatchBytes: number;
+  /** The bytes of the large results since the host last sent tasks. */
+  #batchBytes = 0;
+  /** The queue pauses until the host has taken this call back, which it does last. */
+  #returned: QueuedCall | undefined;
   /** When the first task in `#done` started. */
   #unreportedSince = 0;
   #reportTimer: Timeout | undefined;
@@ -111,13 +125,15 @@ export class Runner {
   #timer: Timeout | undefined;
 
   constructor(store: Store, send: (message: FromWorker) => void, settings: RunnerSettings) {
-    const { state, origin, reportsErrors, isNode } = settings;
+    const { state, origin, reportsErrors, isNode, sharers } = settings;
     this.#store = store;
     this.#send = send;
     this.#state = state;
     this.#origin = origin - performance.timeOrigin;
     this.#reportsErrors = reportsErrors;
     this.#isNode = isNode;
+    const { core, at } = store.internals.segment;
+    this.#maxBatchBytes = (BATCH_SHARE * core.plasmid_capacity_mib(at) * 2 ** 20) / sharers;
     threadWaits.onBegin = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
@@ -128,6 +144,7 @@ export class Runner {
 
   add({ run, tasks, more }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
+    this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
     const others = more && new Map(more);
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
@@ -238,7 +255,13 @@ export class Runner {
     this.#watch();
   }
 
+  #isReturnable({ claim }: QueuedCall): boolean {
+    return this.#state.canReturn(claim) && this.#state.isQueued(claim);
+  }
+
   #takeNext(): QueuedCall | undefined {
+    if (this.#returned !== undefined && this.#isReturnable(this.#returned)) return undefined;
+    this.#returned = undefined;
     if (this.#isAlone) return undefined;
     if (this.#active <= 0) {
       // The host takes back a task that needs a process of its own, once it learns of the others.
@@ -261,7 +284,8 @@ export class Runner {
     const { job, number } = call;
     const { module, task, code } = this.#tasks[number]!;
     const cancellation = new Cancellation();
-    this.#running.set(job, { call, start: now(), cancellation, isReported: false, error: undefined });
+    const mark = this.#store.internals.writer.requestedBytes;
+    this.#running.set(job, { call, start: now(), mark, cancellation, isReported: false, error: undefined });
     this.#startedCount++;
     if (call.isLight) this.#light++;
     if (call.isAlone) this.#isAlone = true;
@@ -326,7 +350,7 @@ export class Runner {
       this.#send({ retry: job });
       return;
     }
-    const { call, start, error } = running;
+    const { call, start, mark, error } = running;
     if (error !== undefined) {
       this.#errors ??= {};
       this.#errors[job] = error;
@@ -335,14 +359,30 @@ export class Runner {
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), outcome === "done" ? 0 : 1);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
+    const bytes = outcome === "done" ? largeResultBytes(this.#store, call.results, mark) : 0;
+    if (bytes > 0 && this.#noteLargeResults(job, bytes)) return;
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
     const count = this.#done.length / REPORT_WORDS;
     if (call.isAwaited || 2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
 
+  // A batch of short tasks could fill the store before the host learns of their size and reorders them. So the rest of
+  // it goes back. Returns true if that has been reported.
+  #noteLargeResults(job: number, bytes: number): boolean {
+    this.#sizes ??= {};
+    this.#sizes[job] = bytes;
+    this.#batchBytes += bytes;
+    const next = this.#queue.find(call => this.#isReturnable(call));
+    if (this.#batchBytes <= this.#maxBatchBytes || next === undefined) return false;
+    this.#returned = next;
+    this.flush(true);
+    this.#ahead = 1;
+    return true;
+  }
+
   /** Reports the finished tasks to the host. */
-  flush(): void {
+  flush(returnsQueue?: true): void {
     this.#reportTimer?.cancel();
     this.#reportTimer = undefined;
     if (this.#done.length === 0) return;
@@ -354,14 +394,23 @@ export class Runner {
       this.#rss = privateMemory();
       this.#rssSampledAt = time;
     }
-    this.#send({ done, ms: time - this.#since, rss: this.#rss, errors: this.#errors });
+    this.#send({
+      done,
+      ms: time - this.#since,
+      rss: this.#rss,
+      errors: this.#errors,
+      sizes: this.#sizes,
+      returnsQueue,
+    });
     this.#errors = undefined;
+    this.#sizes = undefined;
     this.#since = time;
   }
 
   // Periodically counts the tasks that wait for the store, if any may. The timer fires only while no task is computing.
   #watch(): void {
-    if (this.#timer !== undefined || this.#running.size === 0 || threadWaits.count + this.#blocked === 0) return;
+    const mayBeBlocked = this.#running.size > 0 && threadWaits.count + this.#blocked > 0;
+    if (this.#timer !== undefined || (!mayBeBlocked && this.#returned === undefined)) return;
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       this.#countBlocked();

@@ -1,0 +1,362 @@
+/** Takes over the order of a caller's jobs once their results may not fit in the store. Loaded on first use. */
+
+import { backoffDelay } from "../../base/backoff.ts";
+import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { Event } from "../core/events.ts";
+import { isFinal, type Job } from "../core/job.ts";
+import type { State } from "../core/state.ts";
+import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
+import {
+  BUSY_PLAN_STALL_MS,
+  FUTILE_PAUSE_BACKOFF_MS,
+  MAX_PAUSE_MS,
+  PLAN_POLL_MS,
+  PLAN_STALL_MS,
+  REMOTE_SIZE_INTERVAL_MS,
+} from "../timeouts.ts";
+import type { ClusterQueue } from "./executor.ts";
+import { Plan, Step } from "./plan.ts";
+import { StoredResults } from "./stored-results.ts";
+
+/** A caller's jobs are planned if all results together may take more than this part of the room in the store. */
+const PLAN_SHARE = 1 / 2;
+
+/** The part of the room for results that await their consumers. The rest holds garbage, and copies from other nodes. */
+const BUDGET_SHARE = 1 / 4;
+
+/** A caller is paused if results without a known consumer take `BUDGET_SHARE`, and are going to take this part. */
+const PAUSE_SHARE = 3 / 4;
+
+/** A plan is dropped after this many small results in a row. */
+const MAX_SMALL_RESULTS = 1024;
+
+const MAX_KNOWN_TASKS = 1024;
+const MAX_WIDENINGS = 32;
+
+/** After a pass over a whole plan that took longer than `FREE_PASS_MS`, the next waits this many times as long. */
+const PASS_PAUSE = 4;
+const FREE_PASS_MS = 0.5;
+
+export interface PlannerHost {
+  readonly state: State;
+  /** The number of unfinished calls, including packed ones. */
+  readonly count: number;
+  readonly emit: (event: Event) => void;
+  readonly dispatch: () => void;
+  readonly queue: ClusterQueue | undefined;
+  /** The unfinished job that produces a result, if any. */
+  producerOf(result: ObjectRef): Job | undefined;
+  /** Turns a client's packed calls into jobs. */
+  unpack(owner: number): void;
+  /** Lets a client exceed its `queue` option by `count` calls. */
+  allow(owner: number, count: number): void;
+}
+
+/** What has been learned about the calls of one task. */
+interface Profile {
+  /** The size of their results. It follows larger ones at once, and smaller ones slowly. */
+  bytes: number;
+  /** When the size of a result on another node was last requested. */
+  sampledAt: number;
+  /** How many pauses in a row have brought no consumer, and the earliest time of the next. */
+  futilePauses: number;
+  pauseAt: number;
+}
+
+/** The planned jobs that one client or task has submitted. */
+class Group {
+  readonly jobs = new Map<Step, Job>();
+  /** The jobs that are not in the plan yet. */
+  incoming: Job[] = [];
+  /** Counted in polls, so that a stall of this process does not look like a silent client. */
+  quietPolls = 0;
+  /** Set while large tasks wait for the caller to submit their consumers. */
+  pause: { readonly since: number; readonly profile: Profile; isFutile: boolean } | undefined;
+  smallResults = 0;
+  /** The polls since a job succeeded. */
+  stalledPolls = 0;
+  /** How often the window has been doubled since a job succeeded. */
+  widenings = 0;
+  nextPassAt = 0;
+
+  /** `latest` describes the last call with large results. */
+  constructor(
+    readonly key: number,
+    readonly plan: Plan,
+    public latest: Caller & { readonly task: string },
+  ) {}
+}
+
+/** The part of a job that outlives it here. A job itself would keep its results in the store. */
+type Caller = Pick<Job, "owner" | "parent" | "priority">;
+
+export class Planner {
+  readonly #host: PlannerHost;
+  readonly #stored: StoredResults;
+  readonly #groups = new Map<number, Group>();
+  readonly #steps = new Map<Job, Step>();
+  readonly #profiles = new Map<string, Profile>();
+  /** The sizes of large results, from their report until the end of their jobs. */
+  readonly #sizes = new WeakMap<Job, number>();
+  /** The estimate for a task that has not returned anything yet. */
+  #latestBytes = 0;
+  #timer: Timeout | undefined;
+
+  constructor(store: Store, host: PlannerHost) {
+    this.#host = host;
+    this.#stored = new StoredResults(store);
+  }
+
+  /** Whether a client's own calls are planned, and so must become jobs at once. */
+  plans(owner: number): boolean {
+    return this.#groups.has(keyOf({ owner, parent: undefined }));
+  }
+
+  onSubmit(job: Job): void {
+    const { task, isGuest } = job.call;
+    if (isGuest) return;
+    const group = this.#groups.get(keyOf(job));
+    if (group !== undefined) group.incoming.push(job);
+    else if (this.#isLarge(task)) this.#consider(job, task);
+  }
+
+  /** Call it before the end of a job that has stored large results on this node. */
+  onLargeResults(job: Job, bytes: number): void {
+    if (!job.call.isGuest) this.#sizes.set(job, bytes);
+  }
+
+  /** The same for results that stay on another node. `measure` asks that node for their size. */
+  onRemoteResults({ owner, parent, priority, call: { task } }: Job, measure: () => Promise<number>): void {
+    const profile = this.#profileOf(task);
+    if (now() - profile.sampledAt < REMOTE_SIZE_INTERVAL_MS) return;
+    profile.sampledAt = now();
+    const learn = (bytes: number) => {
+      this.#learn(task, bytes);
+      if (bytes >= MIN_REPORTED_BYTES) this.#consider({ owner, parent, priority }, task);
+      this.#host.dispatch();
+    };
+    // If the node does not answer, a later result is measured.
+    measure().then(learn, () => undefined);
+  }
+
+  onEnd(job: Job, wasAway: boolean): void {
+    const { task, results, onEnd, each, stream } = job.call;
+    const planned = this.#steps.get(job);
+    const isDone = job.state === "done" && !stream;
+    const isRemote = wasAway && this.#isLarge(task);
+    const bytes = isDone ? (this.#sizes.get(job) ?? (isRemote ? this.#sizeOf(task) : 0)) : 0;
+    if (isDone && !wasAway && (bytes > 0 || planned !== undefined || this.#isLarge(task))) this.#learn(task, bytes);
+    // The results of `run` and `map` are about to be freed.
+    if (bytes > 0 && !planned?.consumers.size && onEnd === undefined && !each) this.#stored.add(results, task, bytes);
+    const group = this.#groups.get(keyOf(job));
+    if (planned !== undefined) {
+      group!.plan.end(planned, bytes, job.state !== "done");
+      group!.jobs.delete(planned);
+      this.#steps.delete(job);
+    }
+    if (bytes > 0) this.#consider(job, task);
+    if (group === undefined) return;
+    group.smallResults = bytes > 0 ? 0 : group.smallResults + 1;
+    if (!isDone) return;
+    group.stalledPolls = 0;
+    group.widenings = 0;
+  }
+
+  /** Holds and resumes jobs. Call it before they are assigned. */
+  update(): void {
+    for (const group of this.#groups.values()) {
+      const fresh = group.incoming.splice(0).flatMap(job => this.#add(group, job) ?? []);
+      if (group.jobs.size === 0 || group.smallResults > MAX_SMALL_RESULTS) this.#drop(group);
+      else this.#advance(group, fresh);
+    }
+  }
+
+  /** Resumes all jobs, because this thread is about to block. */
+  abandon(): void {
+    for (const group of this.#groups.values()) this.#drop(group);
+  }
+
+  // Starts to plan the jobs of a caller whose task returns large results, if the store may be too small for them.
+  #consider({ owner, parent, priority }: Caller, task: string): void {
+    const latest = { owner, parent, priority, task };
+    const key = keyOf(latest);
+    const known = this.#groups.get(key);
+    if (known !== undefined) {
+      known.latest = latest;
+      return;
+    }
+    const { jobs } = this.#host.state;
+    if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, PLAN_SHARE)) return;
+    const group = new Group(key, new Plan(this.#sizeOf), latest);
+    const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
+    group.incoming = [...candidates].filter(job => keyOf(job) === key && !job.call.isGuest);
+    this.#groups.set(key, group);
+    this.#timer ??= startInterval(() => this.#poll(), PLAN_POLL_MS).unref();
+    if (parent === undefined) this.#host.unpack(owner);
+  }
+
+  #drop(group: Group): void {
+    this.#groups.delete(group.key);
+    this.#endPause(group);
+    for (const job of group.jobs.values()) {
+      this.#steps.delete(job);
+      this.#resume(job, false);
+    }
+    if (this.#groups.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #add(group: Group, job: Job): Step | undefined {
+    const { task, args, needs, consumes, directRefs = Infinity, stream, each } = job.call;
+    // A generator runs along with its reader.
+    if (isFinal(job.state) || stream) return undefined;
+    const step = new Step(task, job.priority);
+    const refs = this.#stored.refsIn(args) ?? needs ?? [];
+    const areDirect = consumes === true && !each && refs.length <= directRefs;
+    const direct = new Set(needs?.map(({ slot }) => slot));
+    for (const ref of refs) {
+      const producer = this.#host.producerOf(ref);
+      const input = producer === undefined ? this.#stored.take(ref) : this.#steps.get(producer);
+      if (input !== undefined && (input.state === "ended" || group.jobs.has(input)))
+        step.read(input, !areDirect && !direct.has(ref.slot));
+    }
+    if (step.inputs.length > 0 || this.#isLarge(task)) group.quietPolls = 0;
+    if (step.inputs.length > 0 && group.pause !== undefined) group.pause.isFutile = false;
+    group.plan.add(step);
+    group.jobs.set(step, job);
+    this.#steps.set(job, step);
+    return step;
+  }
+
+  #advance(group: Group, fresh: readonly Step[]): void {
+    const { plan, jobs } = group;
+    const start = now();
+    const isDue = start >= group.nextPassAt;
+    if (isDue) this.#checkPause(group);
+    const sorts = isDue && plan.isStale;
+    if (sorts) this.#sort(group);
+    const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
+    const budget = (BUDGET_SHARE * this.#stored.room) / this.#groups.size;
+    const released = group.pause ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
+    for (const step of sorts ? plan.steps : fresh) {
+      const isExempt = !step.isLinked && (step.priority > group.latest.priority || !this.#isLarge(step.task));
+      if (step.state === "held" && !isExempt) this.#hold(jobs.get(step)!);
+    }
+    for (const step of released) this.#resume(jobs.get(step)!, plan.isPreferred(step));
+    const ms = now() - start;
+    if (isDue && ms > FREE_PASS_MS) group.nextPassAt = now() + Math.min(MAX_PAUSE_MS, PASS_PAUSE * ms);
+  }
+
+  #sort({ plan, jobs }: Group): void {
+    const { state, emit } = this.#host;
+    for (const worker of state.workers.values())
+      if (worker.hasQueue && worker.jobs.values().some(job => jobs.has(this.#steps.get(job)!)))
+        emit({ type: "unqueue", worker });
+    for (const [step, job] of jobs) step.state = isQueued(job) ? "held" : "started";
+    plan.sort();
+  }
+
+  #hold(job: Job): void {
+    if (job.isHeld || !isQueued(job)) return;
+    this.#host.emit({ type: "hold", job });
+    if (job.state === "away") this.#host.queue!.hold(job);
+  }
+
+  #resume(job: Job, isPreferred: boolean): void {
+    if (!job.isHeld) return;
+    this.#host.emit({ type: "resume", job, isPreferred });
+    if (job.state === "away") this.#host.queue!.resume(job);
+  }
+
+  // A caller that submits level by level reveals the consumers last. Until then, any order may be the wrong one.
+  #checkPause(group: Group): void {
+    const { plan, pause, latest } = group;
+    const stored = this.#stored;
+    const isQuiet = group.quietPolls * PLAN_POLL_MS >= timeouts.quietCallerMs;
+    if (pause !== undefined) {
+      const isOver = isQuiet || now() - pause.since >= MAX_PAUSE_MS;
+      if (isOver || !stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)) this.#endPause(group);
+      return;
+    }
+    const profile = this.#profileOf(latest.task);
+    if (isQuiet || now() < profile.pauseAt || stored.spills) return;
+    if (!stored.wouldExceed(0, BUDGET_SHARE) || !stored.wouldExceed(plan.finalBytes, PAUSE_SHARE)) return;
+    group.pause = { since: now(), profile, isFutile: true };
+    plan.isStale = true;
+    // The caller may itself be waiting for room in the queue.
+    const last = [...group.jobs.values()].at(-1)!;
+    if (latest.parent === undefined) this.#host.allow(latest.owner, stored.roomForCalls(last.call.args));
+  }
+
+  #endPause(group: Group): void {
+    const { pause, latest } = group;
+    if (pause === undefined) return;
+    group.pause = undefined;
+    const { profile, isFutile, since } = pause;
+    if (isFutile || now() - since >= MAX_PAUSE_MS)
+      profile.pauseAt = now() + backoffDelay(FUTILE_PAUSE_BACKOFF_MS, profile.futilePauses++);
+    else profile.futilePauses = 0;
+    if (latest.parent === undefined) this.#host.allow(latest.owner, 0);
+  }
+
+  #poll(): void {
+    for (const group of this.#groups.values()) {
+      group.quietPolls++;
+      if (group.pause === undefined && (++group.stalledPolls * PLAN_POLL_MS) % PLAN_STALL_MS === 0) this.#widen(group);
+    }
+    this.#host.dispatch();
+  }
+
+  // The admitted jobs may be waiting for held ones by means that no argument shows, such as a channel. Or their results
+  // cannot fit, and the held ones should not fail one by one.
+  #widen(group: Group): void {
+    const { usedSlots, workers } = this.#host.state;
+    const admitted = [...group.jobs.values().filter(job => !job.isHeld)];
+    const isBusy =
+      usedSlots > 0 || admitted.some(job => job.node !== undefined || (job.cpus === 0 && job.worker !== 0));
+    const hasQueue = admitted.some(job => job.state !== "waiting" && isQueued(job));
+    // Further jobs would only queue behind these.
+    if (hasQueue && (isBusy || workers.values().some(({ isFull }) => isFull))) return;
+    if ((isBusy || hasQueue) && (group.stalledPolls * PLAN_POLL_MS) % BUSY_PLAN_STALL_MS !== 0) return;
+    group.widenings = Math.min(group.widenings + 1, MAX_WIDENINGS);
+  }
+
+  #learn(task: string, bytes: number): void {
+    const profile = this.#profileOf(task);
+    const before = this.#sizeOf(task);
+    profile.bytes = Math.max(bytes, Math.floor((profile.bytes * 15) / 16));
+    if (bytes >= MIN_REPORTED_BYTES) this.#latestBytes = bytes;
+    if (profile.bytes <= 2 * before + MIN_REPORTED_BYTES && 2 * profile.bytes >= before) return;
+    for (const { plan } of this.#groups.values()) plan.isStale = true;
+  }
+
+  #profileOf(task: string): Profile {
+    if (this.#profiles.size > MAX_KNOWN_TASKS) this.#profiles.delete(this.#profiles.keys().next().value!);
+    return (
+      this.#profiles.get(task) ??
+      this.#profiles.getOrInsert(task, { bytes: -1, sampledAt: -Infinity, futilePauses: 0, pauseAt: 0 })
+    );
+  }
+
+  #isLarge(task: string): boolean {
+    return (this.#profiles.get(task)?.bytes ?? 0) >= MIN_REPORTED_BYTES;
+  }
+
+  readonly #sizeOf = (task: string): number => {
+    const bytes = this.#profiles.get(task)?.bytes ?? -1;
+    return bytes < 0 ? this.#latestBytes : bytes;
+  };
+}
+
+// A task's subtasks are a group of their own, because it may wait for them while it uses the budget of its group.
+function keyOf({ owner, parent }: Pick<Job, "owner" | "parent">): number {
+  return parent ?? -1 - owner;
+}
+
+function isQueued({ state, node }: Job): boolean {
+  return state === "waiting" || state === "ready" || state === "throttled" || (state === "away" && node === undefined);
+}

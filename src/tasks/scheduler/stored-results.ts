@@ -1,0 +1,114 @@
+import { now } from "../../base/clock.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { StoreStats } from "../../store/admin/stats.ts";
+import type { Store } from "../../store/store.ts";
+import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
+import { wordsOf } from "../protocol/ref-words.ts";
+import { PLAN_POLL_MS } from "../timeouts.ts";
+import { Step } from "./plan.ts";
+
+const MAX_RESULTS = 65_536;
+
+/** After checking which results still exist, the next check waits this many times its duration. */
+const SCAN_PAUSE = 20;
+
+/** The least space that a queued call takes in the store. */
+const CALL_BYTES = 256;
+
+interface Result {
+  /** Does not retain the object. */
+  readonly ref: ObjectRef;
+  readonly task: string;
+  readonly bytes: number;
+}
+
+/** The planner's view of the store: the large results that no known call consumes, and the room for more. */
+export class StoredResults {
+  readonly #store: Store;
+  /** By slot, oldest first. Some may have left the store. */
+  readonly #results = new Map<number, Result>();
+  #bytes = 0;
+  #nextScanAt = 0;
+  #stats: StoreStats | undefined;
+  #room = Infinity;
+  #measuredAt = -Infinity;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  get spills(): boolean {
+    return this.#store.internals.segment.spills;
+  }
+
+  /** The bytes that results may take in all. Other objects may be garbage or evictable, so they count only in part. */
+  get room(): number {
+    if (now() - this.#measuredAt < PLAN_POLL_MS) return this.#room;
+    this.#measuredAt = now();
+    this.#stats = this.#tryTo(() => this.#store.stats()) ?? this.#stats;
+    const { capacity = Infinity, used = 0 } = this.#stats ?? {};
+    this.#room = Math.max(capacity / 4, capacity - Math.max(0, used - this.#bytes));
+    return this.#room;
+  }
+
+  add(results: readonly ObjectRef[], task: string, bytes: number): void {
+    for (const result of results) {
+      this.#delete(result.slot);
+      if (this.#results.size === MAX_RESULTS) this.#delete(this.#results.keys().next().value!);
+      const ref = this.#store.internals.refs.borrow(wordsOf(result));
+      this.#results.set(ref.slot, { ref, task, bytes: Math.ceil(bytes / results.length) });
+      this.#bytes += Math.ceil(bytes / results.length);
+    }
+  }
+
+  /** Removes a result that has got a consumer, and returns an ended step for it. */
+  take(ref: ObjectRef): Step | undefined {
+    const result = this.#results.get(ref.slot);
+    if (!result?.ref.equals(ref)) return undefined;
+    this.#delete(ref.slot);
+    return Object.assign(new Step(result.task, 0), { state: "ended", bytes: result.bytes });
+  }
+
+  /** Whether these results and `moreBytes` take more than a share of the room. */
+  wouldExceed(moreBytes: number, share: number): boolean {
+    const limit = share * this.room - moreBytes;
+    const start = now();
+    if (limit >= 0 && this.#bytes > limit && start >= this.#nextScanAt) {
+      this.#tryTo(() => {
+        for (const [slot, { ref }] of this.#results)
+          if (!isPending(this.#store, ref) && !isStored(this.#store, ref)) this.#delete(slot);
+      });
+      this.#nextScanAt = now() + SCAN_PAUSE * (now() - start);
+    }
+    return this.#bytes > limit;
+  }
+
+  /** The refs at any depth of an argument list, or undefined if it cannot be read now. They retain nothing. */
+  refsIn(args: ObjectRef): readonly ObjectRef[] | undefined {
+    return this.#tryTo(() => this.#store.internals.server.referencesOf(args));
+  }
+
+  /** How many more calls with arguments like these take only a small part of the store and of its object table. */
+  roomForCalls(args: ObjectRef): number {
+    const { maxObjects = 0, objects = 0 } = this.#stats ?? {};
+    const callBytes = Math.max(CALL_BYTES, bytesHere(this.#store, args));
+    // A call has an entry for its arguments and one for its result.
+    return Math.floor(Math.min((maxObjects - objects) / 4, this.room / 8 / callBytes));
+  }
+
+  #delete(slot: number): void {
+    this.#bytes -= this.#results.get(slot)?.bytes ?? 0;
+    this.#results.delete(slot);
+  }
+
+  // The order of jobs is not worth a wait or a failure, if the store's lock is stuck or the store is gone.
+  #tryTo<T>(read: () => T): T | undefined {
+    const { lock } = this.#store.internals;
+    try {
+      return lock.error === undefined ? read() : undefined;
+    } catch (error) {
+      lock.catches(error);
+      return undefined;
+    }
+  }
+}
