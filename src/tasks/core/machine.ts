@@ -331,8 +331,10 @@ function onFailedAway(state: State, { job }: EventOf<"failedAway">): void {
 }
 
 function onLost(state: State, { job, isSpent, failure }: EventOf<"lost">): void {
-  if (job.state !== "away" || !mayRunAgain(job, isSpent)) {
-    onReturned(state, { type: "returned", job, isFirst: false, failure });
+  if (job.state === "withdrawing") settleCancelled(state, job);
+  if (job.state !== "away") return;
+  if (!mayRunAgain(job, isSpent)) {
+    state.settle(job, "failed", failure);
     return;
   }
   // No backoff, because noticing the loss of a node has already taken seconds.

@@ -35,7 +35,7 @@ export class Admission extends Property {
     );
     if (job.state !== "throttled" && job.state !== "waiting") return;
     if (!this.#fits(job)) {
-      check(!this.#canProceed(), () => `over budget: ${this.#bytesWith(job)} bytes`);
+      check(!this.#canProceed() && !this.#awaitsWorker(), () => `over budget: ${this.#bytesWith(job)} bytes`);
       this.#hasOverdrawn = true;
     }
     this.#readers.add(job);
@@ -52,6 +52,12 @@ export class Admission extends Property {
     check(!throttled.every(job => this.#fits(job)), () => `idle: the inputs of ${nameOf(throttled[0]!)} would fit`);
     const isWaiting = this.#canProceed() || starting > 0 || !mayStartWorkers;
     check(isWaiting, () => `idle: ${nameOf(throttled[0]!)} waits for the bytes of blocked tasks`);
+  }
+
+  // Whether a job will go on as soon as a worker has started.
+  #awaitsWorker(): boolean {
+    const { runnable, freeSlots, hasHiddenWideJob } = this.world.roster;
+    return runnable.length > 0 && !hasHiddenWideJob && runnable.every(({ cpus }) => cpus === 0 || cpus <= freeSlots);
   }
 
   #inputsOf(job: Job): readonly number[] {

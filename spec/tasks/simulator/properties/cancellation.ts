@@ -101,6 +101,11 @@ export class Cancellation extends Property {
   override atRest(): void {
     for (const job of this.#due)
       check(false, () => `late: ${nameOf(job)} has not started, and is not cancelled at once`);
+    for (const member of this.world.roster.members.values()) {
+      if (!member.isDoomed || member.stoppedBy !== undefined) continue;
+      const job = member.jobs.find(job => job.state === "assigned" || job.state === "importing");
+      check(job === undefined, () => `${nameOf(job!)} may still start in a worker that will be killed`);
+    }
     for (const [job, { toldAt }] of this.#requests)
       check(toldAt !== undefined, () => `late: ${nameOf(job)} is not told of its cancellation`);
   }

@@ -3,6 +3,7 @@ import { isUnconfirmed } from "../../../../src/tasks/core/job.ts";
 import type { Worker } from "../../../../src/tasks/core/worker.ts";
 import { POOL_POLL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
 import { check } from "../pool.ts";
+import type { Attempt } from "../worker.ts";
 import { EPSILON, Property, sum } from "./property.ts";
 import type { Member } from "./roster.ts";
 
@@ -10,6 +11,7 @@ import type { Member } from "./roster.ts";
 export class Economy extends Property {
   readonly #probed = new Set<Worker>();
   readonly #reports = new Map<Worker, { count: number; rss: number }>();
+  readonly #recalledInVain = new WeakSet<Attempt>();
   #progressAt = 0;
 
   override onEvent(event: Event): void {
@@ -53,6 +55,13 @@ export class Economy extends Property {
         needless,
       );
       if (event.type === "tick") check(member.heavy > 1 && now - member.since >= WORKER_POLL_MS - EPSILON, needless);
+      if (event.type === "tick")
+        for (const job of effect.jobs) {
+          const attempt = this.world.workers.get(effect.worker)!.attemptOf(job);
+          if (attempt?.stage !== "started") continue;
+          check(!this.#recalledInVain.has(attempt), needless);
+          this.#recalledInVain.add(attempt);
+        }
       if (event.type === "blocked")
         check(
           event.count > 0 &&
@@ -72,6 +81,7 @@ export class Economy extends Property {
     const { state, roster, scenario } = this.world;
     const wrong = (what: string) => () => `wrong statistics: ${what}`;
     check(state.usedSlots === scenario.config.slots - roster.freeSlots, wrong("used slots"));
+    check(state.resources.totalOf("gpu") === 1 && state.resources.totalOf("unknown") === 0, wrong("resources"));
     for (const worker of roster.members.keys()) {
       const { count = 0, rss = 0 } = this.#reports.get(worker) ?? {};
       check(worker.finishedCount === count && worker.rss === rss, wrong("a worker's tasks and memory"));

@@ -94,6 +94,7 @@ export class Failures extends Property {
     this.#due.delete(job);
     check(this.#isJustified(effect), () => `innocent task failed: ${nameOf(job)} (${JSON.stringify(cause)})`);
     check(job.state === (expected ?? job.state), () => `${nameOf(job)} is ${job.state}, not ${expected}`);
+    check(!job.hasLeftResults, () => `${nameOf(job)} leaves its results to a host that has not asked for that`);
     const call = this.world.callOf(job);
     check(
       cause !== undefined || call.result !== undefined || call.isReleased,

@@ -5,7 +5,15 @@ import { WORKER_START_RETRY_MS } from "../../../../src/tasks/timeouts.ts";
 import { Property, sum } from "./property.ts";
 
 /** The documented limits. They are repeated here, so that a change to one in the sources is noticed. */
-export const LIMITS = { extraWorkers: 128, isolationWorkers: 16, solitaryJobs: 8, consumers: 4, starts: 3, deaths: 10 };
+export const LIMITS = {
+  extraWorkers: 128,
+  isolationWorkers: 16,
+  solitaryJobs: 8,
+  ahead: 64,
+  consumers: 4,
+  starts: 3,
+  deaths: 10,
+};
 
 /** What a worker has reported, and what it has been told. */
 export class Member {

@@ -12,8 +12,10 @@ export function isDemanding({ call: { options, file } }: Job): boolean {
 
 /** No worker or slot is idle while a job that could use it waits, and no more tasks compute than there are slots. */
 export class Utilization extends Property {
-  /** The workers whose latest tasks were short. */
-  readonly #fast = new WeakSet<Member>();
+  /** How many jobs each worker may have in flight, given the duration of its latest tasks. Default: 1. */
+  readonly #depths = new WeakMap<Member, number>();
+  /** Since when each worker has had a job behind another one. */
+  readonly #queuedSince = new WeakMap<Member, number>();
   /** The workers that have just reported a wait. */
   readonly #blocked = new Set<Member>();
 
@@ -22,14 +24,14 @@ export class Utilization extends Property {
     if (member === undefined) return;
     if (event.type === "blocked" && event.count > 0 && !this.world.scenario.config.isInline) this.#blocked.add(member);
     if (event.type !== "reported") return;
-    if (event.ms / event.count < WORKER_POLL_MS) this.#fast.add(member);
-    else this.#fast.delete(member);
+    const ms = event.ms / event.count;
+    this.#depths.set(member, ms < 1 ? LIMITS.ahead : ms < WORKER_POLL_MS ? 2 : 1);
   }
 
   override onEffect(effect: Effect): void {
     // What it was sent in advance has had to wait.
     if (effect.type === "recall" && this.world.event.type === "tick")
-      this.#fast.delete(this.world.roster.members.get(effect.worker)!);
+      this.#depths.delete(this.world.roster.members.get(effect.worker)!);
   }
 
   override onTransition(job: Job, to: JobState): void {
@@ -38,12 +40,12 @@ export class Utilization extends Property {
     const member = roster.of(job);
     check(roster.hasResources(job), () => `over budget: the resources of ${nameOf(job)}`);
     if (job.cpus === 0) return;
+    const hasRoom = member.heavy - member.blockedCount < (this.#depths.get(member) ?? 1);
     if (isRescue(job, member)) {
       const consumers = sum(member.jobs, ({ call }) => call.consumes === true);
-      const mayQueue = this.#fast.has(member) || !member.isBusy;
-      check(consumers < LIMITS.consumers || mayQueue, () => "over budget: consumers in a worker that waits for space");
+      check(consumers < LIMITS.consumers || hasRoom, () => "over budget: consumers in a worker that waits for space");
     } else if (member.isBusy) {
-      const mayQueue = this.#fast.has(member) && !scenario.config.isInline && !isDemanding(job) && member.load === 1;
+      const mayQueue = hasRoom && !scenario.config.isInline && !isDemanding(job) && member.load === 1;
       check(mayQueue, () => `wrong worker: ${nameOf(job)} is queued behind a slow task`);
       check(roster.freeSlots >= 0, () => `over budget: ${nameOf(job)} is queued while too many tasks compute`);
     } else {
@@ -101,8 +103,6 @@ export class Utilization extends Property {
       check(isTimely || this.#wasSentLately(late), () => `idle: ${nameOf(late!)} is left behind a slow task`);
     }
   }
-
-  readonly #queuedSince = new WeakMap<Member, number>();
 
   #wasSentLately(job: Job): boolean {
     return this.world.now - this.world.callOf(job).sentAt <= 2 * WORKER_POLL_MS + EPSILON;

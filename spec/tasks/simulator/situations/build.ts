@@ -37,13 +37,17 @@ export function times<T>(count: number, create: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => create(index));
 }
 
-/** Runs the programs, by default in a pool with one slot. */
-export function run(programs: readonly Submission[], setup: Setup = {}): World {
+/** By default, the pool has one slot. */
+export function scenarioFor(programs: readonly Submission[], setup: Setup): Scenario {
   const { slots = 1, minWorkers = slots, idleMs = 100, maxTasksPerWorker = Infinity, isInline = false, isNode } = setup;
   const limits = { maxTasksPerWorker, maxMemory: Infinity, importMs: 3000, resources: { gpu: 1 } };
   const config = { slots, minWorkers, idleMs, isInline, isNode, ...limits };
   const calls = programs.map(program => ({ at: program.at ?? 0, owner: program.owner ?? 0, program }));
-  return new World(1, {}, { incidents: [], failedStarts: 0, ...setup, importMs: { a: 0, b: 90 }, config, calls }).run();
+  return { incidents: [], failedStarts: 0, ...setup, importMs: { a: 0, b: 90 }, config, calls };
+}
+
+export function run(programs: readonly Submission[], setup: Setup = {}): World {
+  return new World(1, {}, scenarioFor(programs, setup)).run();
 }
 
 /** How each top-level task has ended. */

@@ -1,19 +1,48 @@
 import { describe, expect, test } from "bun:test";
-import { compute, effectsOf, incident, loadsOf, outcomesOf, run, sleep, startsOf, task, times } from "./build.ts";
+import {
+  children,
+  compute,
+  effectsOf,
+  incident,
+  loadsOf,
+  outcomesOf,
+  run,
+  sleep,
+  startsOf,
+  task,
+  times,
+} from "./build.ts";
 
 const short = (rest = {}) => task([compute(0.05)], {}, rest);
 
 describe("short tasks", () => {
-  test("travel in batches of half a queue, which holds up to 64", () => {
-    const sizes = effectsOf(run(times(200, () => short())), "run").map(({ jobs }) => jobs.length);
-    expect(sizes.length).toBeLessThan(25);
-    expect(Math.max(...sizes)).toBeLessThanOrEqual(64);
+  test.each([{}, { timeoutMs: 1000 }])("with %j travel in batches of half a queue", options => {
+    const sizes = effectsOf(run(times(150, () => task([compute(0.05)], options))), "run").map(
+      ({ jobs }) => jobs.length,
+    );
+    expect(sizes.length).toBeLessThan(20);
   });
 
   test("are sent before the worker runs out of them", () => {
     const world = run([...times(40, () => short()), ...times(40, i => task([sleep(0.9)], {}, { at: 500 + i / 100 }))]);
     const [first, ...rest] = world.topLevel.slice(40, 50);
     expect(rest.filter(({ sentAt }) => sentAt < first!.endedAt)).toHaveLength(rest.length);
+  });
+
+  test("of a few milliseconds are sent one ahead", () => {
+    const { topLevel } = run(times(6, () => task([sleep(3)])));
+    expect(topLevel[5]!.sentAt).toBeLessThan(topLevel[4]!.endedAt);
+  });
+
+  test.each([
+    ["busy workers", 2, 2],
+    ["a busy and an idle worker", 1, 2],
+    ["the workers that have a slot", 2, 3],
+  ])("are shared evenly among %s", (_, busy, minWorkers) => {
+    const slow = times(busy, () => task([sleep(5)], {}, { at: 500 }));
+    const programs = [...times(80, () => short({ at: 50 })), ...slow, ...times(12, () => short({ at: 501 }))];
+    const sent = effectsOf(run(programs, { slots: 2, minWorkers }), "run").filter(({ at }) => at === 501);
+    expect(sent.map(({ jobs }) => jobs.length)).toEqual([6, 6]);
   });
 
   test.each([2, 3])("are shared evenly among %d workers", slots => {
@@ -40,6 +69,12 @@ describe("clients take turns", () => {
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(2);
     }
   });
+});
+
+test("a reader with `cpus: 0` may be waiting for a job that needs bytes, even if its neighbour is busy", () => {
+  const reader = task([sleep(200), children(task([], {}, { inputs: [0] }))], { cpus: 0 }, { inputs: [4] });
+  const world = run([reader, task([sleep(5000)], {}, { at: 100 })], { slots: 2, minWorkers: 1, isUrgent: true });
+  expect(world.topLevel[0]!.endedAt).toBeLessThan(1000);
 });
 
 describe("resources", () => {

@@ -38,6 +38,12 @@ describe("the pool warns of a stall", () => {
     ]);
   });
 
+  test("although a task returns to the queue", () => {
+    const again = named("again", [sleep(40_000)], {}, { at: 20_000, poisons: 1 });
+    const programs = [named("slow", [sleep(40_000)], GPU), named("next", [], GPU), again];
+    expect(stalls(programs, { slots: 2 })).toMatchObject([{ queued: "next" }]);
+  });
+
   test("although a worker cannot answer, if it is in `getSync`", () => {
     const step = { type: "children", programs: [named("child", [])], isSync: true, catches: true } as const;
     const programs = [

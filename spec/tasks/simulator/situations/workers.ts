@@ -56,6 +56,11 @@ describe("workers", () => {
     expect(effectsOf(world, "spawn").map(({ at }) => at)).toEqual(times(workers, () => 0));
   });
 
+  test("are shared by tasks with `cpus: 0` and a timeout from the ninth on", () => {
+    const world = run(times(10, i => task([sleep(900)], { cpus: 0, timeoutMs: 1000 }, { at: 40 * i })));
+    expect(loadsOf(world)).toHaveLength(LIMITS.solitaryJobs);
+  });
+
   test("start together for tasks with different needs", () => {
     const programs = [task([], {}, { file: "v1" }), task([], {}, { file: "v2" }), task([])];
     expect(
