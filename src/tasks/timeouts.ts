@@ -164,3 +164,6 @@ export const HELD_REQUEST_POLL_MS = 20;
 
 /** How long workers wait for the store's lock. It is long, so that a stopped process does not fail tasks. */
 export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;
+
+/** How long the process that resolves a module's imports may take. */
+export const MODULE_SCAN_TIMEOUT_MS = 30_000;

@@ -27,6 +27,12 @@ export const PROTOCOL_HEADER = "plasmid-task-protocol";
  */
 export const RESUBMITS_HEADER = "plasmid-task-resubmits";
 
+/** The version of a compiled program, and its file's mtime in milliseconds since the Unix epoch. */
+export interface ClientExecutable {
+  readonly version: string;
+  readonly builtAt: number;
+}
+
 /** Whether a task may run again after its server has stopped. */
 export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
   return idempotent && retries > 0;
@@ -72,6 +78,9 @@ export interface NamedTask {
   /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;
 }
+
+/** A path, and its `stampOf` at some time. */
+export type Stamp = readonly [path: string, stamp: string, ...rest: string[]];
 
 /**
  * Finished tasks packed into a flat array. Each is: job number, start time (microseconds since `OpenMessage.origin`),
