@@ -110,7 +110,7 @@ export interface ActorInfo {
   readonly calls: number;
   /** How often it has restarted after a crash. */
   readonly restarts: number;
-  /** Whether it is detached, and its module or one of the module's relative imports has changed since it started. */
+  /** Whether it is detached, and its module or anything that the module imports has changed since it started. */
   readonly isOutdated: boolean;
 }
 

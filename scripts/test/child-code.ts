@@ -19,7 +19,7 @@ const INTERNAL_MODULES = [
   "src/base/timeouts.ts",
   "src/cluster/directory/directory.ts",
   "src/cluster/link/link-client.ts",
-  "src/cluster/tasks/module-texts.ts",
+  "src/cluster/tasks/module-bundles.ts",
   "src/engine/call-site.ts",
   "src/engine/empty-context.ts",
   "src/gc/thread.ts",

@@ -1,7 +1,7 @@
 /** A program in an emulated container. It answers each message with the result of a call. */
 import { dirname } from "node:path";
 import { Cache } from "../../src/cache/index.ts";
-import { ModuleTexts } from "../../src/cluster/tasks/module-texts.ts";
+import { ModuleBundles } from "../../src/cluster/tasks/module-bundles.ts";
 import { Store } from "../../src/index.ts";
 import { Lock, RateLimiter } from "../../src/sync/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
@@ -30,7 +30,7 @@ const calls = {
     return await pool.get(double.submit(21));
   },
   async saveBundle() {
-    const { path, arrived } = new ModuleTexts().saveBundle("module", "1", async () => "", directory);
+    const { path, arrived } = new ModuleBundles().saveBundle("module", "1", async () => "", directory);
     await arrived;
     return dirname(path);
   },

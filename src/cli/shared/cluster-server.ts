@@ -39,14 +39,20 @@ export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
 
 /** Formats a table of nodes. An asterisk marks the local one. */
 export function formatNodes(nodes: readonly NodeInfo[]): string {
-  const rows = nodes.map(({ id, name, address, used, capacity, state, isSelf }) => [
+  const notes = nodes.map(({ executable, missingCode = [] }) => [
+    ...(executable === undefined ? [] : [`build ${executable.slice(-12)}`]),
+    ...missingCode.map(({ module, reason }) => `${reason}: ${module}`),
+  ]);
+  const hasNotes = notes.flat().length > 0;
+  const rows = nodes.map(({ id, name, address, used, capacity, state, isSelf }, i) => [
     `${isSelf ? "*" : " "} ${name}`,
     id,
     address,
     `${formatBytes(used)} of ${formatBytes(capacity)}`,
     state,
+    ...(hasNotes ? [notes[i]!.join("; ")] : []),
   ]);
-  return printableTable(["  NAME", "NODE", "ADDRESS", "USED", "STATE"], rows);
+  return printableTable(["  NAME", "NODE", "ADDRESS", "USED", "STATE", ...(hasNotes ? ["CODE"] : [])], rows);
 }
 
 export interface TaskOptions extends ClusterOptions {

@@ -2,6 +2,7 @@ import { coalesced, startTimeout } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
@@ -41,14 +42,23 @@ export class Lineage {
   #refusedCount = 0;
   #isStopped = false;
 
-  constructor(node: NodeService, store: Store, host: TaskHost | undefined, settings: RecordSettings, log: EventLog) {
+  constructor(
+    node: NodeService,
+    store: Store,
+    host: TaskHost | undefined,
+    code: ServedCode | undefined,
+    settings: RecordSettings,
+    log: EventLog,
+  ) {
     this.#node = node;
     this.#store = store;
     this.#host = host;
     this.#log = log;
     this.#search = new OwnerSearch(node);
     if (host !== undefined) {
-      this.#records = new Records(node, store, settings, (event, reason) => log(event, { reason: String(reason) }));
+      this.#records = new Records(node, store, code!, settings, (event, reason) =>
+        log(event, { reason: String(reason) }),
+      );
       this.#recomputer = new Recomputer(node, store, host, this.#records, this.#search, log);
       host.observer = this.#records;
     }

@@ -11,6 +11,8 @@ import { isId } from "./messages.ts";
 /** A call in a form that retains no object: the argument list is a copy, and its refs are strings. */
 export interface Recipe extends Derivation {
   readonly module: string;
+  /** The version of the module that computes the results. Code that came with the call has none. */
+  version?: string | undefined;
   readonly code: boolean;
   readonly each: boolean;
   readonly file: string | undefined;
@@ -36,6 +38,7 @@ export const isRecipe = is.where(
     maxLosses: is.count,
     losses: is.count,
     module: is.string,
+    version: is.optional(is.string),
     code: is.boolean,
     each: is.boolean,
     file: is.optional(is.string),
@@ -81,7 +84,7 @@ export function recipeOf(
 }
 
 function withList(call: TaskCall, { inband, buffers, references }: EncodedValue, bytes: number): Recipe {
-  const { task, module, code = false, each = false, file, options, near } = call;
+  const { task, module, version, code = false, each = false, file, options, near } = call;
   const inputs = references.length === 0 ? NONE : references.map(idText);
   const needed = call.needs && new Set(call.needs.map(idText));
   return {
@@ -92,6 +95,7 @@ function withList(call: TaskCall, { inband, buffers, references }: EncodedValue,
     maxLosses: options.retries,
     losses: 0,
     module,
+    version,
     code,
     each,
     file,
@@ -112,14 +116,18 @@ export function directInputsOf({ needs, code }: Recipe): readonly number[] {
 /** The inverse of `recipeOf`. `inputs` and `results` are refs for those of the recipe. */
 export function callOf(
   store: Store,
-  { task, module, code, each, file, options: { hasSignal: _, ...options }, needs }: Recipe,
-  { inputs, ...refs }: Pick<TaskCall, "args" | "results" | "near"> & { readonly inputs: readonly ObjectRef[] },
+  { task, module, version, code, each, file, options: { hasSignal: _, ...options }, needs }: Recipe,
+  {
+    inputs,
+    ...refs
+  }: Pick<TaskCall, "args" | "results" | "near" | "onNoCode"> & { readonly inputs: readonly ObjectRef[] },
 ): TaskCall {
   return {
     task,
     module,
     options,
     ...refs,
+    ...(version !== undefined && { version, isExact: true }),
     ...(code && { code }),
     ...(each && { each }),
     ...(file !== undefined && { file }),

@@ -212,18 +212,26 @@ export class Recomputer {
     const near = await lock.retry(() => this.#nearOf(recipe));
     const homes = new Map<ObjectRef, Origin>();
     const results: ObjectRef[] = [];
+    let noCode: string | undefined;
+    const onNoCode = (reason: string) => {
+      noCode = reason;
+    };
     try {
       if (this.#isStopped) return;
       await lock.retry(() => {
         for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(id, run, homes));
         // The host releases the refs that it gets.
         const given = results.map(ref => store.internals.refs.hold(Int32Array.from(wordsOf(ref))));
-        this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near }), this.#client);
+        this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
       });
       this.#release(inputs);
       this.count++;
       this.#log("recomputing a lost result", { task: withoutFingerprints(task), losses: recipe.losses });
       await this.#host.scheduler.ended(results[0]!);
+      if (noCode !== undefined) {
+        this.#records.graph.refuse(entry, { cause: "failed", task, detail: `its code has changed. ${noCode}` });
+        return;
+      }
       this.#records.finish(entry, results);
       for (const id of recipe.results) if (!run.awaited.has(id)) await lock.retry(() => this.#hold(id));
     } finally {

@@ -1,6 +1,7 @@
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { idText, ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import type { CallObserver } from "../../tasks/host/task-host.ts";
 import { isResubmittable } from "../../tasks/protocol/messages.ts";
@@ -43,7 +44,7 @@ export class Records implements CallObserver {
   #addedSinceSweep = 0;
   #isStopped = false;
 
-  constructor(node: NodeService, store: Store, { file, maxBytes }: RecordSettings, log: ErrorLog) {
+  constructor(node: NodeService, store: Store, code: ServedCode, { file, maxBytes }: RecordSettings, log: ErrorLog) {
     this.#node = node;
     this.#store = store;
     this.#log = log;
@@ -57,7 +58,11 @@ export class Records implements CallObserver {
       },
     });
     this.journal = new Journal(file, node.number, this.graph, log);
-    for (const recipe of this.journal.read()) this.#add(recipe);
+    for (const recipe of this.journal.read()) {
+      // Release 0.3 recorded no version. The present one is the best guess, and guards against later edits.
+      if (!recipe.code && recipe.file === undefined) recipe.version ??= code.currentVersionOf(recipe.module);
+      this.#add(recipe);
+    }
     void this.journal.rewrite();
     this.#timer = startInterval(() => this.#sweep(), LINEAGE_SWEEP_MS);
   }
@@ -85,6 +90,13 @@ export class Records implements CallObserver {
       if (this.#store.internals.lock.catches(error)) throw error;
       this.#exclude(call.results, { cause: "failed", task, detail: String(error) });
     }
+  }
+
+  onVersion({ results, version }: TaskCall): void {
+    const recipe = this.graph.entryOf(idText(results[0]!))?.derivation;
+    if (recipe === undefined || this.#isStopped) return;
+    recipe.version = version;
+    this.journal.add(recipe);
   }
 
   onEnd({ call: { task, options, results, stream }, state }: Job): void {

@@ -6,6 +6,7 @@ import type { Handlers } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
+import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
@@ -22,11 +23,13 @@ import {
 } from "../timeouts.ts";
 import { ActorCalls } from "./actor-calls.ts";
 import { ActorService } from "./actor-service.ts";
+import { GuestCode } from "./guest-code.ts";
 import type { TaskParts } from "./guests.ts";
 import { bestNodeFor } from "./locality.ts";
+import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
 import { ASK_DETAILS, type BundleReply, checkFoundActors, TaskPath, type TaskRequests } from "./task-messages.ts";
-import type { CommonPath, TaskNode } from "./task-node.ts";
+import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
 import { TaskQueue } from "./task-queue.ts";
 
 /** Connects a node's task host to the cluster: its tasks to the queue, and its actor calls to other nodes. */
@@ -38,6 +41,7 @@ export class ClusterTasks implements Placement {
   readonly #log: ErrorLog;
   readonly #queue: TaskQueue;
   readonly #held: HeldResults;
+  readonly #bundles = new ModuleBundles();
   readonly #actorCalls: ActorCalls;
   readonly #actorService: ActorService;
   readonly #timer: Timeout;
@@ -51,7 +55,9 @@ export class ClusterTasks implements Placement {
     this.#host = host;
     this.#log = log;
     this.#held = new HeldResults(node, host);
-    this.#queue = new TaskQueue({ ...parts, taskNode, held: this.#held, log, place: job => this.#place(job) });
+    const guestCode = new GuestCode(node, parts.code, this.#bundles, log);
+    const place = (job: Job) => this.#place(job);
+    this.#queue = new TaskQueue({ ...parts, taskNode, guestCode, held: this.#held, log, place });
     this.#actorCalls = new ActorCalls(node, store, host);
     this.#actorService = new ActorService(node, store, host, this.#held, log);
     node.onActorLost = name => host.loseActorName(name);
@@ -82,7 +88,7 @@ export class ClusterTasks implements Placement {
     ]);
     await this.#held.close(end);
     this.#isClosed = true;
-    this.#parts.texts.clear();
+    this.#bundles.clear();
   }
 
   get node(): string {
@@ -123,6 +129,20 @@ export class ClusterTasks implements Placement {
     const best = bestNodeFor(job.call, this.#store, this.#node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });
     if (typeof best !== "string") void best.then(node => this.#queue.emit({ type: "located", job, node }));
+  }
+
+  onLacksCode(job: Job): void {
+    if (job.call.isGuest) {
+      this.#queue.returnGuest(job);
+      return;
+    }
+    job.call.lacksCode = true;
+    this.#host.scheduler.emit({ type: "sendAway", job });
+    this.#queue.emit({ type: "submit", job, node: this.node });
+  }
+
+  hasExecutable(version: string): boolean {
+    return this.#node.peerIds.some(id => codeOfNode(this.#node.recordOf(id)!).executable === version);
   }
 
   isPlacing(owner: number): boolean {
@@ -228,8 +248,12 @@ export class ClusterTasks implements Placement {
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {
     try {
-      this.#parts.rules.check({ module, task: "" });
-      return { isBuilt: true, text: await this.#parts.texts.bundleOf(module, version) };
+      const own = this.#parts.code.admit(module).version;
+      // Release 0.3 asks for the relative part.
+      return {
+        isBuilt: true,
+        text: await this.#bundles.bundleOf(module, relativePartOf(own) === version ? own : version),
+      };
     } catch (error) {
       this.#log("sending a module to another node failed", error);
       return { isBuilt: false, text: (error as Error).message };

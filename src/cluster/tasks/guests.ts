@@ -3,10 +3,9 @@ import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
+import type { ServedCode } from "../../tasks/code/served-code.ts";
 import { isFinal, type Job } from "../../tasks/core/job.ts";
-import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
-import { workerProgramFile } from "../../tasks/process/child.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { receivedOptions } from "../../tasks/protocol/messages.ts";
 import { refOf, wordsOf } from "../../tasks/protocol/ref-words.ts";
@@ -16,23 +15,19 @@ import type { NodeService } from "../node-service.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
 import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./core/events.ts";
 import { isAnnouncedOnYield } from "./core/runner.ts";
-import { type BundleFile, type ModuleTexts, packageDirectoryOf } from "./module-texts.ts";
+import { type CodeSource, type GuestCode, Refusal } from "./guest-code.ts";
 import { type HeldResults, promiseResult, readInline, writeInline } from "./results.ts";
-import { checkBundleReply, type SentCall, type SentResults, TaskPath } from "./task-messages.ts";
+import type { SentCall, SentResults } from "./task-messages.ts";
 
 /** The parts of a node's server that run tasks. */
 export interface TaskParts {
   readonly node: NodeService;
   readonly store: Store;
   readonly host: TaskHost;
-  readonly rules: ModuleRules;
-  readonly texts: ModuleTexts;
+  readonly code: ServedCode;
   /** How long a task that no node can run waits for one to join, in milliseconds. */
   readonly scaleUpMs: number;
 }
-
-/** This node cannot load a task's module. */
-class Refusal extends Error {}
 
 /** What a guest holds in the store. */
 interface Holdings {
@@ -47,6 +42,7 @@ interface Holdings {
 /** Performs the effects that concern the tasks of other nodes. */
 export class Guests {
   readonly #parts: TaskParts;
+  readonly #code: GuestCode;
   readonly #held: HeldResults;
   readonly #emit: (event: Event) => void;
   readonly #holdings = new Map<Guest, Holdings>();
@@ -55,11 +51,10 @@ export class Guests {
   readonly #clients = new Map<GuestClient, number>();
   /** The results behind each report that is not acknowledged yet. */
   readonly #reported = new WeakMap<SentResults, readonly ObjectRef[]>();
-  /** The module that was checked last in this turn. The calls of a grant usually share it. */
-  #checked: { readonly sent: SentCall; readonly bundle: BundleFile | undefined } | undefined;
 
-  constructor(parts: TaskParts, held: HeldResults, emit: (event: Event) => void) {
+  constructor(parts: TaskParts, code: GuestCode, held: HeldResults, emit: (event: Event) => void) {
     this.#parts = parts;
+    this.#code = code;
     this.#held = held;
     this.#emit = emit;
   }
@@ -81,6 +76,11 @@ export class Guests {
     if (owner !== undefined) this.#parts.host.disconnect(owner);
   }
 
+  giveBack({ call }: Job): void {
+    const guest = this.#byCall.get(call)?.guest;
+    if (guest !== undefined) this.#emit({ type: "rejected", guest, reason: "unstarted", detail: "" });
+  }
+
   /** Lets go of reported results. If their owner has stored all values, the copies here are no longer needed. */
   onAcknowledged(owner: string, sent: SentResults, isStored: boolean): void {
     const results = this.#reported.get(sent) ?? [];
@@ -91,11 +91,12 @@ export class Guests {
   #prepare(guest: Guest): void {
     try {
       const sent = guest.grant.call as SentCall;
-      const bundle = this.#bundleFor(guest.client.owner, sent);
+      const source = this.#code.sourceOf(guest.client.owner, sent);
+      const { bundle } = source;
       const { store } = this.#parts;
       // These keep the arguments alive until the list that refers to them has arrived.
       const needs = sent.needs?.map(text => store.parse(text));
-      const holdings = this.#hold(guest, sent, needs, bundle);
+      const holdings = this.#hold(guest, sent, needs, source);
       const { args, results } = holdings.call;
       if (!results.some(result => isPending(store, result))) {
         // An earlier attempt has finished here, but its owner never got the report.
@@ -117,7 +118,7 @@ export class Guests {
     }
   }
 
-  #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, bundle: BundleFile | undefined): Holdings {
+  #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, { local, bundle }: CodeSource): Holdings {
     const { store } = this.#parts;
     const { refs } = store.internals;
     const { module, task, code, each, stream, sizes } = sent;
@@ -138,6 +139,7 @@ export class Guests {
       options: priority === (options.priority ?? 0) ? options : { ...options, priority },
       ...(usedRetries !== undefined && { usedRetries }),
       ...(sizes !== undefined && { sizes }),
+      ...(local !== undefined && { ...local, isExact: true }),
       ...(bundle !== undefined && { file: bundle.path }),
     };
     const holdings = { guest, call, results, wait: undefined };
@@ -162,43 +164,6 @@ export class Guests {
     const reason = await store.get(args, { signal }).catch((error: unknown) => error);
     // Throw only if the argument list is lost or its node is unreachable. The worker reports any other error.
     if (isCutOff(reason)) throw reason;
-  }
-
-  // Returns the bundle to import, or undefined if the local module matches. @throws Refusal
-  #bundleFor(owner: string, sent: SentCall): BundleFile | undefined {
-    const last = this.#checked?.sent;
-    if (last?.module !== sent.module || last.version !== sent.version || last.code !== sent.code) {
-      this.#checked = { sent, bundle: this.#hasModule(sent) ? undefined : this.#fetchBundle(owner, sent) };
-      queueMicrotask(() => (this.#checked = undefined));
-    }
-    return this.#checked!.bundle;
-  }
-
-  #hasModule(sent: SentCall): boolean {
-    const { rules, texts, host } = this.#parts;
-    try {
-      rules.check(sent);
-    } catch {
-      return false;
-    }
-    if (sent.code) return true;
-    if (texts.versionOf(sent.module) !== sent.version) return false;
-    host.checkForEdits(sent.module);
-    return true;
-  }
-
-  #fetchBundle(owner: string, { module, version }: SentCall): BundleFile {
-    const { node, rules, texts, host } = this.#parts;
-    if (!rules.allowsCode) throw new Refusal("it lacks this version of the code, and was started without --allow-code");
-    const fetch = async () => {
-      const { isBuilt, text } = checkBundleReply(await node.request(owner, TaskPath.BUNDLE, { module, version }));
-      if (!isBuilt) throw new Refusal(text);
-      return text;
-    };
-    return (
-      texts.fileOf(module, version) ??
-      texts.saveBundle(module, version, fetch, packageDirectoryOf(workerProgramFile(host.program)))
-    );
   }
 
   #reject(guest: Guest, error: unknown): void {

@@ -56,8 +56,11 @@ export const isOffer = is.object<Offer>({
 export type SentCall = is.Shape<typeof isSentCall>;
 const isSentCall = is.object({
   module: is.string,
-  /** Hash of the source of the module and its imports. */
+  /** What release 0.3 compares: the `relativePartOf` the version, unless it must refuse the call. */
   version: is.string,
+  /** Release 0.3 does not send these. */
+  fullVersion: is.optional(is.string),
+  isExact: is.optional(is.boolean),
   task: is.string,
   code: is.boolean,
   each: is.boolean,

@@ -1,6 +1,7 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
+import type { NodeInfo } from "../../store/cluster/local-server.ts";
 import type { Store } from "../../store/store.ts";
 import type { Amounts } from "../../tasks/core/budgets.ts";
 import { bytesHere } from "../../tasks/protocol/arguments.ts";
@@ -32,7 +33,16 @@ const isTaskRecord = is.object({
   isPaused: is.optional(is.boolean),
   /** Why the node takes no tasks. */
   problem: is.optional(is.string),
+  /** See `NodeInfo` for these. */
+  executable: is.optional(is.string),
+  missingCode: is.optional(is.array(is.object({ module: is.string, reason: is.string }))),
 });
+
+/** What a node has announced about its code. */
+export function codeOfNode({ tasks }: Pick<ClusterNode, "tasks">): Pick<NodeInfo, "executable" | "missingCode"> {
+  const { executable, missingCode } = isTaskRecord(tasks) ? tasks : ({} as Partial<TaskRecord>);
+  return { ...(executable !== undefined && { executable }), ...(missingCode !== undefined && { missingCode }) };
+}
 
 /** A node's first record. It must be there when the node registers, or peers would take it for an older release. */
 export function taskRecordOf(secret: string, workers: number, resources: Amounts): TaskRecord {
@@ -48,7 +58,7 @@ export class TaskNode {
   readonly #log: ErrorLog;
   readonly #stopListening: () => void;
   #record: TaskRecord;
-  #changes: Pick<TaskRecord, "isPaused" | "problem"> = {};
+  #changes: Pick<TaskRecord, "isPaused" | "problem" | "executable" | "missingCode"> = {};
   #timer: Timeout | undefined;
   #isReachable = false;
   #isStopped = false;

@@ -1,6 +1,7 @@
 import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import { sentOptions } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
@@ -13,6 +14,7 @@ import type { Batch, Effect, Event, Message } from "./core/events.ts";
 import { handle, isQuiet } from "./core/machine.ts";
 import { sessionIdFor } from "./core/sessions.ts";
 import { State } from "./core/state.ts";
+import type { GuestCode } from "./guest-code.ts";
 import { Guests, type TaskParts } from "./guests.ts";
 import { collectResults, type HeldResults, readInline } from "./results.ts";
 import { Streams } from "./streams.ts";
@@ -31,6 +33,7 @@ const DISPATCH: Event = { type: "dispatch" };
 export interface QueueParts extends TaskParts {
   readonly taskNode: TaskNode;
   readonly held: HeldResults;
+  readonly guestCode: GuestCode;
   readonly log: ErrorLog;
   /** Chooses a node for a job that is away, and submits it. */
   readonly place: (job: Job) => void;
@@ -52,6 +55,8 @@ export class TaskQueue implements ClusterQueue {
   #isStored = true;
   /** The results that the batch has left on the other node. */
   readonly #remoteResults: ObjectRef[] = [];
+  /** The messages with grants that have been sent at least once. */
+  readonly #encoded = new WeakSet<Message>();
   /** The number of workers that other nodes have for this one's tasks. */
   otherWorkers = 0;
 
@@ -68,7 +73,7 @@ export class TaskQueue implements ClusterQueue {
       scaleUpMs: parts.scaleUpMs,
     };
     this.#state = new State(config, host.scheduler.state);
-    this.#guests = new Guests(parts, held, this.emit);
+    this.#guests = new Guests(parts, parts.guestCode, held, this.emit);
     this.#streams = new Streams(node, {
       secret: node.secret,
       queue: taskNode.queue,
@@ -89,6 +94,11 @@ export class TaskQueue implements ClusterQueue {
 
   has(job: Job): boolean {
     return this.#state.tasks.has(job);
+  }
+
+  /** Gives a queued guest back to its owner, which may have the same new code by now. */
+  returnGuest(job: Job): void {
+    this.#guests.giveBack(job);
   }
 
   isLocating(client: number): boolean {
@@ -148,7 +158,9 @@ export class TaskQueue implements ClusterQueue {
     if (problem === acl && state.problem !== acl) log("tasks stay on this node", acl);
     if (isUp !== state.isUp || problem !== state.problem) this.emit({ type: "health", isUp, problem });
     const ownProblem = problem ?? (state.slots === 0 ? "its workers fail to start" : undefined);
-    taskNode.announce({ isPaused: state.isDraining, problem: ownProblem });
+    const { executable } = this.#parts.code;
+    const missingCode = this.#parts.guestCode.missing();
+    taskNode.announce({ isPaused: state.isDraining, problem: ownProblem, executable, missingCode });
   }
 
   /** Delivers the last messages, until the time `end` at the latest, and leaves the streams. */
@@ -297,20 +309,25 @@ export class TaskQueue implements ClusterQueue {
     if (message.type === "cancel")
       return { ...message, by: this.#parts.host.scheduler.jobs.get(message.number)?.cancelledBy };
     if (message.type !== "grant") return message;
-    return {
-      ...message,
-      grants: message.grants.map(grant => ({
-        ...grant,
-        call: this.#sentCall(grant.call as TaskCall, grant.usedRetries),
-      })),
-    };
+    // A grant that is sent again may have arrived already, so its version is settled.
+    const isNew = !this.#encoded.has(message);
+    const grants = message.grants.map(grant => {
+      const own = this.#parts.host.scheduler.jobs.get(grant.number)?.call;
+      if (isNew && own?.version !== undefined && !own.isExact)
+        this.#parts.host.setVersion(own, this.#parts.code.currentVersionOf(own.module) ?? own.version);
+      return { ...grant, call: this.#sentCall(grant.call as TaskCall, grant.usedRetries, own?.version) };
+    });
+    this.#encoded.add(message);
+    return { ...message, grants };
   }
 
-  #sentCall(call: TaskCall, usedRetries = 0): SentCall {
+  #sentCall(call: TaskCall, usedRetries = 0, version = call.version ?? ""): SentCall {
     const { module, task, code = false, each = false, stream = false, args, results, needs, sizes, options } = call;
     return {
       module,
-      version: code ? "" : this.#parts.texts.versionOf(module),
+      version: call.isExact ? version : relativePartOf(version),
+      fullVersion: version,
+      isExact: call.isExact,
       task,
       code,
       each,

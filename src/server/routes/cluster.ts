@@ -3,6 +3,7 @@ import { timeoutSignal } from "../../base/clock.ts";
 import { tryParseDuration } from "../../base/duration.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
+import { codeOfNode } from "../../cluster/tasks/task-node.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
@@ -13,8 +14,8 @@ import { nodeOf, requestSignal } from "./call.ts";
 
 const MAX_PUBLICATION_BYTES = 4096;
 
-function infoOf({ epoch: _epoch, version: _version, tasks: _tasks, ...info }: NodeStatus): object {
-  return info;
+function infoOf({ epoch: _epoch, version: _version, tasks, ...info }: NodeStatus): object {
+  return { ...info, ...codeOfNode({ tasks }) };
 }
 
 /** Parses the body of a request to publish a name. @throws HttpError */

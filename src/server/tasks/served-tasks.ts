@@ -8,18 +8,19 @@ import { Lineage } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { ErrorLog } from "../../cluster/objects/fetcher.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
-import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
 import { checkRequest, type TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { TaskNode } from "../../cluster/tasks/task-node.ts";
 import { accept } from "../../rpc/accept.ts";
 import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { ModuleRules } from "../../tasks/host/module-rules.ts";
+import { ModuleRules } from "../../tasks/code/module-rules.ts";
+import { ServedCode } from "../../tasks/code/served-code.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
-import { countReplacements } from "../../tasks/process/bundle.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
 import { workerVersionError } from "../../tasks/process/worker-version.ts";
 import {
+  type ClientExecutable,
+  EXECUTABLE_HEADER,
   isClientRequest,
   PROTOCOL_HEADER,
   RESUBMITS_HEADER,
@@ -28,7 +29,7 @@ import {
   type Welcome,
 } from "../../tasks/protocol/messages.ts";
 import { TaskJournal } from "../../tasks/scheduler/task-journal.ts";
-import { HttpError } from "../http/http-error.ts";
+import { badRequest, HttpError } from "../http/http-error.ts";
 import type { Log } from "../log.ts";
 import type { ServedStores } from "../served-stores.ts";
 import { amountsOf } from "../settings/amounts.ts";
@@ -42,8 +43,8 @@ const MAX_BUFFERED_BYTES = 1 << 20;
 export class ServedTasks {
   readonly #hosts = new Map<string, TaskHost>();
   readonly #stores: ServedStores;
-  readonly #rules: ModuleRules;
-  readonly #texts = new ModuleTexts();
+  /** Undefined without workers. */
+  readonly #code: ServedCode | undefined;
   readonly #scaleUpMs: number;
   #cluster: ClusterTasks | undefined;
   #taskNode: TaskNode | undefined;
@@ -59,19 +60,17 @@ export class ServedTasks {
     const { workers, modules, allowCode, directory, cluster, resources, workerTasks, workerMemory } = settings;
     this.#stores = stores;
     this.#scaleUpMs = settings.scaleUpWait * 1000;
-    this.#rules = rulesOf(modules, allowCode);
+    const rules = rulesOf(modules, allowCode);
     if (workers === 0) return;
-    const program = programOf(modules);
+    this.#code = new ServedCode(rules, programOf(modules));
     const options = {
       workers,
       directory: directoryOf({ directory }),
-      rules: this.#rules,
-      countEdits: program.kind ? countReplacements(program) : (module: string) => this.#texts.countEdits(module),
+      served: this.#code,
       isNode: cluster !== undefined,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
       ...(workerMemory !== undefined && { maxMemory: workerMemory }),
-      program,
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,
@@ -107,7 +106,7 @@ export class ServedTasks {
     const host = this.#hosts.get(store);
     if (host === undefined) return;
     node.expectSpaceWhile(() => host.scheduler.isComputing);
-    const parts = { node, store: this.#stores.get(store), host, rules: this.#rules, texts: this.#texts };
+    const parts = { node, store: this.#stores.get(store), host, code: this.#code! };
     this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode, log);
     host.placement = this.#cluster;
   }
@@ -116,7 +115,7 @@ export class ServedTasks {
   keepLineage(store: string, node: NodeService, { directory, lineageMemory }: ServeSettings, log: Log): void {
     const settings = { file: lineageFileOf(store, directory), maxBytes: lineageMemory };
     const write = (event: string, details: Record<string, unknown>) => log.write(event, details);
-    this.#lineage = new Lineage(node, this.#stores.get(store), this.#hosts.get(store), settings, write);
+    this.#lineage = new Lineage(node, this.#stores.get(store), this.#hosts.get(store), this.#code, settings, write);
   }
 
   /** Undefined outside a cluster. */
@@ -148,12 +147,15 @@ export class ServedTasks {
       const what = `the client uses task protocol ${protocol}, but the server uses task protocol ${TASK_PROTOCOL}`;
       throw new HttpError(400, "ERR_PLASMID_VERSION", what);
     }
+    const executable = executableOf(request);
+    // The client may have started after an edit.
+    this.#code!.expire();
     const connection = accept(response, "application/x-ndjson", this.#ending.signal);
     const send = (message: object) => {
       if (!("printed" in message && connection.bufferedBytes > MAX_BUFFERED_BYTES))
         connection.write(jsonLineOf(message));
     };
-    const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers });
+    const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers, executable });
     const isJoining = host.welcome.isNode && this.#cluster === undefined;
     send({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome);
     const receive = (message: unknown) => {
@@ -197,6 +199,14 @@ export class ServedTasks {
     this.#lineage?.stop();
     this.#ending.abort();
   }
+}
+
+/** @throws HttpError */
+function executableOf({ headers }: IncomingMessage): ClientExecutable | undefined {
+  if (headers[EXECUTABLE_HEADER] === undefined) return undefined;
+  const [version, builtAt] = String(headers[EXECUTABLE_HEADER]).split(" ");
+  if (Number.isFinite(Number(builtAt))) return { version: version!, builtAt: Number(builtAt) };
+  throw badRequest(`the header ${EXECUTABLE_HEADER} must hold a version and a time`);
 }
 
 function rulesOf(modules: readonly string[], allowCode: boolean): ModuleRules {

@@ -30,6 +30,10 @@ export interface NodeInfo {
   readonly state: "active" | "draining" | "restarting";
   /** Whether this is the local node. */
   readonly isSelf: boolean;
+  /** The version of the compiled program that its workers run, if they run one. */
+  readonly executable?: string;
+  /** The modules whose tasks it has refused, because it lacks them or has another version. Absent if there are none. */
+  readonly missingCode?: readonly { readonly module: string; readonly reason: string }[];
 }
 
 export interface RequestOptions {

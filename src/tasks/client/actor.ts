@@ -6,10 +6,9 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
-import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
+import { Definitions, type Identity, localPathOf, withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
 import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
-import { sourceVersionOf } from "../protocol/module-sources.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
 import { type ActorId, type ActorProxy, createProxy, type ProxyPool } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
@@ -205,9 +204,11 @@ export class Actor<C extends ActorType> {
   }
 
   // The host only sees edits of the actor's own files, but a new release may be in another directory or on another node.
-  #isOutdated({ isOutdated, module, version }: ActorDetails): boolean {
+  #isOutdated({ isOutdated, module, version, fullVersion }: ActorDetails): boolean {
     if (isOutdated || version === undefined || basename(module) !== basename(this.module)) return isOutdated;
-    return (sourceVersionOf(this.module) ?? version) !== version;
+    const { relativePartOf, versionOf } = require("../code/version.ts") as typeof import("../code/version.ts");
+    const own = versionOf(this.module);
+    return own !== "" && (fullVersion === undefined ? relativePartOf(own) !== version : own !== fullVersion);
   }
 
   #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {
@@ -252,7 +253,8 @@ export function actor<C extends ActorType>(meta: ImportMeta, name: string, type:
 }
 
 /** @internal Deserializes an actor definition. Encoded data refers to this function by name. */
-export function sentActor(module: string, key: string): Actor<ActorType> {
+export function sentActor(sent: string, key: string): Actor<ActorType> {
+  const module = localPathOf(sent);
   const known = actors.find(module, key);
   if (known !== undefined) return known;
   const fail = (): never => {

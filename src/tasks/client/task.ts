@@ -6,7 +6,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
+import { Definitions, type Identity, localPathOf, withoutFingerprints } from "../protocol/definitions.ts";
 import { MAX_RESULTS } from "../protocol/messages.ts";
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
@@ -347,7 +347,8 @@ interface SentTask {
 }
 
 /** @internal Deserializes a task. Encoded data refers to this function by name. */
-export function sentTask({ module, name, options, run, isStream = false }: SentTask): Task {
+export function sentTask({ module: sent, name, options, run, isStream = false }: SentTask): Task {
+  const module = localPathOf(sent);
   if (run !== undefined) return new Task(module, { key: name }, run, options);
   const missing = missingFunction(module, withoutFingerprints(name), isStream);
   return findTask(module, name) ?? new Task(module, { key: name }, missing, options);
@@ -368,6 +369,11 @@ function missingFunction(module: string, name: string, isStream: boolean): () =>
 export function isGenerator(run: unknown): boolean {
   const tag = (run as { [Symbol.toStringTag]?: unknown } | undefined)?.[Symbol.toStringTag];
   return tag === "GeneratorFunction" || tag === "AsyncGeneratorFunction";
+}
+
+/** See `Definitions.loadCount`. */
+export function taskLoadCount(): number {
+  return tasks.loadCount;
 }
 
 export function findTask(module: string, key: string): Task | undefined {

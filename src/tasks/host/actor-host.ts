@@ -5,6 +5,7 @@ import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
+import type { ServedCode } from "../code/served-code.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
@@ -19,7 +20,6 @@ import type {
   FromWorker,
   WorkerReports,
 } from "../protocol/messages.ts";
-import { sourceVersionOf } from "../protocol/module-sources.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
@@ -38,13 +38,18 @@ export interface ActorSettings extends ActorSource {
   readonly detached: boolean;
 }
 
+/** How a host starts the processes of its actors. */
+export interface ActorProcesses extends WorkerSettings {
+  readonly code: ServedCode | undefined;
+}
+
 /** An actor's process, or its in-process stand-in. */
 export type ActorProcess = Child | InlineActor;
 
 /** Manages one actor's process and its pending calls. */
 export class ActorHost {
   readonly #store: Store;
-  readonly #workers: WorkerSettings;
+  readonly #workers: ActorProcesses;
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
   readonly #calls = new PendingCalls();
@@ -76,7 +81,7 @@ export class ActorHost {
 
   constructor(
     store: Store,
-    workers: WorkerSettings,
+    workers: ActorProcesses,
     settings: ActorSettings,
     made: ObjectRef,
     onMessage: (message: FromClient, child: ActorProcess) => void,
@@ -101,14 +106,19 @@ export class ActorHost {
 
   get details(): ActorDetails {
     const { type, module } = this.#settings;
+    const { code } = this.#workers;
     const version = this.#version;
     return {
       type: withoutFingerprints(type),
       module,
       isStarting: this.#traits === undefined,
-      ...(version !== undefined && { version }),
-      isOutdated: version !== undefined && sourceVersionOf(module) !== version,
+      ...(version !== undefined && { fullVersion: version, version: versions().relativePartOf(version) }),
+      isOutdated: version !== undefined && this.#versionOf(code?.rules.successorOf(module, true) ?? module) !== version,
     };
+  }
+
+  #versionOf(module: string): string {
+    return this.#workers.code?.executable ?? versions().versionOf(module);
   }
 
   get report(): Omit<ActorInfo, "name"> {
@@ -184,13 +194,14 @@ export class ActorHost {
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
     const onExit = () => this.#store.internals.lock.run(() => this.#onExit(child));
-    const { program, open } = this.#workers;
+    const { program, open, code } = this.#workers;
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
       : new Child(program, open.forwardsLines).open(open, onMessage, onExit);
     const { args, restarts: _, detached, ...settings } = this.#settings;
+    settings.module = code?.rules.successorOf(settings.module) ?? settings.module;
     // A restart loads the current files. A bundle from another node has no files here to compare it with.
-    if (detached && settings.file === undefined) this.#version = sourceVersionOf(settings.module);
+    if (detached && settings.file === undefined) this.#version = this.#versionOf(settings.module) || undefined;
     child.send({ actor: { ...settings, args: wordsOf(args), made: wordsOf(made), isRestart } });
     this.#exit = new AbortController();
     this.#constructing = this.#readTraits(made, this.#exit.signal);
@@ -232,6 +243,7 @@ export class ActorHost {
       answered: ignore,
       retire: ignore,
       hasStopHooks: ignore,
+      stale: ignore,
     },
     (request, child) => this.#onMessage(request, child),
   );
@@ -283,6 +295,11 @@ export class ActorHost {
     rejectResults(this.#store, [result], actorGone(`${this.#settings.type}.${method}`, why, this.#child.pid));
     freeArguments(this.#store, args);
   }
+}
+
+// Loaded lazily, because only detached actors need it.
+function versions(): typeof import("../code/version.ts") {
+  return require("../code/version.ts");
 }
 
 /** Details of a stopped actor, for the errors of later calls. */

@@ -5,7 +5,6 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
-import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { nameTakenError } from "../protocol/failure.ts";
@@ -13,7 +12,14 @@ import type { ActorInfo, ActorRules, ActorSource, FromClient } from "../protocol
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
-import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
+import {
+  ActorHost,
+  type ActorProcess,
+  type ActorProcesses,
+  type ActorSettings,
+  actorGone,
+  type EndedActor,
+} from "./actor-host.ts";
 import { announceName } from "./name-use.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
@@ -86,7 +92,7 @@ interface Ending {
 /** Creates and tracks a host's actors, and stops those that become unreachable. */
 export class Actors {
   readonly #store: Store;
-  readonly #workers: WorkerSettings;
+  readonly #workers: ActorProcesses;
   readonly #onMessage: ActorListener;
   readonly #entries = new Map<number, Entry>();
   /** Names that new actors are waiting for or claiming cluster-wide, with the client that creates each actor. */
@@ -104,7 +110,7 @@ export class Actors {
   /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
 
-  constructor(store: Store, workers: WorkerSettings, onMessage: ActorListener) {
+  constructor(store: Store, workers: ActorProcesses, onMessage: ActorListener) {
     this.#store = store;
     this.#workers = workers;
     this.#onMessage = onMessage;

@@ -1,6 +1,6 @@
 import { coalesced } from "../../base/clock.ts";
 import { isOnWorker, type Job } from "../core/job.ts";
-import { isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
+import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** An application, worker or other node that sends requests to the host. */
@@ -8,6 +8,8 @@ export interface Client {
   send(message: ToClient): void;
   /** See `RESUBMITS_HEADER`. */
   readonly resubmits?: boolean;
+  /** Set if the client is a compiled program. */
+  readonly executable?: ClientExecutable | undefined;
   /** Called when one of the client's top-level jobs finishes. */
   onEnd?(job: Job): void;
   /** Called when the arguments of one of the client's jobs cannot be fetched. */
@@ -42,6 +44,10 @@ export class Clients {
 
   has(owner: number): boolean {
     return this.#entries.has(owner);
+  }
+
+  executableOf(owner: number): ClientExecutable | undefined {
+    return this.#entries.get(owner)?.client.executable;
   }
 
   delete(owner: number): void {

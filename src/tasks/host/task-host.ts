@@ -9,9 +9,9 @@ import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
+import type { ServedCode } from "../code/served-code.ts";
 import { isCancelled } from "../core/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../core/job.ts";
-import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
 import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
 import {
@@ -33,21 +33,17 @@ import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
+import type { ActorProcesses } from "./actor-host.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
-import type { ModuleRules } from "./module-rules.ts";
 
 export interface HostOptions extends SchedulerOptions {
   /** The maximum number of tasks that compute at once. With 0, tasks run in this process. */
   readonly workers: number;
   /** The store's directory. */
   readonly directory: string;
-  /** Restricts the code that clients may run. Default: no restriction. */
-  readonly rules?: ModuleRules;
-  /** The script that workers run. Default: this package's worker script. */
-  readonly program?: WorkerProgram;
-  /** Returns the number of source edits seen so far. Workers are replaced when it changes. Default: no watching. */
-  readonly countEdits?: (module: string) => number;
+  /** On a server, the code that clients may run. Default: any, in workers like this process, and edits are ignored. */
+  readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
   readonly forwardsLines?: boolean;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
@@ -89,6 +85,10 @@ export interface Placement extends OtherNodes {
   /** Called for each job that has ended. With `isKept`, a node that is running it should go on. */
   onEnd(job: Job, isKept: boolean): void;
   onDisconnect(owner: number): void;
+  /** Takes over a queued job, because an edit has removed the version that it needs. */
+  onLacksCode(job: Job): void;
+  /** Whether another node's workers run this version of a compiled program. */
+  hasExecutable(version: string): boolean;
   /** Resumes or stops a generator that is paused on another node. */
   openGate(node: string, gate: string, goesOn: boolean): void;
   /** The number of workers on all other nodes. */
@@ -107,6 +107,8 @@ export interface Placement extends OtherNodes {
 /** Learns of the calls that are submitted on this node, wherever they run. */
 export interface CallObserver {
   onSubmit(call: TaskCall): void;
+  /** The call's `version` has changed. */
+  onVersion(call: TaskCall): void;
   onEnd(job: Job): void;
   /** Only for actors on other nodes. */
   onActorCall(method: string, result: ObjectRef): void;
@@ -117,11 +119,8 @@ export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
   readonly #lock: LockGate;
-  readonly #rules: ModuleRules | undefined;
-  readonly #countEdits: HostOptions["countEdits"];
-  #edits = 0;
+  readonly #served: ServedCode | undefined;
   readonly scheduler: Scheduler;
-  readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
   readonly #actors: Actors;
   readonly #clients = new Clients(() => this.scheduler.jobs);
@@ -140,9 +139,7 @@ export class TaskHost {
     const {
       workers,
       directory,
-      rules,
-      program,
-      countEdits,
+      served,
       isNode = false,
       code = false,
       forwardsLines = false,
@@ -151,11 +148,9 @@ export class TaskHost {
     } = options;
     this.#store = store;
     this.#lock = store.internals.lock;
-    this.#rules = rules;
-    this.program = program;
-    this.#countEdits = countEdits;
+    this.#served = served;
     this.welcome = { workers, isNode };
-    const settings: WorkerSettings = {
+    const settings: ActorProcesses = {
       open: {
         store: store.name,
         directory,
@@ -167,7 +162,10 @@ export class TaskHost {
         takesBack: true,
         ...this.welcome,
       },
-      ...(program !== undefined && { program }),
+      code: served,
+      get program() {
+        return served?.program;
+      },
     };
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
@@ -185,7 +183,13 @@ export class TaskHost {
         (job.call.isGuest === true || job.node !== undefined || this.#willBeResubmitted(job)),
       onAllowance: (owner, count) => this.onAllowance(owner, count),
       onFetchError: (job, error) => this.#clients.onFetchError(job, error),
+      versions: served && {
+        code: served,
+        setVersion: (call, version) => this.setVersion(call, version),
+        onLacksCode: job => this.#placement!.onLacksCode(job),
+      },
     });
+    served?.listeners.add(() => this.scheduler.replaceWorkers());
   }
 
   /** Undefined outside a cluster. */
@@ -370,7 +374,8 @@ export class TaskHost {
 
   /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
   readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
-    submit: ({ submit }, from, owner, bundle) => {
+    submit: ({ submit, hasNewCode }, from, owner, bundle) => {
+      if (hasNewCode) this.#served?.expire();
       for (const call of submit) this.#lock.run(() => this.#accept(call, owner, bundle));
       this.#lock.run(() => {
         const otherWorkers = this.#placement?.otherWorkers;
@@ -421,9 +426,9 @@ export class TaskHost {
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
-      const accepted = file === undefined || call.code ? call : { ...call, file };
+      const accepted = this.#withCode(file === undefined || call.code ? call : { ...call, file }, owner);
       this.observer?.onSubmit(accepted);
-      this.submit(accepted, owner, parent);
+      this.#route(accepted, owner, parent);
     });
     if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
   }
@@ -440,19 +445,40 @@ export class TaskHost {
     else this.placement.openGate(node, text, goesOn);
   }
 
-  /** Replaces the workers if they may have loaded an outdated version of a module. */
-  checkForEdits(module: string): void {
-    const edits = this.#countEdits?.(module) ?? 0;
-    if (edits !== this.#edits) this.scheduler.replaceWorkers();
-    this.#edits = edits;
-  }
-
   /** Runs a call here or on another node. @throws if the rules forbid its module, or it can never run */
   submit(call: TaskCall, owner: number, parent?: number): void {
-    if (call.file === undefined) this.#rules?.check(call);
-    if (!call.code) this.checkForEdits(call.module);
+    this.#route(this.#withCode(call, owner), owner, parent);
+  }
+
+  /** Records that a call runs another version than it was submitted with. */
+  setVersion(call: TaskCall, version: string): void {
+    if (call.version === version) return;
+    call.version = version;
+    this.observer?.onVersion(call);
+  }
+
+  // On a server, adds the version of the call's module, and where that is here.
+  #withCode(call: TaskCall, owner: number): TaskCall {
+    const served = this.#served;
+    if (served === undefined || call.file !== undefined) return call;
+    if (call.code) {
+      served.rules.checkCode(call.task);
+      return call;
+    }
+    if (call.isExact) return { ...call, ...(served.find(call.module, call.version!) ?? { lacksCode: true }) };
+    const local = served.admit(call.module);
+    const executable = this.#clients.executableOf(owner);
+    if (executable === undefined || !served.differsFrom(executable)) return { ...call, ...local };
+    const { version } = executable;
+    if (this.placement?.hasExecutable(version)) return { ...call, version, isExact: true, lacksCode: true };
+    served.checkSupersedes(executable);
+    return { ...call, ...local };
+  }
+
+  #route(call: TaskCall, owner: number, parent: number | undefined): void {
     const { placement } = this;
-    const isPlaced = call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
+    const isPlaced =
+      call.lacksCode || call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
     if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) placement.place(call, owner, parent);
     else this.scheduler.addReceived(call, owner, parent);
   }
@@ -465,9 +491,17 @@ export class TaskHost {
     const job = this.scheduler.jobs.get(parent ?? 0);
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
-    if (file === undefined) this.#rules?.check({ module, task: type });
-    const source = { module, type, ...(file !== undefined && { file }) };
+    const source = file === undefined ? { module: this.#actorModule(module, owner), type } : { module, type, file };
     return await this.createActor(source, rules, this.#store.internals.refs.bind(refOf(args)), job?.owner ?? owner);
+  }
+
+  #actorModule(module: string, owner: number): string {
+    const served = this.#served;
+    if (served === undefined) return module;
+    const local = served.admit(module);
+    const executable = this.#clients.executableOf(owner);
+    if (executable !== undefined && served.differsFrom(executable)) served.checkSupersedes(executable);
+    return local.module;
   }
 
   #withNode(actor: FoundActor): FoundActor {

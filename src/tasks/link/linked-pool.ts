@@ -5,6 +5,7 @@ import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
+import { taskLoadCount } from "../client/task.ts";
 import {
   type ActorAddress,
   type ActorInfo,
@@ -32,6 +33,8 @@ export class LinkedPool extends PoolClient implements ActorPool {
   #welcome: Welcome;
   readonly #send: (message: FromClient) => void;
   #submitted: SubmitMessage[] = [];
+  /** The `taskLoadCount` when calls were last sent. */
+  #loadCount = 0;
   /** Retains the arguments and results of calls until the host acknowledges them. */
   readonly #unacknowledged: Request[] = [];
   /** The other requests, until their replies have been read. */
@@ -191,7 +194,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
     const submitted = this.#submitted;
     this.#submitted = [];
     for (let at = 0; at < submitted.length; at += MAX_CALLS) {
-      this.#send({ submit: submitted.slice(at, at + MAX_CALLS) });
+      const hasNewCode = this.#loadCount !== taskLoadCount() || undefined;
+      this.#loadCount = taskLoadCount();
+      this.#send({ submit: submitted.slice(at, at + MAX_CALLS), hasNewCode });
     }
   }
 }

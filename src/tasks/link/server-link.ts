@@ -12,7 +12,14 @@ import { LocalServer } from "../../store/cluster/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../../store/wait/wait-options.ts";
-import { PROTOCOL_HEADER, RESUBMITS_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
+import {
+  EXECUTABLE_HEADER,
+  PROTOCOL_HEADER,
+  RESUBMITS_HEADER,
+  TASK_PROTOCOL,
+  type ToClient,
+  type Welcome,
+} from "../protocol/messages.ts";
 import { RECONNECT_BACKOFF_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 
 export interface ServerAddress {
@@ -102,6 +109,12 @@ export async function reconnect(
   }
 }
 
+function describeExecutable(): string {
+  const { describeOwnExecutable } = require("../code/version.ts") as typeof import("../code/version.ts");
+  const { version, builtAt } = describeOwnExecutable();
+  return `${version} ${builtAt}`;
+}
+
 async function handshake(
   { path, store, resubmits }: ServerAddress,
   onMessage: (message: ToClient) => void,
@@ -117,6 +130,7 @@ async function handshake(
       host: "localhost",
       [PROTOCOL_HEADER]: String(TASK_PROTOCOL),
       ...(resubmits && { [RESUBMITS_HEADER]: "1" }),
+      ...(Bun.isStandaloneExecutable && { [EXECUTABLE_HEADER]: describeExecutable() }),
     });
     // Loaded here, because it would add a tenth to the start-up of every pool and worker.
     const { createConnection } = process.getBuiltinModule("node:net");

@@ -61,19 +61,6 @@ export function bundleAt(file: string): Bundle | undefined {
   return { file, kind: magic.toString("latin1") === "\x7fELF" ? "executable" : "bundle" };
 }
 
-/** Returns a function that counts how often it has found the bundle replaced. */
-export function countReplacements({ file }: Pick<Bundle, "file">): () => number {
-  const changedAt = () => statSync(file, { throwIfNoEntry: false })?.ctimeMs;
-  let last = changedAt();
-  let count = 0;
-  return () => {
-    const current = changedAt() ?? last;
-    if (current !== last) count++;
-    last = current;
-    return count;
-  };
-}
-
 let startTimeoutMs: number | undefined;
 
 /** How long a bundle's worker may take to start. It repeats what this process did before its first worker. */

@@ -34,13 +34,15 @@ export interface WorkerProgram {
   readonly environment: Readonly<Record<string, string>>;
   /** Command-line arguments after the file. Default: none. */
   readonly args?: readonly string[];
+  /** See `Inherited`. */
+  readonly sharesPackage?: boolean;
 }
 
 /** How a host starts its workers. */
 export interface WorkerSettings {
   readonly open: OpenMessage;
   /** Default: this package's worker script or bundle, with the command-line arguments of this process. */
-  readonly program?: WorkerProgram;
+  readonly program?: WorkerProgram | undefined;
 }
 
 const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
@@ -115,10 +117,6 @@ export function ownProgram(): WorkerProgram {
   return { file: PROGRAM, ...ownBundle(), environment: {}, args: process.argv.slice(2) };
 }
 
-export function workerProgramFile(program: WorkerProgram | undefined): string {
-  return program?.file ?? PROGRAM;
-}
-
 /** The live child processes of all hosts in this process. */
 const running = new Set<Child>();
 
@@ -180,7 +178,7 @@ export class Child {
   /** `file` is a descriptor that the process inherits as fd 3. */
   constructor(program: WorkerProgram = ownProgram(), forwardsLines = false, file?: number) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
-    this.#inherited = inherited;
+    this.#inherited = program.sharesPackage ? { ...inherited, sharesPackage: true } : inherited;
     this.#stderr = new StderrRelay(forwardsLines);
     using _sink = { [Symbol.dispose]: () => closeSync(this.#stderr.sink) };
     this.#child = Bun.spawn(command, {

@@ -58,6 +58,8 @@ interface DefinitionGroup<T> {
 export class Definitions<T> {
   /** By module, then by name. Every call looks up its task, and building a joint key would take longer than that. */
   readonly #modules = new Map<string, Map<string, DefinitionGroup<T>>>();
+  /** Grows whenever a module with definitions is evaluated. */
+  loadCount = 0;
 
   /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
@@ -114,8 +116,26 @@ export class Definitions<T> {
     if (known !== undefined && known.evaluation === evaluation) return known;
     const group = { evaluation, definitions: [], countsBySite: new Map() };
     byName.set(name, group);
+    this.loadCount++;
     return group;
   }
+}
+
+/** The directory of some modules for their submitter, and the one that holds them here. */
+export type Relocation = readonly [from: string, to: string];
+
+let relocation: Relocation | undefined;
+
+/** Sets where the submitter of the current call has its modules. */
+export function setRelocation(next: Relocation | undefined): void {
+  relocation = next;
+}
+
+/** Translates the module of a task or actor class that was passed as a value. */
+export function localPathOf(module: string): string {
+  if (relocation === undefined) return module;
+  const [from, to] = relocation;
+  return `${module}/`.startsWith(`${from}/`) && !module.startsWith(`${to}/`) ? to + module.slice(from.length) : module;
 }
 
 /** Shared by all copies of this package in a process. */

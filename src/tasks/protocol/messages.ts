@@ -6,6 +6,7 @@
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
+import type { Relocation } from "./definitions.ts";
 import type { ErrorText } from "./failure.ts";
 
 /**
@@ -26,6 +27,9 @@ export const PROTOCOL_HEADER = "plasmid-task-protocol";
  * has stopped. The server then leaves their results pending. Earlier releases ignore it, and those results are lost.
  */
 export const RESUBMITS_HEADER = "plasmid-task-resubmits";
+
+/** The request header in which a compiled client sends its `ClientExecutable`: `VERSION BUILT_AT`. Earlier releases ignore it. */
+export const EXECUTABLE_HEADER = "plasmid-task-executable";
 
 /** The version of a compiled program, and its file's mtime in milliseconds since the Unix epoch. */
 export interface ClientExecutable {
@@ -77,6 +81,8 @@ export interface NamedTask {
   readonly each?: boolean | undefined;
   /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;
+  /** Set if the submitter has the module under another path. Earlier releases ignore it. */
+  readonly relocation?: Relocation | undefined;
 }
 
 /** A path, and its `stampOf` at some time. */
@@ -121,6 +127,8 @@ export interface Inherited {
   readonly bunOptions?: string | undefined;
   /** The host's `TASK_PROTOCOL`, for a bundle to check, since the host cannot read the bundle's own. */
   readonly protocol?: number;
+  /** All modules get the worker's copy of this package, because they may belong to several releases of an application. */
+  readonly sharesPackage?: true;
 }
 
 /** Locates an actor's class. */
@@ -155,7 +163,8 @@ export const isActorDetails = is.object({
   module: is.string,
   /** True until the constructor has returned. */
   isStarting: is.boolean,
-  /** For a detached actor, the `sourceVersionOf` its module when its process started. */
+  /** For a detached actor, the version of its module when its process started, and the `relativePartOf` that. */
+  fullVersion: is.optional(is.string),
   version: is.optional(is.string),
   /** See `ActorInfo`. */
   isOutdated: is.boolean,
@@ -173,7 +182,7 @@ export interface ActorInfo {
   readonly calls: number;
   /** How often it has restarted after a crash. */
   readonly restarts: number;
-  /** Whether it is detached, and its module or one of the module's relative imports has changed since it started. */
+  /** Whether it is detached, and its module or anything that the module imports has changed since it started. */
   readonly isOutdated: boolean;
 }
 
@@ -236,6 +245,8 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
   run: {
     run: PackedRuns;
     tasks: readonly NamedTask[];
+    /** From a server, the files that the worker must find once it has imported these modules. See `stale`. */
+    stamps?: Readonly<Record<string, readonly Stamp[]>>;
     more?: readonly (readonly [job: number, results: readonly RefWords[]])[];
   };
 }
@@ -276,12 +287,20 @@ export function receivedOptions(options: JobOptions): JobOptions {
 }
 
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
-export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest" | "sizes"> & NamedTask;
+export type SubmitMessage = Omit<
+  is.Shape<typeof isSubmit>,
+  "file" | "isGuest" | "sizes" | "isExact" | "lacksCode" | "version" | "relocation"
+> &
+  NamedTask;
 const isSubmit = is.object({
   // Reject these fields from clients: only the server may set them.
   file: is.absent,
   isGuest: is.absent,
   sizes: is.absent,
+  version: is.absent,
+  isExact: is.absent,
+  lacksCode: is.absent,
+  relocation: is.absent,
   module: is.string,
   task: is.string,
   code: is.optional(is.boolean),
@@ -318,7 +337,8 @@ const isActorRequest = is.object({
 
 /** Requests to a host from an application, task or actor. The host writes any reply into the object `answer`. */
 export interface ClientRequests {
-  submit: { submit: readonly SubmitMessage[] };
+  /** `hasNewCode`: the client has loaded a module with tasks since its last such message. */
+  submit: { submit: readonly SubmitMessage[]; hasNewCode?: boolean | undefined };
   cancel: { cancel: RefWords };
   /** Resumes or stops a paused generator, which may be on another node. `gate` is the string form of its gate's ref. */
   gate: { gate: string; goesOn: boolean };
@@ -339,7 +359,7 @@ export interface ClientRequests {
 
 /** Validates a message that a client has sent to a server. */
 export const isClientRequest = is.tagged<ClientRequests>({
-  submit: is.object({ submit: is.array(isSubmit) }),
+  submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean) }),
   cancel: is.object({ cancel: isRefWords }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
@@ -386,6 +406,8 @@ export interface WorkerReports {
   retire: { retire: true };
   /** The process needs time to stop: see `onWorkerStop`. Earlier releases ignore it. */
   hasStopHooks: { hasStopHooks: true };
+  /** The files of this module differ from its `stamps`, so the process starts none of its tasks. */
+  stale: { stale: string };
 }
 
 export type FromClient = Message<ClientRequests>;

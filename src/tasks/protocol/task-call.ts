@@ -24,8 +24,12 @@ export interface TaskCall extends NamedTask {
   readonly usedRetries?: number;
   /** On a server, the version of the module that the call runs. */
   version?: string | undefined;
+  /** No other version will do. Otherwise `version` follows the edits that happen before the call starts. */
+  readonly isExact?: boolean;
   /** This node does not have that version, so only another one can run the call. */
-  readonly lacksCode?: boolean;
+  lacksCode?: boolean;
+  /** Called instead of rejecting the results, if no node has that version. */
+  readonly onNoCode?: (reason: string) => void;
   /** The task is a generator. */
   readonly stream?: boolean | undefined;
   /**

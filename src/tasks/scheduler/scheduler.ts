@@ -52,7 +52,7 @@ export interface SchedulerOptions {
   readonly spawned?: SpawnedWorker[];
 }
 
-export interface SchedulerEvents extends Pick<ProcessHost, "onRequest">, Pick<InputsHost, "onFetchError"> {
+export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versions">, Pick<InputsHost, "onFetchError"> {
   readonly onEnd: (job: Job) => void;
   /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
   readonly isLeftToOwner: (job: Job) => boolean;
@@ -477,9 +477,9 @@ export class Scheduler {
 
   #spawn(worker: Worker): void {
     const { open, program } = this.#settings;
-    const { onRequest } = this.#events;
+    const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
-    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults };
+    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
     if (this.#state.config.isInline) {
       this.#inline = new InlineWorker(this.#store, open.origin, worker, host);
       this.#executors.set(worker, this.#inline);
@@ -536,7 +536,9 @@ export class Scheduler {
     this.#dropArguments(job.call, isLeft);
     const involved = cause && worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
     const failure = cause && new Failure({ ...failureFor(job, cause, involved), task });
-    if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
+    const { onNoCode } = job.call;
+    if (onNoCode !== undefined && typeof cause === "object" && cause.kind === "version") onNoCode(cause.message);
+    else if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
     // Each node counts the tasks that it ran.
     if (cause !== undefined || !isAway(from)) this.history.count(job, failure);
     else this.history.journal?.forget(job);

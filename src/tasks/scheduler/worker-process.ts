@@ -1,5 +1,6 @@
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
+import type { ServedCode } from "../code/served-code.ts";
 import { isCancelled } from "../core/cancel.ts";
 import type { Inspection } from "../core/events.ts";
 import type { Job } from "../core/job.ts";
@@ -7,7 +8,15 @@ import type { Worker } from "../core/worker.ts";
 import type { Child } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
-import type { FromClient, NamedTask, OpenMessage, RefWords, ToWorker, WorkerReports } from "../protocol/messages.ts";
+import type {
+  FromClient,
+  NamedTask,
+  OpenMessage,
+  RefWords,
+  Stamp,
+  ToWorker,
+  WorkerReports,
+} from "../protocol/messages.ts";
 import { REPORT_WORDS, RunFlag } from "../protocol/messages.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -17,7 +26,21 @@ import type { Executor, ExecutorHost } from "./executor.ts";
 export interface ProcessHost extends ExecutorHost {
   /** Called when a task sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
+  readonly versions?: VersionHost | undefined;
 }
+
+/** On a server, decides about calls whose code changes while they are queued. */
+export interface VersionHost {
+  readonly code: Pick<ServedCode, "graphOf" | "refresh">;
+  /** Records that a call runs another version than it was submitted with. */
+  setVersion(call: TaskCall, version: string): void;
+  /** Called for a job that needs a version that is gone. It is queued again, and must leave the queue. */
+  onLacksCode(job: Job): void;
+}
+
+/** Files that never stop changing must not starve a job. After this many stale workers, the next one does not check. */
+const MAX_STALE_WORKERS = 3;
+const staleCounts = new WeakMap<Job, number>();
 
 /** Runs jobs in a child process. */
 export class WorkerProcess implements Executor {
@@ -33,6 +56,8 @@ export class WorkerProcess implements Executor {
   /** The task definitions by number. */
   readonly #tasks: NamedTask[] = [];
   #lastTask = 0;
+  /** On a server, the version of each module that the process was sent a task of. */
+  readonly #versions = new Map<string, string>();
 
   constructor(store: Store, { child, state }: SpawnedWorker, open: OpenMessage, worker: Worker, host: ProcessHost) {
     this.#store = store;
@@ -50,7 +75,10 @@ export class WorkerProcess implements Executor {
     return this.#child.exitSummary;
   }
 
-  run(jobs: readonly Job[]): void {
+  run(assigned: readonly Job[]): void {
+    const { versions } = this.#host;
+    const stamps = versions && this.#stampsFor(assigned, versions);
+    const jobs = versions === undefined ? assigned : this.#withoutOutdated(assigned, versions);
     const run: number[] = [];
     const more: [number, RefWords[]][] = [];
     const knownCount = this.#tasks.length;
@@ -65,7 +93,44 @@ export class WorkerProcess implements Executor {
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
     }
     const tasks = this.#tasks.slice(knownCount);
-    this.#child.send(more.length > 0 ? { run, tasks, more } : { run, tasks });
+    const message = more.length > 0 ? { run, tasks, more } : { run, tasks };
+    this.#child.send(stamps === undefined ? message : { ...message, stamps });
+  }
+
+  #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {
+    let stamps: Record<string, readonly Stamp[]> | undefined;
+    for (const job of jobs) {
+      const { module } = job.call;
+      if (this.#versions.has(module) || job.call.code || job.call.file !== undefined) continue;
+      const { version, files } = code.graphOf(module);
+      this.#versions.set(module, version);
+      if ((staleCounts.get(job) ?? 0) < MAX_STALE_WORKERS) stamps = { ...stamps, [module]: files };
+    }
+    return stamps;
+  }
+
+  #withoutOutdated(jobs: readonly Job[], versions: VersionHost): readonly Job[] {
+    const outdated: Job[] = [];
+    for (const job of jobs) {
+      const { call } = job;
+      const loaded = call.version && this.#versions.get(call.module)!;
+      if (loaded === call.version) continue;
+      if (call.isExact) outdated.push(job);
+      else versions.setVersion(call, loaded!);
+    }
+    if (outdated.length === 0) return jobs;
+    this.#host.emit({ type: "recalled", worker: this.#worker, jobs: outdated });
+    for (const job of outdated) if (job.state === "ready") versions.onLacksCode(job);
+    return jobs.filter(job => !outdated.includes(job));
+  }
+
+  #onStale(module: string): void {
+    const worker = this.#worker;
+    this.#host.emit({ type: "retire", worker });
+    this.#host.versions?.code.refresh(module);
+    const jobs = this.recall([...worker.jobs.values()], true);
+    for (const job of jobs) staleCounts.set(job, (staleCounts.get(job) ?? 0) + 1);
+    this.#host.emit({ type: "recalled", worker, jobs });
   }
 
   recall(jobs: readonly Job[], isForced: boolean): Job[] {
@@ -123,6 +188,7 @@ export class WorkerProcess implements Executor {
       isFull: ({ isFull }) => this.#host.emit({ type: "full", worker: this.#worker, isFull }),
       answered: () => this.#host.emit({ type: "answered", worker: this.#worker }),
       retire: () => this.#host.emit({ type: "retire", worker: this.#worker }),
+      stale: ({ stale }) => this.#onStale(stale),
       called: ignore,
       disposed: ignore,
       hasStopHooks: ignore,
@@ -178,17 +244,24 @@ export class WorkerProcess implements Executor {
     return sent.job;
   }
 
-  #numberOf({ module, task, code, each, file }: TaskCall): number {
+  #numberOf({ module, task, code, each, file, relocation }: TaskCall): number {
     // Consecutive calls usually have the same task, which saves building the key.
     const last = this.#tasks[this.#lastTask];
-    if (last?.task === task && last.module === module && last.code === code && last.each === each)
-      return this.#lastTask;
+    const isSame = last?.task === task && last.module === module && last.code === code && last.each === each;
+    if (isSame && last.relocation === relocation) return this.#lastTask;
     this.#lastTask = this.#known.getOrInsert(
-      `${module}\n${task}\n${code === true}\n${each === true}`,
+      `${module}\n${task}\n${code === true}\n${each === true}\n${relocation}`,
       this.#known.size,
     );
     if (this.#lastTask === this.#tasks.length)
-      this.#tasks.push({ module, task, ...(code && { code }), ...(each && { each }), ...(file && { file }) });
+      this.#tasks.push({
+        module,
+        task,
+        ...(code && { code }),
+        ...(each && { each }),
+        ...(file && { file }),
+        relocation,
+      });
     return this.#lastTask;
   }
 }

@@ -1,7 +1,8 @@
 import { type Inherited, TASK_PROTOCOL } from "../protocol/messages.ts";
 
 /** Replays the host's startup: runs its preloads, then changes to its working directory. */
-export async function inherit({ preloads, cwd, bunOptions, protocol = TASK_PROTOCOL }: Inherited): Promise<void> {
+export async function inherit(inherited: Inherited): Promise<void> {
+  const { preloads, cwd, bunOptions, protocol = TASK_PROTOCOL, sharesPackage } = inherited;
   if (protocol !== TASK_PROTOCOL) {
     console.error(
       `This bundle uses task protocol ${TASK_PROTOCOL}, but its host uses ${protocol}. Use one release for both.`,
@@ -9,6 +10,7 @@ export async function inherit({ preloads, cwd, bunOptions, protocol = TASK_PROTO
     process.exit(1);
   }
   if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
+  if (sharesPackage) (require("./share-package.ts") as typeof import("./share-package.ts")).sharePackage();
   const start = process.cwd();
   for (const preload of preloads) {
     try {

@@ -5,6 +5,7 @@ import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import type { Outcome } from "../core/events.ts";
 import { isPending } from "../protocol/arguments.ts";
+import { setRelocation } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
 import {
   type FromWorker,
@@ -12,6 +13,7 @@ import {
   PACKED_WORDS,
   REPORT_WORDS,
   RunFlag,
+  type Stamp,
   type WorkerCommands,
 } from "../protocol/messages.ts";
 import { aheadAfter } from "../protocol/pacing.ts";
@@ -99,6 +101,8 @@ export class Runner {
   readonly #tasks: NamedTask[] = [];
   /** Errors of modules that threw during import after defining their tasks. Test files do that in a worker. */
   readonly #importErrors = new Map<string, string>();
+  /** The modules that are not known to have been imported in the version that the server expects. */
+  readonly #unverified = new Map<string, readonly Stamp[]>();
   #done: number[] = [];
   /** The errors of the tasks in `#done`, by job number. */
   #errors: Record<number, ErrorText> | undefined;
@@ -142,10 +146,11 @@ export class Runner {
     });
   }
 
-  add({ run, tasks, more }: WorkerCommands["run"]): void {
+  add({ run, tasks, more, stamps }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
     this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
+    for (const module in stamps) this.#unverified.set(module, stamps[module]!);
     const others = more && new Map(more);
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
       const job = run[at]!;
@@ -282,7 +287,7 @@ export class Runner {
 
   async #run(call: QueuedCall): Promise<void> {
     const { job, number } = call;
-    const { module, task, code } = this.#tasks[number]!;
+    const { module, task, code, relocation } = this.#tasks[number]!;
     const cancellation = new Cancellation();
     const mark = this.#store.internals.writer.requestedBytes;
     this.#running.set(job, { call, start: now(), mark, cancellation, isReported: false, error: undefined });
@@ -290,8 +295,14 @@ export class Runner {
     if (call.isLight) this.#light++;
     if (call.isAlone) this.#isAlone = true;
     let outcome: Outcome = "failed";
-    const found = code ? undefined : (findTask(module, task) ?? (await this.#import(number)));
-    if (found instanceof Failure) {
+    const isUnverified = !code && this.#unverified.size > 0 && this.#unverified.has(module);
+    const known = isUnverified ? undefined : findTask(module, task);
+    const found = code ? undefined : (known ?? (await this.#import(number)));
+    setRelocation(relocation);
+    // Without a claim, the host cannot take the call back.
+    if (isUnverified && call.claim !== 0 && !this.#verify(module)) {
+      this.#send({ stale: module });
+    } else if (found instanceof Failure) {
       // A call that was recalled during the import may succeed elsewhere. So may a retry, in a cluster.
       const isOurs = this.#state.begin(call.claim);
       if (isOurs && call.isOnNode && call.mayRetry) outcome = "retry";
@@ -429,6 +440,14 @@ export class Runner {
     // The host must not subtract the count from tasks that have already finished.
     this.flush();
     this.#send({ blocked, isVacant });
+  }
+
+  // An edit between the server's scan and this import would make the call run an unknown mix of versions.
+  #verify(module: string): boolean {
+    const { areCurrent } = require("../code/stamp.ts") as typeof import("../code/stamp.ts");
+    if (!areCurrent(this.#unverified.get(module) ?? [])) return false;
+    this.#unverified.delete(module);
+    return true;
   }
 
   // Imports a call's module and looks up its task.

@@ -11,10 +11,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { now } from "../../base/clock.ts";
 import { procDirectory } from "../../base/procfs.ts";
-import { timeouts } from "../../base/timeouts.ts";
-import { sourcesOf } from "../../tasks/protocol/module-sources.ts";
+import { graphOf } from "../../tasks/code/version.ts";
 
 /** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */
 const PACKAGE = "plasmid-store";
@@ -47,46 +45,18 @@ export interface BundleFile {
   readonly arrived: Promise<void>;
 }
 
-/** Computes module versions, and builds and stores bundles for nodes that lack a module. */
-export class ModuleTexts {
-  readonly #versions = new Map<string, { readonly version: string; readonly at: number }>();
+/** Builds bundles for nodes that lack a module, and stores those of other nodes. */
+export class ModuleBundles {
   readonly #bundles = new Map<string, Promise<string>>();
   /** Bundles received from other nodes, by version and module. */
   readonly #files = new Map<string, BundleFile>();
-  /** The last seen hash of each scanned file, for detecting edits. */
-  readonly #hashes = new Map<string, number | bigint>();
-  #edits = 0;
   #directory: string | undefined;
 
-  /** Returns a hash of a module's source and its relative imports, or "" if the module does not exist. */
-  versionOf(module: string): string {
-    const known = this.#versions.get(module);
-    if (known !== undefined && now() - known.at < timeouts.moduleVersionMs) return known.version;
-    const { version = "", hashes = [] } = sourcesOf(module) ?? {};
-    for (const [path, hash] of hashes) {
-      if ((this.#hashes.get(path) ?? hash) !== hash) this.#edits++;
-      this.#hashes.set(path, hash);
-    }
-    // Take the time after the scan. Otherwise a slow scan's result would already be expired when it is cached.
-    this.#versions.set(module, { version, at: now() });
-    return version;
-  }
-
-  /**
-   * Rescans a module and returns the number of edits seen in all modules. The count is global because modules can share
-   * imports that a worker has already loaded.
-   */
-  countEdits(module: string): number {
-    this.versionOf(module);
-    return this.#edits;
-  }
-
-  /** Bundles a module with its imports. @throws (rejects) naming the packages or files that cannot be bundled */
+  /** Bundles a version of a module. @throws (rejects) naming what cannot be bundled, or if that version is gone */
   bundleOf(module: string, version: string): Promise<string> {
     const key = `${version} ${module}`;
     return this.#bundles.getOrInsertComputed(key, () => {
-      const bundle = build(module);
-      // Don't cache failures: installing a missing package does not change the version.
+      const bundle = build(module, version);
       bundle.catch(() => this.#bundles.delete(key));
       return bundle;
     });
@@ -132,7 +102,12 @@ function removeStaleDirectories(ownNamespace: string): void {
   }
 }
 
-async function build(module: string): Promise<string> {
+async function build(module: string, version: string): Promise<string> {
+  const checkVersion = () => {
+    if (graphOf(module).version !== version) throw new Error(`${module} has changed, and cannot be sent any more`);
+  };
+  checkVersion();
+  const { imports } = graphOf(module);
   const natives = new Set<string>();
   const { outputs, success, logs } = await Bun.build({
     throw: false,
@@ -143,7 +118,12 @@ async function build(module: string): Promise<string> {
     plugins: [
       {
         name: "own-path",
-        setup({ onLoad }) {
+        setup({ onLoad, onResolve }) {
+          // The bundler shares this process's resolver cache, which may be outdated.
+          onResolve({ filter: /./ }, ({ importer, path: specifier, kind }) => {
+            const path = imports[`${importer}\0${specifier}\0${kind.startsWith("require")}`];
+            return path === undefined ? undefined : { path };
+          });
           onLoad({ filter: /\.node$/ }, ({ path }) => void natives.add(PACKAGE_OF.exec(path)?.[1] ?? path));
           onLoad({ filter: /\.[cm]?[jt]sx?$/ }, async ({ path, loader }) => ({
             contents: withOwnPath(await Bun.file(path).text(), path),
@@ -153,6 +133,7 @@ async function build(module: string): Promise<string> {
       },
     ],
   });
+  checkVersion();
   if (natives.size > 0)
     throw new Error(`${module} needs native code, which cannot be sent to another node: ${[...natives].join(", ")}`);
   if (!success) throw new Error(`${module} cannot be bundled: ${logs.map(({ message }) => message).join("; ")}`);

@@ -1,0 +1,20 @@
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
+
+/** Makes every later import of this package yield this copy, whichever one is installed beside the importer. */
+export function sharePackage(): void {
+  const manifest = join(PACKAGE_ROOT, "package.json");
+  const { name, exports } = JSON.parse(readFileSync(manifest, "utf8")) as { name: string; exports: object };
+  const load = createRequire(manifest);
+  const specifiers = Object.keys(exports).map(subpath => name + subpath.slice(1));
+  const paths = specifiers.map(specifier => load.resolve(specifier));
+  Bun.plugin({
+    name,
+    setup(build) {
+      for (const [i, specifier] of specifiers.entries())
+        build.module(specifier, () => ({ exports: { ...load(paths[i]!) }, loader: "object" }));
+    },
+  });
+}
