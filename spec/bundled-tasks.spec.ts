@@ -4,9 +4,12 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:
 import { dirname, join } from "node:path";
 import { root } from "../scripts/paths.ts";
 import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
+import { TestCluster } from "./cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "./server/serve.ts";
+import { withoutDirectory } from "./support/directory.ts";
 import { pack } from "./support/package.ts";
 import { temporaryFolder } from "./support/program.ts";
+import { until } from "./support/until.ts";
 import { BUNDLED_APP, bundledOutput, IMPORT, OPEN } from "./tasks/bundled-app.ts";
 
 const SERVE = 'Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() })';
@@ -230,6 +233,27 @@ test("after its executable is replaced, a pool still runs its own code, and a se
   expect(await run(app, ["replace", next.file])).toEqual(["1 1\n", ""]);
   expect(await connect()).toEqual(["2 2\n", ""]);
 }, 120_000);
+
+test.skipIf(withoutDirectory)(
+  "a program's tasks never run on an older executable",
+  async () => {
+    using one = build("one/app.ts", "build --compile");
+    using two = build("two/app.ts", "build --compile");
+    await using cluster = await TestCluster.start(0, []);
+    const add = ({ file }: Built) => cluster.add(["--capacity", "16MiB", "--workers", "1", "--modules", file]);
+    const old = await add(one);
+    const connect = (app: Built) => run(app, ["connect"], { PLASMID_DIRECTORY: old.folder.path });
+    expect((await connect(two))[1]).toContain("which is an older build than this program");
+    await add(two);
+    const builds = async () => (await old.connection.nodes()).flatMap(({ executable }) => executable ?? []);
+    await until(async () => new Set(await builds()).size === 2);
+    expect([await connect(two), await connect(one)]).toEqual([
+      ["2 2\n", ""],
+      ["1 1\n", ""],
+    ]);
+  },
+  120_000,
+);
 
 test("a server that was not given the bundle's file says so", async () => {
   using bundle = build("guarded.ts", "build");
