@@ -40,13 +40,14 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
     const known = new Map<string, T>();
     return path => known.getOrInsertComputed(path, compute);
   };
+  const realPathOf = cached(path => attempt(() => realpathSync(path)));
   const isInstalled = (path: string) => path.includes("/node_modules/");
 
   // Watches a path. It is stamped before anything is learned from it, so that a concurrent edit causes another scan.
   const read = cached(path => {
     const stamp = stampOf(path);
     const bytes = stamp === "" ? undefined : attempt(() => readFileSync(path));
-    const digest = bytes ? Bun.SHA256.hash(bytes, "base64") : stamp && attempt(() => realpathSync(path));
+    const digest = bytes ? Bun.SHA256.hash(bytes, "base64") : stamp && realPathOf(path);
     files.set(path, [path, stamp, digest ?? ""]);
     return bytes;
   });
@@ -83,7 +84,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
     if (isBuiltin(specifier) || `${specifier}/`.startsWith(`${OWN_PACKAGE}/`)) return undefined;
     const directory = dirname(importer);
     const literal = /^[./]/.test(specifier) ? resolve(directory, specifier) : undefined;
-    if (literal !== undefined && read(literal) !== undefined) return attempt(() => realpathSync(literal));
+    if (literal !== undefined && read(literal) !== undefined) return realPathOf(literal);
     isComplete &&= resolves;
     if (!resolves) return undefined;
     packageOf(directory);
