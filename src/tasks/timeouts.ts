@@ -123,7 +123,7 @@ export const RETRY_DELAY_MS = 100;
 /** The delay between retries stops doubling here. */
 export const MAX_RETRY_DELAY_MS = 10_000;
 
-/** How often a worker checks whether its running tasks are waiting for the store, so that another can start. */
+/** How soon a worker notices that its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;
 
 /** How often `map` checks its tasks for failures while it waits for its next item. */

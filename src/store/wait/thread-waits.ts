@@ -6,9 +6,9 @@ import { now } from "../../base/clock.ts";
 export const threadWaits: {
   /** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */
   count: number;
-  /** Called whenever such a wait begins. */
-  onBegin: (() => void) | undefined;
-} = { count: 0, onBegin: undefined };
+  /** Called whenever such a wait begins or ends. */
+  onChange: (() => void) | undefined;
+} = { count: 0, onChange: undefined };
 
 /** Receives 1 when a wait begins, and -1 when it ends. */
 type WaitListener = (change: 1 | -1) => void;
@@ -26,10 +26,11 @@ export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
 export function beginWait(): () => void {
   const onChange = waitListeners?.getStore();
   threadWaits.count++;
-  threadWaits.onBegin?.();
+  threadWaits.onChange?.();
   onChange?.(1);
   return () => {
     threadWaits.count--;
+    threadWaits.onChange?.();
     onChange?.(-1);
   };
 }

@@ -138,7 +138,7 @@ export class Runner {
     this.#isNode = isNode;
     const { core, at } = store.internals.segment;
     this.#maxBatchBytes = (BATCH_SHARE * core.plasmid_capacity_mib(at) * 2 ** 20) / sharers;
-    threadWaits.onBegin = () => this.#watch();
+    threadWaits.onChange = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
       this.#send({ isFull });
@@ -241,6 +241,7 @@ export class Runner {
   // Gives the host time to take a task back. It does not count as blocked meanwhile, so the host sees a queue.
   async #hold(): Promise<void> {
     this.#held++;
+    this.#watch();
     await new Promise<void>(resolve => startTimeout(resolve, IDLE_TASK_POLL_MS));
     this.#held--;
   }
@@ -248,6 +249,7 @@ export class Runner {
   #begin({ job, claim, isLight }: QueuedCall): boolean {
     if (this.#hasEnded || !this.#state.begin(claim)) return false;
     if (!isLight && this.#running.has(job)) this.#begun.add(job);
+    this.#watch();
     return true;
   }
 
@@ -418,14 +420,15 @@ export class Runner {
     this.#since = time;
   }
 
-  // Periodically counts the tasks that wait for the store, if any may. The timer fires only while no task is computing.
+  // Recounts the tasks that wait for the store, after a change. The timer fires only while no task is computing.
   #watch(): void {
     const mayBeBlocked = this.#running.size > 0 && threadWaits.count + this.#blocked > 0;
     if (this.#timer !== undefined || (!mayBeBlocked && this.#returned === undefined)) return;
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       this.#countBlocked();
-      this.#next();
+      // Only a queue needs polling. Many workers may do nothing but wait.
+      if (this.#queue.length > 0) this.#next();
     }, IDLE_TASK_POLL_MS);
   }
 
