@@ -9,6 +9,7 @@ import { validate } from "../../src/tasks/core/validate.ts";
 import type { Worker } from "../../src/tasks/core/worker.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
+import { SUBTASK_STALL_MS } from "../../src/tasks/timeouts.ts";
 
 /** A pool whose workers start at once, and whose tasks all block as soon as they have started. */
 function blockingPool(slots: number) {
@@ -64,6 +65,23 @@ test("calls of a task with `cpus: 0` spread over as many workers as there are sl
     emit({ type: "finished", worker: workerOf(job), job, outcome: "done" });
   const light = times(20, () => submit("light", { cpus: 0 }));
   expect(new Set(light.map(({ worker }) => worker)).size).toBe(2);
+});
+
+test("the wait for an extra worker is no stall, however slowly it starts", () => {
+  const { state, submit } = blockingPool(2);
+  const [, computing] = times(2, () => submit("parent"));
+  const job = new Job(99, computing!.call, 0, computing!.number, computing);
+  const worker = state.workers.get(computing!.worker)!;
+  const events: Event[] = [
+    { type: "blocked", worker, count: 0 },
+    { type: "submit", job, isAway: false },
+    { type: "dispatch" },
+  ];
+  for (const event of events) handle(state, event, 0);
+  for (let now = 0; now < 3 * SUBTASK_STALL_MS; now += 1000)
+    for (const effect of handle(state, { type: "tick" }, now))
+      if (effect.type === "probe") handle(state, { type: "answered", worker: effect.worker }, now);
+  expect([job.state, state.hasReportedStall]).toEqual(["ready", false]);
 });
 
 test("tasks that have died together are retried apart", () => {

@@ -158,6 +158,7 @@ function onTimer(state: State, { job }: EventOf<"timer">): void {
 
 function onReady(state: State, { worker }: EventOf<"ready">): void {
   state.failedStarts = 0;
+  state.stall = undefined;
   worker.since = state.now;
   if (worker.phase === "starting") worker.phase = "ready";
 }

@@ -69,6 +69,8 @@ function checkStall(state: State): void {
     return;
   }
   state.stall = undefined;
+  // Deeply nested tasks make progress by starting one extra worker after another.
+  if (state.workers.values().some(({ phase }) => phase === "starting")) return;
   // A worker that has not answered is computing.
   if (busy.some(({ openProbes, isThreadBlocked }) => openProbes > 0 && !isThreadBlocked)) return;
   const holds = (job: Job, worker: Worker) => job.call.options.resources !== undefined || job.cpus * worker.slots > 0;
