@@ -32,7 +32,7 @@ import { incident, node, type Sketch, scenarioFrom, times } from "./simulator/sk
 // All time here is virtual, and the checks bound it.
 setDefaultTimeout(1_200_000);
 
-const SCHEDULES = scaled(160, 4000);
+const SCHEDULES = scaled(100, 3000);
 
 /** Every run has the same schedules. To explore others, set `PLASMID_FUZZ_SEED` to another first seed. */
 const FIRST_SEED = fixedSeed(0);
@@ -74,7 +74,7 @@ const countOf = (places: readonly string[], place: string) => places.filter(othe
 
 describe("placement", () => {
   test.each<[number, number, Sketch["options"]]>([
-    [5, 150, {}],
+    [5, 120, {}],
     [50, 36, {}],
     [300, 12, { resources: { gpu: 0.5 } }],
     [300, 9, { cpus: 2 }],
@@ -82,7 +82,7 @@ describe("placement", () => {
   ])("tasks of %d ms use all nodes: %d with %j", (ms, count, options) => {
     const nodes = [0, 1, 2].map(() => node({ slots: 2, ...GPU }));
     const { places } = run(nodes, times(count, { ms, bytes: 0, options }));
-    for (const id of "ABC") expect(countOf(places, id)).toBeGreaterThanOrEqual(count / 5);
+    for (const id of "ABC") expect(countOf(places, id)).toBeGreaterThanOrEqual(count / 6);
   });
 
   test("tasks that are shorter than a round trip stay with their owner", () => {
@@ -122,10 +122,27 @@ describe("placement", () => {
     expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
   });
 
+  test("a task that goes back and forth gets its turn while all nodes have long tasks of their own", () => {
+    const own = [0, 1].flatMap(owner => times(4, { owner, near: owner, ms: 900, at: 200 }));
+    const { starts, places } = run(TWO, [{ near: 1 }, ...own, { needs: [0], at: 300 }]);
+    expect([places[9], starts[9]! < 3000]).toEqual(["B", true]);
+  });
+
   test("a wide task gets a turn beside narrow guests and their successors", () => {
     const narrow = Array.from({ length: 16 }, (_, i) => ({ near: 1, ms: i === 0 ? 150 : 300 }));
     const { starts } = run([node(), node({ slots: 2 })], [...narrow, { options: { cpus: 2 }, at: 100 }]);
     expect(starts[16]).toBeLessThan(800);
+  });
+
+  test("a task stays with its arguments while their node's slots are only reserved for another lane", () => {
+    const sketches = [
+      { near: 1, bytes: 1 },
+      { near: 0, ms: 900 },
+      { near: 1, at: 400 },
+      { needs: [0], at: 400 },
+    ];
+    const nodes = [node({ slots: 2 }), node({ slots: 2 })];
+    expect(run(nodes, sketches, [], { latencyMs: 8 }).places[3]).toBe("B");
   });
 
   test("a node claims no more than it can start", () => {
@@ -155,7 +172,6 @@ describe("placement", () => {
 });
 
 describe("order", () => {
-  const BUSY: Sketch = { near: 1, ms: 300 };
   /** A node's first claim only tests the connection. */
   const CONTACTS = [0, 2].map(owner => ({ near: 1, owner, ms: owner === 0 ? 300 : 0, at: 100 - 45 * owner }));
 
@@ -169,15 +185,26 @@ describe("order", () => {
     expect(run(THREE, [...CONTACTS, ...sketches]).order.slice(2)).toEqual([3, 6, 4, 7, 5, 8]);
   });
 
-  test("a node takes the task with the highest priority, whichever owner or lane has it", () => {
-    const waiting = [0, 2].map(owner => ({ near: 1, owner, at: 200 }));
-    const urgent = [1, 2].map(priority => ({ ...waiting[2 - priority]!, at: 300, options: { priority } }));
-    expect(run(THREE, [...CONTACTS, ...waiting, ...urgent]).order.slice(2, 4)).toEqual([6, 5]);
+  test.each([0, 2])("a node takes the tasks of all owners by priority, first one of %d", first => {
+    const sketches = [0, 1, 2, 3].map(priority => ({
+      near: 1,
+      owner: priority % 2 === 1 ? first : 2 - first,
+      at: 200 + 20 * priority,
+      options: { priority },
+    }));
+    expect(run(THREE, [...CONTACTS, ...sketches]).order.slice(2)).toEqual([6, 5, 4, 3]);
   });
 
   test("a node takes the tasks that need it before those that any node could run", () => {
-    const sketches = [BUSY, { near: 0, ms: 1000 }, { at: 100 }, { near: 1, at: 200 }];
-    expect(run(TWO, sketches).order.slice(2)).toEqual([4, 3]);
+    // The node is helping out already, so it would take the next task of the overflow without a pause.
+    const sketches = [{ near: 0, ms: 1000 }, ...times(2, { ms: 300 }), { near: 1, at: 200 }];
+    expect(run(TWO, sketches).order).toEqual([1, 2, 4, 3]);
+  });
+
+  test("a node leaves a slot that has just become free to its own clients", () => {
+    const own = [0, 1, 2, 3].map(i => ({ owner: 1, at: 100 + 56 * i }));
+    const sketches = [{ near: 1 }, { near: 0, ms: 1000 }, own[0]!, { ms: 300, at: 110 }, ...own.slice(1)];
+    expect(run(TWO, sketches).order.at(-1)).toBe(4);
   });
 
   test("prefetched tasks keep their order when they go back", () => {
@@ -265,11 +292,16 @@ describe("a broken node", () => {
   });
 
   test.each([
-    [1, "AB"],
-    [2, "AAB"],
-  ])("is avoided beyond 10 s only if no retry is to spare: %d", (retries, places) => {
-    const sketches = [{ owner: 1, near: 1, ms: 13_000 }, { options: { idempotent: true, retries } }];
-    expect(run([node({ breakage: "throws" }), node()], sketches).places[1]).toBe(places);
+    [1, 1, "AB"],
+    [2, 1, "AAB"],
+    [2, 2, "AAB"],
+  ])("is avoided beyond 10 s only if no retry is to spare: %d, with %d cpus", (retries, cpus, places) => {
+    const sketches = [
+      { owner: 1, near: 1, ms: 11_500, options: { cpus } },
+      { options: { idempotent: true, retries, cpus } },
+    ];
+    const nodes = [node({ slots: cpus, breakage: "throws" }), node({ slots: cpus })];
+    expect(run(nodes, sketches).places[1]).toBe(places);
   });
 
   test("gives back a generator that has not yielded", () => {

@@ -12,7 +12,8 @@ export class ServerCall implements Call {
   isVoid = false;
   wasOnWorker = false;
   hasStarted = false;
-  hasYielded = false;
+  /** It is a generator, and has yielded. */
+  isSpent = false;
   /** What the task does on this node. */
   readonly program: ClusterProgram;
   /** The version of its module that a worker loads. */

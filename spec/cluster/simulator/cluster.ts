@@ -222,14 +222,20 @@ export class Cluster {
       if (isOff) continue;
       const { state, clients, guests, streams } = server.queue;
       const sessions = [...state.sessions.values()];
+      // The number 0 stands for the server itself, which never disconnects.
+      const isClient = ({ number }: { number: number }) => number !== 0;
       const counts = {
         "a stopped server or a client": Number(!server.takesRequests || own.size > 0),
         jobs: server.state.jobs.size + state.tasks.size,
         "running functions": server.liveWorkers.filter(({ running }) => running.size > 0).length,
         guests: state.guests.size + guests.size,
-        // The number 0 stands for the server itself, which never disconnects.
-        "clients of other nodes": [...clients.keys()].filter(({ number }) => number !== 0).length,
-        lanes: state.lanes.size + state.parked.size,
+        "clients of other nodes": [...clients.keys()].some(isClient),
+        "clients in sessions": sessions.some(
+          ({ clients, servedClients }) =>
+            clients.values().some(isClient) || servedClients.values().some(number => number !== 0),
+        ),
+        lanes: state.lanes.size + state.overflows.size + state.parked.size,
+        lines: Number(!state.locating.isEmpty || !state.arriving.isEmpty),
         offers: streams.posted.size + state.held.size,
         messages: Number(!isQuiet(state)),
         // A node that cannot be reached is pinged for as long as it is listed.
@@ -238,7 +244,7 @@ export class Cluster {
         "sessions with nodes that have left": sessions.filter(({ node }) => this.nodeOf(node).isOff).length,
         fetches: server.results.fetching.size,
       };
-      for (const [what, count] of Object.entries(counts)) if (count > 0) return `left behind on ${id}: ${what}`;
+      for (const [what, count] of Object.entries(counts)) if (count) return `left behind on ${id}: ${what}`;
     }
     return this.redis.entries.length > 0 ? "left behind in Redis: offers" : undefined;
   }

@@ -1,5 +1,7 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
+import type { Offer } from "../../../src/cluster/tasks/core/events.ts";
+import { PLAIN_OVERFLOW } from "../../../src/cluster/tasks/core/state.ts";
 import { OFFER_DELAY_MS, SPARE_RETRY_WAIT_MS } from "../../../src/cluster/timeouts.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
@@ -27,6 +29,22 @@ export function bestFor(task: Task, runs = task.runs): readonly Node[] {
   const candidates = candidatesFor(task);
   const counts = candidates.map(candidate => runs.filter(({ node }) => node === candidate).length);
   return candidates.filter((_, index) => counts[index] === Math.min(...counts));
+}
+
+/** Call it when a node claims `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
+export function checkClaim({ state, queue, node }: Server, offer: Offer, room: number): void {
+  const fail = (why: string) => () => `greedy: ${node.id} claims ${room} tasks of ${offer.owner}, although ${why}`;
+  check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));
+  check(state.throttled.size === 0, fail("its byte budget is used up"));
+  if (state.workers.values().some(({ ahead }) => ahead > 1)) return;
+  for (const [name, amount] of Object.entries(offer.resources ?? {})) {
+    const needed = (state.resources.used.get(name) ?? 0) + room * amount;
+    check(needed <= node.setup.resources[name]! + 1e-6, fail(`its "${name}" is in use`));
+  }
+  const { cpus = 1 } = offer;
+  const queued = state.ready.jobs().reduce((sum, job) => sum + (state.resources.fits(job) ? job.cpus : 0), 0);
+  const mayWait = offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow;
+  check(cpus === 0 || room * cpus <= node.setup.slots - (mayWait ? 0 : state.usedSlots + queued), fail("it is busy"));
 }
 
 /** Call it when an owner grants a task. */

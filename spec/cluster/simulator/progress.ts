@@ -119,8 +119,7 @@ function* delaysOfGrant({ task, job, runner, streamsOn }: ServerCall): Generator
   const guest = runner!.server.queue.guests.values().find(other => other.task === task);
   if (guest === undefined || !runner!.server.isAlive) yield [`not reported: ${attempt}`];
   else if (isCancelled(job) && !(guest.job && isCancelled(guest.job))) yield [`not cancelled: ${attempt}`];
-  else if (guest.hasYielded && (streamsOn !== runner || guest.streamsOn !== runner))
-    yield [`not announced: ${attempt}`];
+  else if (guest.isSpent && (streamsOn !== runner || guest.streamsOn !== runner)) yield [`not announced: ${attempt}`];
   if (task.isUndisturbed && task.unprinted.size > 0) yield [`not printed: ${[...task.unprinted]}`];
 }
 

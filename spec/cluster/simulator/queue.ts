@@ -1,12 +1,10 @@
 /** The host of the task queue's state machine. Follows task-queue.ts and guests.ts in src/cluster/tasks. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Batch, Effect, Event, Guest, GuestClient } from "../../../src/cluster/tasks/core/events.ts";
+import type { Batch, Effect, Event, Guest, GuestClient, Offer } from "../../../src/cluster/tasks/core/events.ts";
 import { handle } from "../../../src/cluster/tasks/core/machine.ts";
-import { isAnnouncedOnYield } from "../../../src/cluster/tasks/core/runner.ts";
 import { sessionIdFor } from "../../../src/cluster/tasks/core/sessions.ts";
 import { State } from "../../../src/cluster/tasks/core/state.ts";
-import { validate } from "../../../src/cluster/tasks/core/validate.ts";
 import { MIN_RENEWAL_INTERVAL_MS, MIN_SESSION_LOSS_MS } from "../../../src/cluster/timeouts.ts";
 import { isFinal, type Job } from "../../../src/tasks/core/job.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
@@ -14,12 +12,14 @@ import type { Timer } from "../../tasks/simulator/clock.ts";
 import { check, type Result } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
-import { checkGrant, checkRelease } from "./placement.ts";
+import { OUTDATED_MESSAGES, outdatedEvents } from "./outdated.ts";
+import { checkClaim, checkGrant, checkRelease } from "./placement.ts";
 import { Streams } from "./redis.ts";
 import { NODE_TIMEOUT_MS, STALL_MS } from "./scenario.ts";
 import type { Server } from "./server.ts";
 import type { Task } from "./task.ts";
 import { describe } from "./trace.ts";
+import { validate } from "./validate.ts";
 
 const TIMEOUTS = {
   orderMs: DEFAULT_TIMEOUTS.taskOrderMs,
@@ -27,6 +27,11 @@ const TIMEOUTS = {
   lostMs: MIN_SESSION_LOSS_MS,
   settleMs: NODE_TIMEOUT_MS,
 };
+
+// Release 0.3 offers only plain tasks to idle nodes, and marks them only by the name of the lane.
+function sometimesAsOf03(offer: Offer): Offer {
+  return offer.lane === "" && offer.id % 2 === 0 ? { ...offer, isOverflow: undefined } : offer;
+}
 
 export class Queue {
   readonly state: State;
@@ -40,6 +45,7 @@ export class Queue {
   #tick: Timer | undefined;
   #isDispatchDue = false;
   #hasChanged = false;
+  #validations = 0;
   /** What the server has found out about its secret or its address. */
   problem: string | undefined;
 
@@ -76,6 +82,7 @@ export class Queue {
   /** Call it when all effects of both state machines have been performed. */
   validate(): void {
     if (!this.#hasChanged) return;
+    if (++this.#validations % 8 === 0) this.#checkOutdated();
     validate(this.state);
     this.#hasChanged = false;
   }
@@ -120,15 +127,25 @@ export class Queue {
     this.#line.push(call);
   }
 
-  /** The function of a guest starts. A generator yields at once, unless it is about to fail. */
+  /** The function of a guest starts. */
   onGuestStart(call: ServerCall): void {
     const { guest, task, program } = call;
-    call.hasYielded = program.isStream && task.thrown >= program.throws;
-    if (call.hasYielded && isAnnouncedOnYield(guest!.grant)) this.emit({ type: "yielded", guest: guest! });
+    if (call.isSpent && task.program.options.retries > 0) this.emit({ type: "yielded", guest: guest! });
     if (!program.prints) return;
     const printed = `${task.name} ${task.runs.length}`;
     task.unprinted.add(printed);
     this.emit({ type: "printed", client: guest!.client, lines: { printed, isError: false } });
+  }
+
+  #checkOutdated(): void {
+    const { state } = this;
+    const call = this.#line[(this.#validations >> 3) % this.#line.length];
+    const sizeOf = () => state.sessions.values().reduce((sum, { outbox }) => sum + 1 + outbox.length, state.tasks.size);
+    const size = sizeOf();
+    for (const event of call === undefined ? [] : outdatedEvents(state, call)) {
+      const isIgnored = handle(state, event, this.#server.now).length === 0 && sizeOf() === size;
+      check(isIgnored, () => `not ignored: "${event.type}" for ${call!.task.name}`);
+    }
   }
 
   #onGrant(call: ServerCall): void {
@@ -146,12 +163,16 @@ export class Queue {
     const event = plant.event?.(original, server) ?? original;
     server.log(() => describe(event));
     const effects = handle(this.state, event, server.now);
+    if (event.type === "dispatch")
+      for (const { claims } of this.state.claiming)
+        for (const { held, room, since } of claims) if (since === server.now) checkClaim(server, held.offer, room);
     // Most ticks and dispatches only ask for the next tick.
     this.#hasChanged ||=
       (event.type !== "tick" && event.type !== "dispatch") || effects.some(({ type }) => type !== "setTick");
     if (event.type === "received")
       for (const message of event.batch.messages)
-        seen.add(`message ${"reason" in message ? message.reason : message.type}`);
+        if (!OUTDATED_MESSAGES.includes(message))
+          seen.add(`message ${"reason" in message ? message.reason : message.type}`);
     if (this.#effects !== undefined) {
       this.#effects.push(...effects);
       return;
@@ -176,9 +197,13 @@ export class Queue {
       this.#tick = server.after(Math.max(1, effect.ms), () => this.emit({ type: "tick" }));
     } else if (effect.type === "post" || effect.type === "retract") {
       cluster.seen.add(`stream ${effect.stream.split(":")[0]}`);
+      const { lane, isOverflow, cpus, resources } = effect.offer;
+      const isPlain = isOverflow === true && cpus === undefined && resources === undefined;
+      check(isPlain === (lane === ""), () => `release 0.3 would misread the lane "${lane}"`);
       this.streams[effect.type](effect.stream, effect.offer);
     } else if (effect.type === "read") {
-      this.streams.read(effect.stream, offers => this.emit({ type: "offers", stream: effect.stream, offers }));
+      const { stream } = effect;
+      this.streams.read(stream, offers => this.emit({ type: "offers", stream, offers: offers.map(sometimesAsOf03) }));
     } else if (effect.type === "list") {
       server.after(MIN_RENEWAL_INTERVAL_MS, () => {
         server.refresh();
@@ -190,13 +215,12 @@ export class Queue {
       this.#collect(effect.job, cluster.nodeOf(effect.node), effect.results as Result | undefined);
     } else if (effect.type === "lose") {
       const { job, failure } = effect;
-      const { task, runner } = server.callOf(job);
+      const { task, runner, streamsOn } = server.callOf(job);
       task.checkLostAttempt(runner!, failure);
-      server.emit({ type: "lost", job, isSpent: false, failure });
+      server.emit({ type: "lost", job, isSpent: streamsOn !== undefined, failure });
       if (job.state === "away") this.emit({ type: "submit", job, node: server.node.id });
     } else if (effect.type === "disconnect") {
-      const owner = this.clients.get(effect.client);
-      if (this.clients.delete(effect.client)) server.disconnect(owner!);
+      this.#disconnect(effect.client);
     } else if (effect.type === "prepare") {
       this.#prepare(effect.guest);
     } else if (effect.type === "start") {
@@ -210,9 +234,19 @@ export class Queue {
       const call = server.callOf(effect.job);
       check(call.program.isStream, () => `not a generator: ${call.task.name}`);
       call.streamsOn = cluster.nodeOf(effect.node);
+      call.task.isRead = call.task.hasYielded;
     } else if (effect.type === "announced") {
       this.#announce(effect.guest);
     }
+  }
+
+  #disconnect(client: GuestClient): void {
+    const { cluster, now } = this.#server;
+    const hasGone = now < cluster.calmAt || cluster.nodeOf(client.owner).server.exited.has(client.number);
+    const isInUse = this.guests.keys().some(guest => guest.client === client);
+    check(hasGone && !isInUse, () => `disconnected early: client ${client.number} of ${client.owner}`);
+    const owner = this.clients.get(client);
+    if (this.clients.delete(client)) this.#server.disconnect(owner!);
   }
 
   // Only the results of an attempt that has not started may still be read from its owner.
@@ -231,7 +265,10 @@ export class Queue {
   #announce(guest: Guest): void {
     const call = this.guests.get(guest)!;
     const isDue = call.program.isStream && call.streamsOn === undefined && call.wasOnWorker;
-    check(isDue && (call.hasYielded || !isAnnouncedOnYield(guest.grant)), () => `wrongly announced: ${call.task.name}`);
+    check(
+      isDue && (call.isSpent || call.task.program.options.retries === 0),
+      () => `wrongly announced: ${call.task.name}`,
+    );
     call.streamsOn = this.#server.node;
   }
 
@@ -239,7 +276,8 @@ export class Queue {
     const { id } = this.#server.node;
     const answer = ({ queue }: Server) => {
       if (to.setup.defect === "noWorkers") return undefined;
-      queue.emit({ type: "received", node: id, batch });
+      const messages = batch.sequence % 8 === 2 ? [...OUTDATED_MESSAGES, ...batch.messages] : batch.messages;
+      queue.emit({ type: "received", node: id, batch: { ...batch, messages } });
       return sessionIdFor(queue.state, id);
     };
     to.cluster.network.request(this.#server, to, answer, reply =>

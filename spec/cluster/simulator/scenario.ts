@@ -170,7 +170,7 @@ export function scenarioOf(random: Random): Scenario {
       throws,
       bytes: isShuffle ? pick(45, 60) : pick(0, 30),
       near: isNear!() && !oneIn(4) ? random(nodes.length) : undefined,
-      isStream: !idempotent && isStream!(),
+      isStream: !isShuffle && isStream!(),
       prints: oneIn(4),
       obeys: oneIn(3),
       version: module === "b" && parentModule === undefined && isNewer!() ? 2 : undefined,

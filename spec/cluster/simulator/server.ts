@@ -320,7 +320,11 @@ export class Server extends Pool<ServerCall> {
     this.starts++;
     call.task.checkStart(this.node, call.version);
     checkPlace(this, call);
-    if (call.guest !== undefined) this.queue.onGuestStart(call);
+    // A generator yields at once, unless it is about to throw.
+    call.isSpent = call.program.isStream && call.thrown >= call.program.throws;
+    call.task.hasYielded ||= call.isSpent;
+    if (call.guest === undefined) call.task.isRead = call.isSpent;
+    else this.queue.onGuestStart(call);
     this.checkBudgets();
     this.#checkMemory();
   }

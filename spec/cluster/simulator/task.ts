@@ -47,6 +47,9 @@ export class Task {
   /** How often it was submitted again, by its client or for a lost result. */
   resubmissions = 0;
   isCancelled = false;
+  /** It is a generator that has yielded a value, and its owner knows where. */
+  hasYielded = false;
+  isRead = false;
   /** Its owner has stopped, and has left it to the node that has it. */
   isLeftRunning = false;
   /** The lines that it has printed on other nodes, and that have not reached its client. */
@@ -81,7 +84,7 @@ export class Task {
   }
 
   get isResubmittable(): boolean {
-    return isResubmittable(this.program.options);
+    return isResubmittable(this.program.options) && !this.program.isStream;
   }
 
   /** How long it may take without faults, if no other task runs. */
@@ -118,7 +121,7 @@ export class Task {
   checkStart(node: Node, version: number): void {
     this.runs.push({ node, at: node.cluster.clock.now });
     const repeats = this.program.options.idempotent ? this.#lostAttempts + this.resubmissions : 0;
-    check(this.runs.length <= 1 + this.thrown + repeats, () => `started again: ${this.name}`);
+    check(this.runs.length <= 1 + this.thrown + repeats && !this.isRead, () => `started again: ${this.name}`);
     const maxRuns = 1 + this.program.options.retries;
     check(
       this.runs.length <= maxRuns || !this.isUndisturbed || this.resubmissions > 0,
@@ -188,7 +191,7 @@ export class Task {
     if (cause === "timeout") return cluster.clock.now >= (this.runs[0]?.at ?? Infinity) + timeoutMs;
     if (cause === "noWorkers") return server.node.setup.breakage === "failsToStart";
     if (cause === "diedImporting") return hasCrashed;
-    const mayBeLost = this.#lostAttempts > (idempotent ? retries - this.thrown : 0);
+    const mayBeLost = this.#lostAttempts > (idempotent && !this.hasYielded ? retries - this.thrown : 0);
     // A worker may crash before it has reported an error that would be retried.
     if (cause === "died") return hasCrashed && (mayBeLost || (!idempotent && this.thrown > 0));
     if (typeof cause === "string") return false;

@@ -2,6 +2,7 @@
 
 import type { Effect, Event, Message } from "../../../src/cluster/tasks/core/events.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
+import { OUTDATED_MESSAGES } from "./outdated.ts";
 
 /** A long trace is printed with this many lines from its start, and as many from its end. */
 const PRINTED_LINES = 150;
@@ -37,8 +38,12 @@ function detailsOf(item: Event | Effect): string | undefined {
   if ("guest" in item) return `${(item.guest.grant.call as TaskCall).task} ${"reason" in item ? item.reason : ""}`;
   if (item.type !== "received") return fieldsOf(item);
   const { from, to = "?", sequence, messages } = item.batch;
-  const news = messages.filter(({ type }) => type !== "ping" && type !== "pong").map(describeMessage);
+  const news = messages.filter(isNews).map(describeMessage);
   return news.length > 0 || sequence === 0 ? `${from} → ${to} #${sequence}: ${news.join("; ")}` : undefined;
+}
+
+function isNews(message: Message): boolean {
+  return message.type !== "ping" && message.type !== "pong" && !OUTDATED_MESSAGES.includes(message);
 }
 
 function describeMessage(message: Message): string {

@@ -1,7 +1,7 @@
-import { TOLERANCE } from "../../../tasks/core/budgets.ts";
-import { isAway } from "../../../tasks/core/job.ts";
-import { MAX_OFFERS } from "./offers.ts";
-import type { State } from "./state.ts";
+import { MAX_OFFERS } from "../../../src/cluster/tasks/core/offers.ts";
+import type { State } from "../../../src/cluster/tasks/core/state.ts";
+import { TOLERANCE } from "../../../src/tasks/core/budgets.ts";
+import { isAway } from "../../../src/tasks/core/job.ts";
 
 /**
  * Derives every index and counter again from the tasks and guests. Call it once all effects have been performed.
@@ -34,7 +34,7 @@ function validateTasks({ tasks, lanes, overflows, sessions, parked }: State): vo
     check(offers.size <= MAX_OFFERS, "the window of offers");
 }
 
-function validateGuests({ guests, sessions, preparing, guestResources }: State): void {
+function validateGuests({ guests, sessions, preparing, unannounced, guestResources }: State): void {
   const all = [...guests];
   for (const guest of all) {
     const { state, client, grant } = guest;
@@ -45,6 +45,7 @@ function validateGuests({ guests, sessions, preparing, guestResources }: State):
   for (const session of sessions.values())
     for (const guest of session.guests.values()) check(guests.has(guest), "the guests of a session");
   for (const guest of preparing) check(guests.has(guest), "the guests that are being prepared");
+  for (const guest of unannounced) check(guest.state === "arriving" || guest.state === "scheduled", "the generators");
   for (const [name, used] of guestResources.used) {
     const needed = sum(all.map(({ grant }) => grant.call.options.resources?.[name] ?? 0));
     check(Math.abs(used - needed) <= TOLERANCE * Math.max(1, needed), `the guests' use of "${name}"`);
