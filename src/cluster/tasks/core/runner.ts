@@ -20,6 +20,7 @@ import {
   type HeldOffer,
   isOverflow,
   nodeStream,
+  PLAIN_OVERFLOW,
   resourceStream,
   type Session,
   type State,
@@ -225,11 +226,12 @@ export function recall(state: State): void {
  */
 export function giveBackSurplus(state: State): void {
   const { resources, usedSlots } = state.scheduler;
+  // With a free slot, a guest only waits for a worker to start. And no node idles while all could take jobs from here.
+  const mayMove = usedSlots >= state.slots && state.overflows.get(PLAIN_OVERFLOW)?.nodes.length !== state.members.size;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
     if (job?.state !== "ready") return false;
     if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
-    // With a free slot, it only waits for a worker to start.
-    return usedSlots >= state.slots && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
+    return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
   for (const { node, guests, claims } of state.sessions.values()) {
     // The answer to a claim would overtake the returned tasks.
