@@ -122,10 +122,14 @@ describe("placement", () => {
     expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
   });
 
-  test("a task that goes back and forth gets its turn while all nodes have long tasks of their own", () => {
-    const own = [0, 1].flatMap(owner => times(4, { owner, near: owner, ms: 900, at: 200 }));
+  test.each([
+    ["could move", false, 2100],
+    ["are pinned", true, 5000],
+  ])("a task gets its turn while all nodes have long tasks of their own, which %s", (_, isPinned, maxMs) => {
+    const own = [0, 1].flatMap(owner => times(7, { owner, near: isPinned ? owner : undefined, ms: 900, at: 200 }));
     const { starts, places } = run(TWO, [{ near: 1 }, ...own, { needs: [0], at: 300 }]);
-    expect([places[9], starts[9]! < 3000]).toEqual(["B", true]);
+    expect(places[15]).toBe("B");
+    expect(starts[15]).toBeLessThan(maxMs);
   });
 
   test("a wide task gets a turn beside narrow guests and their successors", () => {

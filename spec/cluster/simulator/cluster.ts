@@ -188,10 +188,10 @@ export class Cluster {
     });
   }
 
-  // Once a client's tasks have ended, it reads their results.
+  // Once all tasks have been submitted and a client's have ended, it reads their results.
   #read(): string | undefined {
     const missing = this.topLevel.filter(task => task.hasClient && task.home.entryOf(task).result === undefined);
-    for (const task of missing) {
+    for (const task of missing.some(({ submittedAt }) => submittedAt === Infinity) ? [] : missing) {
       const { server } = task.home;
       const entry = task.home.entryOf(task);
       if (server.state.jobs.size === 0 && entry.waiters.length === 0 && entry.at !== undefined)
