@@ -49,8 +49,12 @@ export async function replayEntry(file: string): Promise<void> {
 }
 
 function printHeldErrors(): void {
-  // If the host has stopped this worker, nothing went wrong.
-  if (process.connected) writeOutput(STDERR, heldErrors);
+  writeOutput(STDERR, heldErrors);
+}
+
+/** If the host stops this worker during the replay, nothing went wrong. */
+export function discardHeldErrors(): void {
+  process.off("exit", printHeldErrors);
 }
 
 /** Imports a file of the bundle, but does not wait for code that stops at its pool. Undefined in other workers. */

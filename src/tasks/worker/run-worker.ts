@@ -15,6 +15,7 @@ import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { inherit } from "./inherit.ts";
+import { discardHeldErrors } from "./replay.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
 import { catchStrayErrors } from "./stray-errors.ts";
@@ -59,6 +60,7 @@ export function runWorker(replay?: () => Promise<void>): void {
 function stop(): void {
   if (isStopping) return;
   isStopping = true;
+  discardHeldErrors();
   // The code 1 makes the host kill the subprocesses of unfinished tasks.
   const code = runner?.hasRunningTasks ? 1 : 0;
   if (!hasStopHooks()) process.exit(code);
