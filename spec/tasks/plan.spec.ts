@@ -186,3 +186,11 @@ test("the consumers of a failed step are released without their other inputs", (
   graph.plan.end(leaves[0]!, 0, true);
   expect(graph.plan.release(LIMITS)).toContain(first);
 });
+
+test("all steps that free space are released, also far beyond the budget", () => {
+  const graph = new Graph();
+  const leaves = graph.leaves(100);
+  graph.reduce(leaves, 2);
+  for (const leaf of leaves) graph.plan.end(leaf, SIZE);
+  expect(releasedOf(graph)).toHaveLength(50);
+});

@@ -14,6 +14,8 @@ export class Step {
   /** The inputs whose refs are inside an argument. The task may want to run before those have ended. */
   nested: Set<Step> | undefined;
   state: "held" | "released" | "started" | "ended" = "held";
+  /** It frees more space than it takes, as of the last `sort`. */
+  isReducing = false;
   /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
   isDoomed = false;
   /** The size of its results, once it has ended. */
@@ -109,6 +111,7 @@ export class Plan {
   /** Computes the order, and holds all steps that have not started. */
   sort(): void {
     this.isStale = false;
+    for (const step of this.steps) step.isReducing = this.#frees(step, 3 / 2);
     this.#order = this.#depthFirst([...this.steps].filter(step => step.isLinked));
     this.#cursor = 0;
     this.#head = 0;
@@ -183,7 +186,7 @@ export class Plan {
     const sinks = steps.filter(({ consumers }) => consumers.size === 0);
     sinks.sort((a, b) => b.priority - a.priority || markOf(a).age - markOf(b).age);
     const isUrgent = (step: Step) => step.priority === sinks[0]!.priority && markOf(step).missing === 0;
-    for (const step of steps) if (isUrgent(step) && !order.has(step) && this.#frees(step, 3 / 2)) append(step);
+    for (const step of steps) if (isUrgent(step) && !order.has(step) && step.isReducing) append(step);
     for (const stack = sinks.reverse(); stack.length > 0; ) {
       const step = stack.at(-1)!;
       if (order.has(step)) stack.pop();
@@ -223,9 +226,10 @@ interface Mark {
   missing: number;
 }
 
-// Whether a step needs no admission: it is independent or doomed, or its caller wants it to run before its consumers.
+// Whether a step needs no admission: it adds nothing to the budget, or its caller wants it before its consumers.
 function isFree(step: Step): boolean {
-  return !step.isLinked || step.isDoomed || step.consumers.values().some(({ priority }) => priority < step.priority);
+  if (!step.isLinked || step.isReducing || step.isDoomed) return true;
+  return step.consumers.values().some(({ priority }) => priority < step.priority);
 }
 
 function isRunnable({ inputs, nested, isDoomed }: Step): boolean {
