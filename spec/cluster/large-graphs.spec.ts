@@ -22,7 +22,8 @@ describe.skipIf(withoutDirectory)("on three nodes", () => {
     await cluster[Symbol.asyncDispose]();
   }, 60_000);
 
-  test.each(reductions(scaled(true, false)))(
+  // Thousands of leaves take long here, and are meant for the packed backlog, which nodes lack.
+  test.each(reductions(scaled(true, false)).filter(([name]) => !name.includes("thousands")))(
     "%s may be larger than all stores together",
     async (_, run) => expect(await run(pool, COUNT)).toBe(sumBelow(COUNT)),
     180_000,
