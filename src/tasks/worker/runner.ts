@@ -358,6 +358,8 @@ export class Runner {
     if (running === undefined || running.isReported) return;
     running.isReported = true;
     this.#begun.delete(job);
+    // The host must know that the others are no obstacle before it sees a free slot, or it would start a worker.
+    if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#countBlocked();
     if (outcome === "retry") {
       this.flush();
       this.#send({ retry: job });
