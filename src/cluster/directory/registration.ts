@@ -426,9 +426,11 @@ export class Registration {
   async #rewrite(isFirst: boolean): Promise<void> {
     let renewedAt = now();
     const renew = async () => {
-      renewedAt = now();
+      // Batches overlap, and two renewals at once would acknowledge the same lost names twice.
+      renewedAt = Number.POSITIVE_INFINITY;
       if ((await this.#runRenewal({ isComplete: false })) === undefined) throw evictionError();
       this.#recordReply();
+      renewedAt = now();
     };
     const send: Send = async (script, args) => {
       const reply = await this.#sendBatch(script, args);
