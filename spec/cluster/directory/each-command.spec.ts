@@ -1,12 +1,11 @@
 import { expect, test } from "bun:test";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Script } from "../../../src/cluster/directory/connection.ts";
 import * as scripts from "../../../src/cluster/directory/scripts.ts";
 import { DIRECTORY_REPLY_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { join, someNode } from "./join.ts";
+import { join, patiently, someNode } from "./join.ts";
 
 type Moment = "request" | "reply";
 
@@ -66,17 +65,6 @@ class FaultProxy implements Disposable {
   [Symbol.dispose](): void {
     this.#listener.close();
     this.cut();
-  }
-}
-
-/** Repeats a call while the directory is unavailable. Any other error fails the test. */
-async function patiently<T>(call: () => Promise<T>): Promise<T> {
-  for (const end = performance.now() + 20_000; ; await Bun.sleep(50)) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!(error instanceof DirectoryUnavailableError) || performance.now() > end) throw error;
-    }
   }
 }
 

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import { Directory, type DirectoryOptions } from "../../../src/cluster/directory/directory.ts";
 import type { ClusterNode } from "../../../src/cluster/directory/node.ts";
 import { renewalIntervalMs } from "../../../src/cluster/timeouts.ts";
@@ -67,6 +68,17 @@ export async function joinAndWatch(url: string, options: JoinOptions = {}) {
     onMembership: event => events.push(`${event.type === "left" ? event.reason : event.type} ${event.node.name}`),
   });
   return Object.assign(directory, { events });
+}
+
+/** Repeats a call while the directory is unavailable. Any other error fails the test. */
+export async function patiently<T>(call: () => Promise<T>): Promise<T> {
+  for (const end = performance.now() + 20_000; ; await Bun.sleep(50)) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof DirectoryUnavailableError) || performance.now() > end) throw error;
+    }
+  }
 }
 
 /** A node timeout that no test reaches. */

@@ -161,13 +161,14 @@ test.skipIf(withoutDirectory).concurrent(
   `the newest binding of each name survives random rollbacks and restarts (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     await using server = await startDirectory();
-    const run = async (_: unknown, i: number) => {
+    const failures: unknown[] = [];
+    const run = async (i: number) => {
       await using model = await RollbackModel.start(new Replicated(server, `model-${i}`), randomFrom(SEED + i * 7919));
-      for (let round = 0; round < scaled(3, 12); round++) await model.round();
+      for (let round = 0; round < scaled(2, 8) && failures.length === 0; round++) await model.round();
     };
     // A model mostly waits for its nodes to reconnect.
-    const results = await Promise.allSettled(Array.from({ length: 12 }, run));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    await Promise.all(Array.from({ length: scaled(8, 16) }, (_, i) => run(i).catch(error => failures.push(error))));
+    if (failures.length > 0) throw failures[0];
   },
-  scaled(90_000, 300_000),
+  280_000,
 );

@@ -1,11 +1,12 @@
 import { expect } from "bun:test";
-import { DirectoryUnavailableError, NameTakenError } from "../../../src/base/errors.ts";
+import { NameTakenError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import type { Random } from "../../support/random.ts";
 import { until } from "../../support/until.ts";
+import { patiently } from "./join.ts";
 import type { Replicated } from "./replicated.ts";
 
-const NAMES = ["w", "x", "y", "z"];
+const NAMES = ["x", "y", "z"];
 
 /** A failover takes longer than a node's view of the cluster clock is behind, even on a busy machine. */
 const FAILOVER_MS = 400;
@@ -54,14 +55,21 @@ export class RollbackModel implements AsyncDisposable {
   }
 
   async round(): Promise<void> {
-    await this.#steps(4);
+    await this.#steps(6);
     if (this.#random(4) === 0) await this.#crash();
     for (let rollbacks = 1 + this.#random(2); rollbacks > 0; rollbacks--) {
       this.#replicas.push(await this.#redis.replicate());
       this.#log.push(`replica ${this.#replicas.length - 1}`);
-      await this.#steps(10);
-      await this.#rollBack();
-      await this.#steps(5);
+      // The hard case is a node that has seen nothing which the replica lacks, and then writes before the others.
+      const unaware = this.#random(4) === 0 ? undefined : this.#pick(this.#nodes);
+      if (unaware !== undefined) await this.#cutOff(unaware);
+      await this.#steps(
+        10,
+        this.#nodes.filter(node => node !== unaware),
+      );
+      await this.#rollBack(unaware);
+      if (unaware !== undefined) await this.#publish(unaware, this.#pick(NAMES), true);
+      await this.#steps(3);
     }
     await this.#check();
   }
@@ -74,16 +82,13 @@ export class RollbackModel implements AsyncDisposable {
     return items[this.#random(items.length)]!;
   }
 
-  #nodesThatAre(state: Node["state"]): Node[] {
-    return this.#nodes.filter(node => node.state === state);
-  }
-
-  async #steps(max: number): Promise<void> {
-    for (let count = 1 + this.#random(max); count > 0; count--) {
-      const [node, name, action] = [this.#pick(this.#nodes), this.#pick(NAMES), this.#random(20)];
+  async #steps(max: number, nodes = this.#nodes): Promise<void> {
+    for (let count = this.#random(max); count > 0; count--) {
+      const [node, name, action] = [this.#pick(nodes), this.#pick(NAMES), this.#random(20)];
       const holder = this.#newest.get(name)?.node;
-      if (action < 7) await this.#publish(node, name, true);
-      else if (action < 9) await this.#publish(node, name, false);
+      if (action < 5) await this.#publish(node, name, true);
+      else if (action < 8) await this.#publish(node, name, true).then(() => this.#withdraw(node, name));
+      else if (action < 10) await this.#publish(node, name, false);
       else if (action < 13) await this.#withdraw(holder ?? node, name);
       else if (action < 14) await this.#withdraw(node, name);
       else if (action < 15) await this.#drain(name, node);
@@ -97,13 +102,10 @@ export class RollbackModel implements AsyncDisposable {
   async #publish(node: Node, name: string, replace: boolean, ref = `ref ${this.#log.length}`): Promise<void> {
     await this.#bringBack(node);
     this.#log.push(`${node.digit} ${replace ? "replaces" : "publishes"} ${name}: ${ref}`);
-    let error: unknown;
-    const publishing = until(async () => {
-      error = await node.directory.publish(name, ref, { replace }).catch(error => error);
-      return !(error instanceof DirectoryUnavailableError);
-    });
-    if ((await Promise.race([publishing, Bun.sleep(BLOCKED_MS)])) === undefined) await this.#bringAllBack();
-    await publishing;
+    const publishing = patiently(() => node.directory.publish(name, ref, { replace })).catch(error => error);
+    if (await Promise.race([publishing.then(() => false), Bun.sleep(BLOCKED_MS).then(() => true)]))
+      await this.#bringAllBack();
+    const error = await publishing;
     if (error !== undefined && (replace || !(error instanceof NameTakenError))) throw error;
     if (this.#isCurrent && !replace) expect(error !== undefined, this.#trace).toBe(this.#newest.has(name));
     if (error === undefined) this.#newest.set(name, { node, ref });
@@ -156,19 +158,18 @@ export class RollbackModel implements AsyncDisposable {
     await this.#start(node, undefined);
   }
 
-  async #rollBack(): Promise<void> {
-    const keepsConnections = this.#random(4) === 0;
+  async #rollBack(first: Node | undefined): Promise<void> {
+    const keepsConnections = this.#random(3) === 0;
     if (!keepsConnections) for (const node of this.#nodes) await this.#cutOff(node);
     const age = this.#pick([0, 0, 0, 0, 1, 2, Number.POSITIVE_INFINITY]);
     const replica = this.#replicas[this.#replicas.length - 1 - age];
-    const [running] = this.#nodesThatAre("cut off");
-    const aheadMs = running === undefined || keepsConnections ? 0 : this.#pick([0, 0, 20_000, -3_600_000]);
+    const aheadMs = first?.state !== "cut off" || keepsConnections ? 0 : this.#pick([0, 0, 20_000, -3_600_000]);
     this.#log.push(`rollback to ${replica ?? "nothing"}, whose clock is ${aheadMs} ms ahead`);
     this.#isCurrent = false;
     await Bun.sleep(FAILOVER_MS);
     await this.#redis.promote(replica, { aheadMs });
     // A new server has only Redis's clock to go by, until a running node has corrected it.
-    if (aheadMs !== 0) await this.#bringBack(running!);
+    if (first !== undefined) await this.#bringBack(first);
   }
 
   async #bringBack(node: Node): Promise<void> {
@@ -190,19 +191,14 @@ export class RollbackModel implements AsyncDisposable {
     node.state = "connected";
   }
 
-  async #join(digit: string, previous?: Directory): Promise<Directory> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#redis.join(digit, {
-          names: previous?.publishedNames,
-          history: previous?.nameHistory,
-          onMembership: event =>
-            event.type === "left" && event.reason === "died" && this.#departures.push(event.node.id),
-        });
-      } catch (error) {
-        if (!(error instanceof DirectoryUnavailableError) || attempt === 5) throw error;
-      }
-    }
+  #join(digit: string, previous?: Directory): Promise<Directory> {
+    return patiently(() =>
+      this.#redis.join(digit, {
+        names: previous?.publishedNames,
+        history: previous?.nameHistory,
+        onMembership: event => event.type === "left" && event.reason === "died" && this.#departures.push(event.node.id),
+      }),
+    );
   }
 
   async #check(): Promise<void> {

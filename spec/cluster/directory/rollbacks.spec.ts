@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, setSystemTime, test } from "bun:
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { PATIENT_MS } from "./join.ts";
+import { PATIENT_MS, patiently } from "./join.ts";
 import { Replicated } from "./replicated.ts";
 
 describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", () => {
@@ -36,7 +36,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
       await redis.cutOff(...others);
       await redis.promote(replica);
       await redis.reconnect(a);
-      for (let i = 0; i < 20; i++) await a.publish(`other ${i}`, "ref");
+      for (let i = 0; i < 20; i++) await patiently(() => a.publish(`other ${i}`, "ref"));
     };
     const expectName = async (ref: string | undefined, ...nodes: Directory[]) => {
       await redis.reconnect(...nodes);
@@ -60,7 +60,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await using s = await scene();
     await s.b.publish("name", "v2", { replace: true });
     await s.failOver(s.b);
-    const changed = s.a.waitFor("name", undefined, "v1");
+    const changed = patiently(() => s.a.waitFor("name", undefined, "v1"));
     await s.expectName("v2", s.a, s.b);
     expect(await changed).toBe("v2");
     expect(s.events).toEqual(["a lost name"]);
@@ -78,7 +78,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await s.redis.reconnect(s.a);
     await s.a.publish("other", "ref");
     await s.redis.reconnect(reader);
-    const [found] = await Promise.all([reader.lookUp("name"), s.redis.reconnect(s.b)]);
+    const [found] = await Promise.all([patiently(() => reader.lookUp("name")), s.redis.reconnect(s.b)]);
     expect(found).toBe("v2");
   });
 
@@ -89,6 +89,16 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await s.failOver(s.b);
     await s.expectName(undefined, s.a, s.b);
     expect(s.events).toEqual(["a lost name"]);
+  });
+
+  test.concurrent("refuses a withdrawn name at once if its former node reconnects last", async () => {
+    await using s = await scene();
+    await s.b.publish("name", "v2", { replace: true });
+    await s.b.unpublish("name");
+    await s.redis.cutOff(s.b);
+    await s.redis.promote(s.replica);
+    await s.redis.reconnect(s.b, s.a);
+    expect(s.a.publishedNames).toEqual([]);
   });
 
   test.concurrent("keeps a withdrawal although its server restarts meanwhile", async () => {
@@ -137,7 +147,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await using s = await scene();
     setSystemTime(Date.now() + 5 * 3_600_000);
     const c = await s.join("c").finally(() => setSystemTime());
-    await c.publish("name", "v2", { replace: true });
+    for (let i = 0; i < 100; i++) await c.publish("name", `v2.${i}`, { replace: true });
     await s.failOver(s.b, c);
     await s.a.publish("name", "v3", { replace: true });
     await s.expectName("v3", s.a, c, s.b);
