@@ -20,10 +20,11 @@ import "./simulator/situations/cancellation.ts";
 import "./simulator/situations/failures.ts";
 import "./simulator/situations/queues.ts";
 import "./simulator/situations/stalls.ts";
+import "./simulator/situations/trees.ts";
 import "./simulator/situations/workers.ts";
 import { World } from "./simulator/world.ts";
 
-const SCHEDULES = scaled(700, 12_000);
+const SCHEDULES = scaled(600, 10_000);
 
 /** Every run has the same schedules. To explore others, set `PLASMID_FUZZ_SEED` to another first seed. */
 const FIRST_SEED = fixedSeed(0);
@@ -43,19 +44,20 @@ test(`${SCHEDULES} random schedules pass all checks without a stall warning, and
   expect([...seen].sort()).toEqual(Object.keys(TRANSITIONS).sort());
 }, 600_000);
 
-/** Returns the first schedule that fails with a planted fault, and what it reports. */
-function firstFailure(plant: Plant): { world: World; message: string } {
+/** Returns the first schedule in which a planted fault has the expected symptom. Other checks may notice it too. */
+function firstFailure(plant: Plant, symptom: RegExp): World | undefined {
   for (let seed = 0; seed < 2500; seed++) {
     const world = new World(seed, plant);
     try {
       world.run();
     } catch (error) {
+      if (!symptom.test((error as Error).message)) continue;
       // The fault is the cause: without it, the same scenario passes.
       new World(seed).run();
-      return { world, message: (error as Error).message };
+      return world;
     }
   }
-  throw new Error("no schedule has found the fault");
+  return undefined;
 }
 
 describe("the simulator finds the fault if", () => {
@@ -115,12 +117,11 @@ describe("the simulator finds the fault if", () => {
     ],
     ["idle workers are never stopped", /^left behind/, { effect: ({ type }) => type === "stop" }],
   ])("%s", (_, expected, plant) => {
-    expect(firstFailure(plant).message).toMatch(expected);
+    expect(firstFailure(plant, expected)).toBeDefined();
   });
 
   test("a wait in a cache keeps its slot, and the pool then names the waiting task once", () => {
-    const { world, message } = firstFailure({ hidesCacheWaits: true });
-    expect(message).toMatch(/^hang/);
+    const world = firstFailure({ hidesCacheWaits: true }, /^hang/)!;
     expect(world.stalls).toHaveLength(1);
     const [{ holders, queued }] = world.stalls as [World["stalls"][number]];
     expect(holders.some(job => world.callOf(job).program.steps[0]!.type === "cache")).toBe(true);

@@ -12,9 +12,12 @@ export function scenarioOf(random: Random): Scenario {
     return () => isUsed && oneIn(count);
   };
   const inWorker = (count: number, scenarios = 2) => (isInline ? () => false : feature(count, scenarios));
-  const [nests, times, isLight, isWide] = [feature(2), feature(3), feature(4), feature(5)];
-  const [hasGpu, hasPriority, retries, needs, hangs] = [feature(3), feature(3), feature(3), feature(2), feature(3)];
-  const yields = feature(3, 4);
+  // Tasks with all sorts of needs queue up together.
+  const isContended = oneIn(6);
+  const need = (count: number) => (isContended ? feature(count - 1, 1) : feature(count));
+  const [isLight, isWide, hasGpu, hasPriority] = [need(4), need(5), need(3), need(3)];
+  const [nests, times, retries, needs] = [feature(isContended ? 8 : 2), feature(3), feature(3), feature(2)];
+  const [hangs, yields] = [feature(3), feature(3, 4)];
   const [reads, caches, hasVersion, leaks] = [inWorker(1, 3), inWorker(3), inWorker(3, 4), inWorker(3, 6)];
   const [crashes, poisons, isAway, isBroken] = [inWorker(4, 4), inWorker(6, 10), inWorker(3, 8), inWorker(3, 6)];
   // `getSync` also suspends the other tasks of its worker, which then cannot release a resource.
@@ -81,9 +84,9 @@ export function scenarioOf(random: Random): Scenario {
 
   let at = pick(0, 30);
   const calls = Array.from(
-    { length: isBurst ? 10 + random(20) : isCrowd ? 22 + random(8) : 1 + random(6) },
+    { length: isBurst ? 10 + random(20) : isCrowd ? 22 + random(8) : (isContended ? 6 : 1) + random(6) },
     (_, index) => {
-      at += isBurst || isCrowd ? pick(0, 0, 0, 0, 0, 2) : pick(0, 0, 0, 2, 40);
+      at += isBurst || isCrowd || isContended ? pick(0, 0, 0, 0, 0, 2) : pick(0, 0, 0, 2, 40);
       return { at, owner: isInline ? 0 : random(2), program: programOf(0, index) };
     },
   );

@@ -55,6 +55,8 @@ export interface Scenario {
   readonly incidents: readonly Incident[];
   /** The number of workers that die before they are ready. */
   readonly failedStarts: number;
+  /** The time that a worker takes to start. Default: random, and short. */
+  readonly startMs?: number;
   /** The space for results. Default: unlimited. */
   readonly storeBytes?: number;
   /** The host blocks its thread after each dispatch, so tasks share workers rather than wait for new ones. */

@@ -60,10 +60,10 @@ export class SimulatedWorker {
   /** The task that has computed last. */
   holder: Attempt | undefined;
 
-  constructor(pool: Pool, worker: Worker, failsToStart: boolean) {
+  constructor(pool: Pool, worker: Worker, failsToStart: boolean, startMs = 5 + pool.random(20)) {
     this.#pool = pool;
     this.#worker = worker;
-    pool.after(5 + pool.random(20), () => (failsToStart ? this.exit() : this.#send({ type: "ready", worker })));
+    pool.after(startMs, () => (failsToStart ? this.exit() : this.#send({ type: "ready", worker })));
   }
 
   /** The module that is being imported. */
@@ -378,8 +378,8 @@ export class SimulatedWorker {
       yield resume => this.#after(1, resume);
     }
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
-    if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.stage = "started";
+    if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.startedAt = pool.now;
     this.#rss += leaks;
     // The real worker polls while any of its tasks is blocked.

@@ -282,7 +282,7 @@ export class World extends Pool<TrackedCall> {
     const failure = { kind: "version", message: "another version of the package", pid: 0 } as const;
     const fails = worker.id <= this.scenario.failedStarts || this.now < this.#outageUntil;
     if (this.now < this.#refusalUntil) this.emit({ type: "refused", worker, failure });
-    else this.workers.set(worker, new SimulatedWorker(this, worker, fails));
+    else this.workers.set(worker, new SimulatedWorker(this, worker, fails, this.scenario.startMs));
   }
 
   protected fetch(job: Job): void {

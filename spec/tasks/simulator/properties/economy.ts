@@ -1,5 +1,5 @@
 import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import { isUnconfirmed } from "../../../../src/tasks/core/job.ts";
+import { isUnconfirmed, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
 import type { Worker } from "../../../../src/tasks/core/worker.ts";
 import { POOL_POLL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
 import { check } from "../pool.ts";
@@ -11,6 +11,8 @@ import type { Member } from "./roster.ts";
 export class Economy extends Property {
   readonly #probed = new Set<Worker>();
   readonly #reports = new Map<Worker, { count: number; rss: number }>();
+  /** The jobs that the scheduler knows to have started. */
+  readonly #started = new WeakSet<Job>();
   readonly #recalledInVain = new WeakSet<Attempt>();
   #progressAt = 0;
 
@@ -20,6 +22,11 @@ export class Economy extends Property {
     if (event.type !== "reported" || !this.world.roster.members.has(event.worker)) return;
     const count = (this.#reports.get(event.worker)?.count ?? 0) + event.count;
     this.#reports.set(event.worker, { count, rss: event.rss });
+  }
+
+  override onTransition(job: Job, to: JobState): void {
+    if (to === "running") this.#started.add(job);
+    if (to === "ready") this.#started.delete(job);
   }
 
   override onEffect(effect: Effect): void {
@@ -47,7 +54,7 @@ export class Economy extends Property {
       check(isKilling || (isPolled && !effect.jobs.some(job => job.cpus === 0 && job.state === "running")), needless);
     }
     if (effect.type === "recall") {
-      const mayBeQueued = effect.jobs.every(({ state }) => isUnconfirmed(state) || state === "cancelling");
+      const mayBeQueued = effect.jobs.every(job => !this.#started.has(job));
       check(mayBeQueued && (effect.jobs.length > 0 || member.isDoomed), needless);
       // A job that is importing would start over elsewhere.
       check(

@@ -61,6 +61,11 @@ export class Member {
     return this.heavy > this.blockedCount;
   }
 
+  /** Whether a job may be waiting behind another one. */
+  get hasQueue(): boolean {
+    return this.heavy > 1 && this.isBusy && this.stoppedBy === undefined;
+  }
+
   get hasIdleJobs(): boolean {
     return this.heavy < this.worker.jobs.size || (this.blockedCount > 0 && !this.isEmpty);
   }

@@ -14,12 +14,14 @@ export function isDemanding({ call: { options, file } }: Job): boolean {
 export class Utilization extends Property {
   /** How many jobs each worker may have in flight, given the duration of its latest tasks. Default: 1. */
   readonly #depths = new WeakMap<Member, number>();
-  /** Since when each worker has had a job behind another one. */
-  readonly #queuedSince = new WeakMap<Member, number>();
   /** The workers that have just reported a wait. */
   readonly #blocked = new Set<Member>();
 
+  #hasTicked = false;
+
   override onEvent(event: Event): void {
+    if (event.type === "dispatch" && this.#hasTicked) this.#checkSlowWorkers();
+    this.#hasTicked = event.type === "tick" || (this.#hasTicked && event.type !== "dispatch");
     const member = "worker" in event ? this.world.roster.members.get(event.worker) : undefined;
     if (member === undefined) return;
     if (event.type === "blocked" && event.count > 0 && !this.world.scenario.config.isInline) this.#blocked.add(member);
@@ -56,6 +58,8 @@ export class Utilization extends Property {
   override atRest(): void {
     const { roster, scenario } = this.world;
     for (const member of roster.members.values()) {
+      const isPolled = this.world.nextTickAt <= this.world.now + WORKER_POLL_MS + EPSILON;
+      check(isPolled || !member.hasQueue, () => "idle: nothing will take back a job behind a slow task");
       if (!member.isThreadBlocked && !this.#blocked.has(member)) continue;
       const isAlone = member.jobs.some(job => this.#attemptOf(job)?.isAlone);
       const isShutOut = (job: Job) =>
@@ -90,22 +94,12 @@ export class Utilization extends Property {
     check(roster.starting >= wanted || !roster.mayStartWorkers, () => `idle: a slot, while ${nameOf(due[0]!)} waits`);
   }
 
-  override onTime(): void {
+  #checkSlowWorkers(): void {
     for (const member of this.world.roster.members.values()) {
-      if (member.heavy < 2 || !member.isBusy || member.stoppedBy !== undefined) {
-        this.#queuedSince.delete(member);
-        continue;
-      }
-      const since = Math.max(member.since, this.#queuedSince.getOrInsert(member, this.world.lastEventAt));
+      if (!member.hasQueue || this.world.now - member.since < WORKER_POLL_MS + EPSILON) continue;
       const late = member.jobs.find(job => job.cpus > 0 && this.#isQueued(job));
-      if (late === undefined) this.#queuedSince.delete(member);
-      const isTimely = late === undefined || this.world.now - since <= 2 * WORKER_POLL_MS + EPSILON;
-      check(isTimely || this.#wasSentLately(late), () => `idle: ${nameOf(late!)} is left behind a slow task`);
+      check(late === undefined, () => `idle: ${nameOf(late!)} is left behind a slow task`);
     }
-  }
-
-  #wasSentLately(job: Job): boolean {
-    return this.world.now - this.world.callOf(job).sentAt <= 2 * WORKER_POLL_MS + EPSILON;
   }
 
   // A worker that waits for space gets the jobs that may free some, even if no slot is free.

@@ -39,9 +39,10 @@ describe("the pool warns of a stall", () => {
   });
 
   test("although a task returns to the queue", () => {
-    const again = named("again", [sleep(40_000)], {}, { at: 20_000, poisons: 1 });
+    const again = named("again", [sleep(40_000)], {}, { at: 20_000 });
+    const incidents = [incident(19_999, "pause", 0, 10), incident(19_999, "pause", 1, 10), incident(20_001, "unqueue")];
     const programs = [named("slow", [sleep(40_000)], GPU), named("next", [], GPU), again];
-    expect(stalls(programs, { slots: 2 })).toMatchObject([{ queued: "next" }]);
+    expect(stalls(programs, { slots: 2, incidents })).toMatchObject([{ queued: "next" }]);
   });
 
   test("although a worker cannot answer, if it is in `getSync`", () => {
@@ -74,6 +75,16 @@ describe("the pool sees no stall", () => {
 
   test("in the time before a task was queued", () => {
     expect(stalls([task([sleep(50_000)]), task([], {}, { at: 25_000 })])).toEqual([]);
+  });
+
+  test("while a worker starts", () => {
+    const programs = [task([sleep(90_000)]), task([children(task([]))])];
+    expect(stalls(programs, { slots: 2, startMs: 25_000 })).toEqual([]);
+  });
+
+  test("in the time before a worker was ready", () => {
+    const programs = [task([sleep(20_000)], GPU), task([], GPU)];
+    expect(stalls(programs, { startMs: 25_000 })).toEqual([]);
   });
 
   test("if no task is in the way", () => {
