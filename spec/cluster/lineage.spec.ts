@@ -168,6 +168,8 @@ describe.skipIf(withoutDirectory)("after a node has died", () => {
     await until(async () => {
       // Cached containers also refer to results.
       for (const node of [owner!, other!, reader!]) evictUnreferenced(node);
+      // The idle worker that submitted the nested task refers to its result until it collects garbage.
+      other!.store.internals.node.collectAll();
       return (await metricOf(owner!, "lineage_bytes")) + (await metricOf(other!, "lineage_bytes")) === 0;
     });
     await until(() => !existsSync(file));
