@@ -57,9 +57,13 @@ function streamsFor(state: State, lane: Lane, size: number): string[] {
   const shared = sharedStreamOf(state, lane);
   if (shared !== undefined) return Array.from({ length: size - lane.offers.size }, () => shared);
   const open = new Set(lane.offers.values().map(({ stream }) => stream));
-  const streams = lane.nodes.map(nodeStream).filter(stream => !open.has(stream));
-  const first = state.lastId % streams.length;
-  return [...streams.slice(first), ...streams.slice(0, first)].slice(0, MAX_OFFERS - lane.offers.size);
+  const nodes = lane.nodes.filter(node => !open.has(nodeStream(node)));
+  const first = state.lastId % nodes.length;
+  const loadOf = (node: string) => state.sessions.get(node)?.granted.size ?? 0;
+  return [...nodes.slice(first), ...nodes.slice(0, first)]
+    .sort((a, b) => loadOf(a) - loadOf(b))
+    .slice(0, MAX_OFFERS - lane.offers.size)
+    .map(nodeStream);
 }
 
 function sharedStreamOf(state: State, lane: Lane): string | undefined {

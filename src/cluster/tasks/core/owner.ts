@@ -4,7 +4,7 @@ import type { Job } from "../../../tasks/core/job.ts";
 import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import type { Grant, Message } from "./events.ts";
 import { Failures } from "./failures.ts";
-import { retract } from "./offers.ts";
+import { MAX_OFFERS, retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
 import { MAX_CLAIM } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
@@ -88,7 +88,8 @@ export function onClaim(state: State, session: Session, { lane: name, offer, roo
   const grants = jobs.map(job => grant(state, session, job));
   // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
   const isKept = jobs.length === room && lane?.offers.get(offer)?.stream === nodeStream(session.node);
-  if (lane !== undefined && !isKept) retract(state, lane, offer);
+  // If there are too few offers for all nodes, one that has been served passes its own on. It claims again without.
+  if (lane !== undefined && (!isKept || (room > 0 && lane.nodes.length > MAX_OFFERS))) retract(state, lane, offer);
   if (lane !== undefined && overflow === undefined && (session.isConfirmed || room === 0)) {
     lane.busySince = Math.min(lane.busySince, state.now);
     // Clients take turns.
@@ -106,7 +107,7 @@ function grant(state: State, session: Session, job: Job): Grant {
   const granted = { number, client, priority, call, holdMs: holdMsOf(state, task) };
   if (call.options.retries === 0) return granted;
   const usedRetries = call.options.retries - retriesLeft;
-  return { ...granted, usedRetries, returnsOnFailure: retriesLeft > 0 && isUnpinned(state, job) };
+  return { ...granted, usedRetries, returnsOnFailure: isUnpinned(state, job) };
 }
 
 function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
