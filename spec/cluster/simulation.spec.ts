@@ -57,6 +57,7 @@ function run(nodes: NodeSetup[], sketches: Sketch[], incidents: Incident[] = [],
   return {
     seen,
     counts: traffic.counts,
+    maxOffers: traffic.maxOffers,
     results: topLevel.map(task => task.home.entryOf(task).result),
     failures: topLevel.map(({ failure }) => failure),
     /** For each task, the nodes of its attempts. */
@@ -86,8 +87,10 @@ describe("placement", () => {
   });
 
   test("tasks that are shorter than a round trip stay with their owner", () => {
-    const { places } = run(TWO, times(300, INSTANT));
-    expect(countOf(places, "A")).toBeGreaterThan(270);
+    const { places } = run(TWO, times(200, { bytes: 0, steps: [{ type: "compute", ms: 0.2 }] }), [], {
+      latencyMs: 0.1,
+    });
+    expect(places).not.toContain("B");
   });
 
   test.each([0, 1])("a task leaves its busy node %d once it has waited as long as its arguments travel", near => {
@@ -99,12 +102,12 @@ describe("placement", () => {
   });
 
   test.each([
-    ["its owner", [600, 5000, 5000]],
-    ["a third node", [5000, 5000, 600]],
+    ["its owner", [250, 1500, 1500]],
+    ["a third node", [1500, 1500, 250]],
   ])("a task that waits in the queue of a busy node moves when %s becomes idle", (_, durations) => {
     const busy = durations.map((ms, owner) => ({ ms, owner, near: owner, at: 200 }));
     const { starts } = run(THREE, [{ near: 1 }, ...busy, { needs: [0], at: 300 }]);
-    expect(starts[4]).toBeWithin(790, 1250);
+    expect(starts[4]).toBeWithin(550, 750);
   });
 
   test.each<Sketch["options"]>([{}, { cpus: 2 }, GPU])("a busy node gives a turn to tasks with %j", options => {
@@ -142,11 +145,11 @@ describe("placement", () => {
     const sketches = [
       { near: 1, bytes: 1 },
       { near: 0, ms: 900 },
-      { near: 1, at: 400 },
       { needs: [0], at: 400 },
+      { near: 1, at: 400, options: { priority: 1 } },
     ];
     const nodes = [node({ slots: 2 }), node({ slots: 2 })];
-    expect(run(nodes, sketches, [], { latencyMs: 8 }).places[3]).toBe("B");
+    expect(run(nodes, sketches, [], { latencyMs: 8 }).places[2]).toBe("B");
   });
 
   test("a node claims no more than it can start", () => {
@@ -159,19 +162,56 @@ describe("placement", () => {
     expect(options.map(options => claimed({ options }))).toEqual([3, 1, 2, 1, 8]);
   });
 
-  test("a node whose byte budget is used up claims nothing, and passes on what waits for it", () => {
-    const inputs = times(3, { near: 1, bytes: 60 });
-    const readers = [0, 1, 2].map(index => ({ needs: [index], near: index < 2 ? 2 : undefined, ms: 600, at: 300 }));
-    const { starts } = run([node(), node(), node({ slots: 3 })], [...inputs, ...readers, { near: 2, at: 500 }]);
-    expect(starts[6]).toBeGreaterThan(900);
+  test("`near` does not pin tasks if its node lacks what they need", () => {
+    const sketches = times(2, { near: 2, options: GPU, ms: 300 });
+    expect(run([node(GPU), node(GPU), node()], sketches).places).toEqual(["A", "B"]);
+    const retried = { near: 0, options: { ...GPU, ...IDEMPOTENT }, throws: 1 };
+    expect(run([node(), node(GPU), node(GPU)], [retried]).places[0]).toMatch(/^(BC|CB)$/);
   });
 
-  test("more nodes than a lane has offers share the stream of their resource", () => {
-    const nodes = [node(), ...Array.from({ length: 34 }, () => node(GPU))];
-    const { places, seen, starts } = run(nodes, times(34, { options: GPU, ms: 400, bytes: 0 }));
-    expect(new Set(places).size).toBe(34);
+  test("a task that takes no slot moves to a free resource on a busy node", () => {
+    const sketches = [{ owner: 1, ms: 600 }, ...times(2, { ms: 300, options: { cpus: 0, ...GPU } })];
+    expect(run([node(GPU), node(GPU)], sketches).starts[2]).toBeLessThan(150);
+  });
+
+  test("a node takes back only as many tasks as it has slots for", () => {
+    const waiting = [{}, GPU].map(options => ({ needs: [0], options, at: 400 }));
+    const sketches = [{ near: 1, bytes: 1 }, { near: 0, ms: 410 }, { near: 1, ms: 900, at: 200 }, ...waiting];
+    expect(run([node(GPU), node(GPU)], sketches).places.slice(3)).toEqual(["A", "A"]);
+  });
+
+  describe("while a node lacks space", () => {
+    const NODES = [node({ slots: 3 }), node()];
+    const readers = (near?: number) => [0, 1].map(index => ({ needs: [index], near, ms: 900, at: 300 }));
+
+    test("it passes on the tasks that wait for space", () => {
+      expect(run(NODES, [...times(2, { near: 0, bytes: 60 }), ...readers()]).places.slice(2)).toEqual(["A", "B"]);
+    });
+
+    test("it claims no tasks", () => {
+      const sketches = [...times(2, { near: 0, bytes: 60 }), ...readers(0), { owner: 1, near: 0, at: 500 }];
+      expect(run(NODES, sketches).starts[4]).toBeGreaterThan(1150);
+    });
+
+    test.each([
+      ["its byte budget is used up", readers(0), []],
+      ["its store is full", readers(0).slice(1), [incident(250, "fullStore", 0, 2000)]],
+    ])("it takes no tasks back: %s", (_, waiting, incidents) => {
+      const inputs = [60, 60, 1].map(bytes => ({ near: 1, bytes }));
+      const sketches = [...inputs, ...waiting, { near: 1, ms: 500, at: 300 }, { needs: [2], at: 400 }];
+      expect(run(NODES, sketches, incidents).places.at(-1)).toBe("B");
+    });
+  });
+
+  test.each<[string, Partial<NodeSetup>, Partial<NodeSetup>, boolean]>([
+    ["an owner without the resource", {}, {}, true],
+    ["an owner with the resource", GPU, {}, true],
+    ["a node that has too little", {}, { resources: { gpu: 0.5 } }, false],
+  ])("more nodes than a lane has offers all get tasks, beside %s", (_, owner, other, isShared) => {
+    const nodes = [node(owner), node(other), ...Array.from({ length: 33 }, () => node(GPU))];
+    const { places, seen, starts } = run(nodes, times(33, { options: GPU, ms: 250, bytes: 0 }));
+    expect([new Set(places).size, seen.has("stream resource")]).toEqual([33, isShared]);
     expect(Math.max(...starts)).toBeLessThan(200);
-    expect(seen).toContain("stream resource");
   });
 });
 
@@ -253,6 +293,25 @@ describe("cost", () => {
     if (ms > 0) expect(maxGuests[1]).toBeLessThanOrEqual(4);
   });
 
+  test("a node that helps out takes the next task without a pause", () => {
+    expect(countOf(run(TWO, times(24, { ms: 10, bytes: 0 }), [], { latencyMs: 0.1 }).places, "B")).toBeGreaterThan(9);
+  });
+
+  test("idle nodes share one stream, even beside nodes that take no tasks", () => {
+    const nodes = [...THREE, node({ defect: "noWorkers" })];
+    const sketches = [{ owner: 2 }, ...times(2, { at: 1500 })];
+    expect(run(nodes, sketches, [incident(100, "drain", 2, 2000)]).seen).not.toContain("stream node");
+  });
+
+  test("tasks with many different requirements have a bounded number of offers", () => {
+    const sketches = Array.from({ length: 20 }, (_, i) => ({ ms: 20, options: { resources: { gpu: 1 - i / 100 } } }));
+    expect(run([node(GPU), node(GPU)], sketches).maxOffers).toBe(16);
+  });
+
+  test("much output is split into batches", () => {
+    expect(run(TWO, [{ near: 1, prints: 2100 }]).results).toEqual([1]);
+  });
+
   test("a task that runs where it was submitted costs nothing", () => {
     expect(run(TWO, [SLOW]).counts).toMatchObject({ send: 0, post: 0 });
   });
@@ -271,6 +330,11 @@ describe("cost", () => {
     ]);
     expect(counts.post).toBeLessThan(24);
     expect(counts.send).toBeLessThan(150);
+  });
+
+  test("a queue that any node could take costs busy nodes no messages", () => {
+    const { counts } = run(TWO, [{ ms: 4200 }, { owner: 1, ms: 4300 }, {}]);
+    expect(counts.send).toBeLessThanOrEqual(2);
   });
 
   test("requests to a node that does not answer back off", () => {
@@ -306,6 +370,20 @@ describe("a broken node", () => {
     ];
     const nodes = [node({ slots: cpus, breakage: "throws" }), node({ slots: cpus })];
     expect(run(nodes, sketches).places[1]).toBe(places);
+  });
+
+  test("gets a spare retry after 10 s if the resource of the other node stays in use", () => {
+    const sketches = [
+      { owner: 1, near: 1, ms: 11_500, options: GPU },
+      { options: { idempotent: true, retries: 2, ...GPU } },
+    ];
+    expect(run([node({ ...GPU, breakage: "throws" }), node(GPU)], sketches).places[1]).toBe("AAB");
+  });
+
+  test("gets the retry at once if the others take no tasks", () => {
+    const sketches = [{ owner: 1 }, { throws: 1, options: IDEMPOTENT, at: 1500 }];
+    const { places, ends } = run(TWO, sketches, [incident(100, "drain", 1, 5000)]);
+    expect([places[1], ends[1]! < 2000]).toEqual(["AA", true]);
   });
 
   test("gives back a generator that has not yielded", () => {
@@ -435,13 +513,14 @@ describe("a task that no node can take", () => {
 
   test("fails at once, with what it needs", () => {
     const sketches = [{ options: { cpus: 2, ...GPU } }, { options: GPU }, { module: "b", version: 2 }];
-    const { failures, ends } = run(TWO, sketches);
+    const { failures, ends, counts } = run(TWO, sketches);
     expect(failures[0]).toStartWith('Task "task1" needs 2 workers and 1 of "gpu", which no live node has. Check');
     expect(failures[1]).toStartWith('Task "task2" needs 1 of "gpu", which no live node has.');
     expect(failures[2]).toStartWith(
       'Node B cannot run it: it lacks this version of the code. Task "task3" needs version 2 of b,',
     );
     expect(Math.max(...ends)).toBeLessThan(100);
+    expect(counts.list).toBeLessThanOrEqual(2);
   });
 
   test("fails with the reasons of three nodes that have what it needs", () => {

@@ -11,6 +11,8 @@ export class ServerCall implements Call {
   /** The attempt was discarded. */
   isVoid = false;
   wasOnWorker = false;
+  /** It has been queued in the scheduler, for space or for a worker. */
+  hasWaited = false;
   hasStarted = false;
   /** It is a generator, and has yielded. */
   isSpent = false;

@@ -1,8 +1,13 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
-import type { Offer } from "../../../src/cluster/tasks/core/events.ts";
-import { PLAIN_OVERFLOW } from "../../../src/cluster/tasks/core/state.ts";
-import { OFFER_DELAY_MS, SPARE_RETRY_WAIT_MS } from "../../../src/cluster/timeouts.ts";
+import { type HeldOffer, PLAIN_OVERFLOW } from "../../../src/cluster/tasks/core/state.ts";
+import {
+  ARGUMENT_ARRIVAL_MS,
+  BUSY_NODE_TURN_MS,
+  OFFER_DELAY_MS,
+  SPARE_RETRY_WAIT_MS,
+} from "../../../src/cluster/timeouts.ts";
+import type { Job } from "../../../src/tasks/core/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
@@ -32,7 +37,8 @@ export function bestFor(task: Task, runs = task.runs): readonly Node[] {
 }
 
 /** Call it when a node claims `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
-export function checkClaim({ state, queue, node }: Server, offer: Offer, room: number): void {
+export function checkClaim(server: Server, { offer, since }: HeldOffer, room: number): void {
+  const { state, queue, node, now } = server;
   const fail = (why: string) => () => `greedy: ${node.id} claims ${room} tasks of ${offer.owner}, although ${why}`;
   check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));
   check(state.throttled.size === 0, fail("its byte budget is used up"));
@@ -42,9 +48,28 @@ export function checkClaim({ state, queue, node }: Server, offer: Offer, room: n
     check(needed <= node.setup.resources[name]! + 1e-6, fail(`its "${name}" is in use`));
   }
   const { cpus = 1 } = offer;
-  const queued = state.ready.jobs().reduce((sum, job) => sum + (state.resources.fits(job) ? job.cpus : 0), 0);
-  const mayWait = offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow;
-  check(cpus === 0 || room * cpus <= node.setup.slots - (mayWait ? 0 : state.usedSlots + queued), fail("it is busy"));
+  const isTurn = offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow && now - since >= BUSY_NODE_TURN_MS;
+  check(cpus === 0 || room * cpus <= (isTurn ? node.setup.slots : unusedSlotsOf(server)), fail("it is busy"));
+}
+
+/** Call it when an owner is about to run tasks that it had offered to the node with their arguments. */
+export function checkTakenBack(server: Server, jobs: readonly Job[]): void {
+  const { state, queue, node } = server;
+  const cpus = jobs.reduce((sum, job) => sum + job.cpus, 0);
+  const lacksSpace = state.throttled.size > 0 || state.jobs.values().some(job => job.state === "fetching");
+  const isIdle = !lacksSpace && !queue.state.isDraining && (cpus === 0 || cpus <= unusedSlotsOf(server));
+  check(isIdle, () => `greedy: ${node.id} takes back ${jobs.map(({ call }) => call.task)}, although it is busy`);
+}
+
+// The slots that no running task, no queued task and no recent guest needs.
+function unusedSlotsOf({ state, queue, node, now }: Server): number {
+  let slots = node.setup.slots - state.usedSlots;
+  for (const job of state.ready.jobs()) if (state.resources.fits(job)) slots -= job.cpus;
+  for (const { job, queuedAt, program, hasWaited } of queue.guests.values()) {
+    const isExpected = job === undefined || (job.state === "fetching" && !hasWaited);
+    if (isExpected && now - queuedAt < ARGUMENT_ARRIVAL_MS) slots -= program.options.cpus ?? 1;
+  }
+  return slots;
 }
 
 /** Call it when an owner grants a task. */
@@ -81,7 +106,8 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
   if (earlier.length > 0) return;
   const { preferred, submittedAt } = task;
   if (node === preferred || !candidates.includes(preferred)) return;
-  const mayMove = preferred.server.busyAt >= submittedAt - OFFER_DELAY_MS;
+  const { cpus, resources } = task.program.options;
+  const mayMove = (cpus !== 0 || resources !== undefined) && preferred.server.busyAt >= submittedAt - OFFER_DELAY_MS;
   check(mayMove, () => `misplaced: ${task.name} runs on ${node.id}, although ${preferred.id} is idle`);
 }
 

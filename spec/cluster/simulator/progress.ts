@@ -90,7 +90,8 @@ function* idleNodesFor(call: ServerCall, server: Server, servers: readonly Serve
   if (guest !== undefined && job.cpus > 1) return;
   const heldMs = server.queue.heldMsOf(call);
   const holdMs = PREFETCH_HOLD_MS * 2 ** (task.grants - 1);
-  const extraMs = transferMsOf(task) + (guest === undefined ? 0 : PREFETCH_HOLD_MS + holdMs);
+  // It may wait for the time of a transfer at the node with its arguments, and again at its own.
+  const extraMs = 2 * transferMsOf(task) + (guest === undefined ? 0 : PREFETCH_HOLD_MS + holdMs);
   for (const other of heldMs > 0 ? [] : servers)
     if (hasRoomFor(other, job) && bestFor(task).includes(other.node))
       yield [

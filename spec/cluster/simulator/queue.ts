@@ -13,7 +13,7 @@ import { check, type Result } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
 import { OUTDATED_MESSAGES, outdatedEvents } from "./outdated.ts";
-import { checkClaim, checkGrant, checkRelease } from "./placement.ts";
+import { checkClaim, checkGrant, checkRelease, checkTakenBack } from "./placement.ts";
 import { Streams } from "./redis.ts";
 import { NODE_TIMEOUT_MS, STALL_MS } from "./scenario.ts";
 import type { Server } from "./server.ts";
@@ -41,6 +41,8 @@ export class Queue {
   readonly guests = new Map<Guest, ServerCall>();
   readonly #server: Server;
   readonly #line: ServerCall[] = [];
+  /** The jobs that the current event has taken out of a lane, other than by granting them. */
+  readonly #takenBack: Job[] = [];
   #effects: Effect[] | undefined;
   #tick: Timer | undefined;
   #isDispatchDue = false;
@@ -60,6 +62,7 @@ export class Queue {
       seen.add(`task ${task.state} ${to}`);
       if (task.job.state === "away" && to !== "locating" && ["new", "locating"].includes(task.state))
         checkRelease(server, server.callOf(task.job));
+      if (task.state === "offered" && to === "gone") this.#takenBack.push(task.job);
       transition(task, to, ...rest);
       if (to === "granted") this.#onGrant(server.callOf(task.job));
     };
@@ -131,10 +134,20 @@ export class Queue {
   onGuestStart(call: ServerCall): void {
     const { guest, task, program } = call;
     if (call.isSpent && task.program.options.retries > 0) this.emit({ type: "yielded", guest: guest! });
-    if (!program.prints) return;
-    const printed = `${task.name} ${task.runs.length}`;
-    task.unprinted.add(printed);
-    this.emit({ type: "printed", client: guest!.client, lines: { printed, isError: false } });
+    for (let line = 0; line < program.prints; line++) {
+      const printed = `${task.name} ${task.runs.length} ${line}`;
+      task.unprinted.add(printed);
+      this.emit({ type: "printed", client: guest!.client, lines: { printed, isError: false } });
+    }
+  }
+
+  #checkDispatch(): void {
+    const server = this.#server;
+    for (const call of this.guests.values())
+      call.hasWaited ||= call.job !== undefined && call.job.state !== "fetching" && call.job.state !== "waiting";
+    if (this.#takenBack.length > 0) checkTakenBack(server, this.#takenBack);
+    for (const { claims } of this.state.claiming)
+      for (const { held, room, since } of claims) if (since === server.now) checkClaim(server, held, room);
   }
 
   #checkOutdated(): void {
@@ -162,10 +175,9 @@ export class Queue {
     if (!server.isAlive || server.node.setup.defect === "noWorkers") return;
     const event = plant.event?.(original, server) ?? original;
     server.log(() => describe(event));
+    this.#takenBack.length = 0;
     const effects = handle(this.state, event, server.now);
-    if (event.type === "dispatch")
-      for (const { claims } of this.state.claiming)
-        for (const { held, room, since } of claims) if (since === server.now) checkClaim(server, held.offer, room);
+    if (event.type === "dispatch") this.#checkDispatch();
     // Most ticks and dispatches only ask for the next tick.
     this.#hasChanged ||=
       (event.type !== "tick" && event.type !== "dispatch") || effects.some(({ type }) => type !== "setTick");
@@ -186,7 +198,7 @@ export class Queue {
     const server = this.#server;
     const { cluster } = server;
     server.log(() => describe(effect, "  "));
-    cluster.traffic.add(effect);
+    cluster.traffic.add(effect, server);
     if (effect.type === "schedule") {
       server.emit(effect.event);
     } else if (effect.type === "recall") {
@@ -197,9 +209,6 @@ export class Queue {
       this.#tick = server.after(Math.max(1, effect.ms), () => this.emit({ type: "tick" }));
     } else if (effect.type === "post" || effect.type === "retract") {
       cluster.seen.add(`stream ${effect.stream.split(":")[0]}`);
-      const { lane, isOverflow, cpus, resources } = effect.offer;
-      const isPlain = isOverflow === true && cpus === undefined && resources === undefined;
-      check(isPlain === (lane === ""), () => `release 0.3 would misread the lane "${lane}"`);
       this.streams[effect.type](effect.stream, effect.offer);
     } else if (effect.type === "read") {
       const { stream } = effect;
@@ -249,14 +258,15 @@ export class Queue {
     if (this.clients.delete(client)) this.#server.disconnect(owner!);
   }
 
-  // Only the results of an attempt that has not started may still be read from its owner.
+  // Only the results of an attempt that has not started, or has failed, may still be read from its owner.
   #discard(guest: Guest, hasStarted: boolean): void {
     const call = this.guests.get(guest);
     if (call === undefined) return;
-    check(
-      hasStarted ? call.wasOnWorker || isFinal(call.job.state) : !call.hasStarted || call.job.state === "delayed",
-      () => `wrongly discarded: ${call.task.name}`,
-    );
+    const { job } = call;
+    const hasFailed =
+      job?.state === "delayed" && job.retriesLeft < job.call.options.retries && guest.grant.returnsOnFailure;
+    const isRight = hasStarted ? !hasFailed && (call.wasOnWorker || isFinal(job.state)) : hasFailed || !call.hasStarted;
+    check(isRight, () => `wrongly discarded: ${call.task.name}`);
     call.discard();
     this.guests.delete(guest);
   }
@@ -280,14 +290,16 @@ export class Queue {
       queue.emit({ type: "received", node: id, batch: { ...batch, messages } });
       return sessionIdFor(queue.state, id);
     };
-    to.cluster.network.request(this.#server, to, answer, reply =>
-      this.emit({ type: "sent", node: to.id, batch, reply }),
-    );
+    to.cluster.network.request(this.#server, to, answer, reply => {
+      if (reply === undefined) to.cluster.traffic.onFailed(batch);
+      this.emit({ type: "sent", node: to.id, batch, reply });
+    });
   }
 
   #collect(job: Job, from: Node, result: Result | undefined): void {
     const server = this.#server;
     const { task } = server.callOf(job);
+    check(!isFinal(job.state) || task.isLeftRunning, () => `not running: ${task.name} on ${from.id}`);
     if (result !== undefined) server.put(task, result);
     else server.node.entryOf(task).at = from;
     server.results.fetch(task);

@@ -62,7 +62,8 @@ export interface ClusterProgram extends Program {
   /** The index of the node in the option `near`. */
   readonly near: number | undefined;
   readonly isStream: boolean;
-  readonly prints: boolean;
+  /** The number of lines that it prints. */
+  readonly prints: number;
   /** The version of the module that its client has, if that may differ from its node's. */
   readonly version?: number | undefined;
   /** The step that takes `STALL_MS`: finding the node with its arguments, or sending its argument list to another. */
@@ -171,7 +172,7 @@ export function scenarioOf(random: Random): Scenario {
       bytes: isShuffle ? pick(45, 60) : pick(0, 30),
       near: isNear!() && !oneIn(4) ? random(nodes.length) : undefined,
       isStream: !isShuffle && isStream!(),
-      prints: oneIn(4),
+      prints: oneIn(4) ? 1 : 0,
       obeys: oneIn(3),
       version: module === "b" && parentModule === undefined && isNewer!() ? 2 : undefined,
       stalls: stalls!() ? pick("locating", "arriving") : undefined,

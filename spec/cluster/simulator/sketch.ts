@@ -43,7 +43,7 @@ export function scenarioFrom(nodes: NodeSetup[], sketches: Sketch[], incidents: 
       bytes: 30,
       near: undefined,
       isStream: false,
-      prints: false,
+      prints: 0,
       ...change,
     };
   }
