@@ -85,7 +85,8 @@ test("a held task can be cancelled, and the pool goes on", async () => {
 test("getSync can wait for a task that is held", async () => {
   await using pool = await open("blocking", 2);
   const large = () => lastOf.submit(leaf.submit(1, 5 * 2 ** 20));
-  await pool.store.get([large(), large()]);
+  // Each of the two calls needs an idle worker.
+  while (new Set(pool.trace().map(({ pid }) => pid)).size < 2) await pool.store.get([large(), large()]);
   await until(() => pool.progress().running === 0);
   expect(pool.store.getSync(large())).toBe(1);
 }, 60_000);
