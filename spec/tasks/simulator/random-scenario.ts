@@ -92,10 +92,11 @@ export function scenarioOf(random: Random): Scenario {
   );
   const types: readonly Incident["type"][] = isInline
     ? ["cancel", "kill", "disconnect", "replace", "rest", "clear", "close", "echo", "hold"]
-    : [...INCIDENTS.filter(type => type !== "fill"), "crash", "cancel", "kill", "steal"];
+    : [...INCIDENTS.filter(type => type !== "fill" && type !== "reclaim"), "crash", "cancel", "kill", "steal"];
   const incidents = Array.from({ length: pick(0, 1, 2, 4) }, (): Incident => {
     return { at: random(pick(50, 150)), type: pick(...types), target: random(100) };
   });
+  if (isNode && oneIn(4)) incidents.push({ at: random(80), type: "reclaim", target: 0 });
   if (isTight) incidents.push({ at: random(60), type: "fill", target: random(100) });
   return {
     config: {

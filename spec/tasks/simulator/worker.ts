@@ -253,8 +253,10 @@ export class SimulatedWorker {
   countBlocked(): void {
     // Inline, tasks count as blocked only if all of them are.
     const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
-    const canGoOn = this.#pool.scenario.config.isInline && this.#waits < unfinished.length;
-    const count = canGoOn ? 0 : Math.min(this.#heavy, this.#waits - Math.max(0, this.#unstored - MAX_UNSTORED));
+    const { isInline } = this.#pool.scenario.config;
+    const canGoOn = isInline && this.#waits < unfinished.length;
+    const heavy = isInline ? unfinished.filter(({ call }) => call.job.cpus > 0).length : this.#heavy;
+    const count = canGoOn ? 0 : Math.min(heavy, this.#waits - Math.max(0, this.#unstored - MAX_UNSTORED));
     const isVacant = count > 0 && this.#isVacant;
     if (count === this.#blocked && isVacant === this.#wasVacant) return;
     this.#wasVacant = isVacant;

@@ -161,10 +161,11 @@ export class World extends Pool<TrackedCall> {
   }
 
   submit(calls: readonly TrackedCall[], owner: number, parent?: Job): void {
-    const { isInline } = this.scenario.config;
+    const { isInline, isNode } = this.scenario.config;
     for (const call of calls) {
       const { id, name = `task${id}`, module, file, options, needs, inputs, isAway = false, isGuest } = call.program;
-      const isHeld = isInline || (options.resources ?? options.timeoutMs ?? options.hasSignal ?? options.priority);
+      const isHeld =
+        isInline || isNode || (options.resources ?? options.timeoutMs ?? options.hasSignal ?? options.priority);
       const listed = inputs.length > 0 || (needs.length > 0 && isHeld) ? [] : undefined;
       let given = {
         task: name,
@@ -335,7 +336,7 @@ export class World extends Pool<TrackedCall> {
       for (const job of jobs) {
         if (this.random(4) === 0) continue;
         this.emit({ type, job });
-        this.after(this.random(4), () => this.emit({ type: "resume", job, isPreferred: this.random(2) === 0 }));
+        this.after(this.random(ms + 1), () => this.emit({ type: "resume", job, isPreferred: this.random(2) === 0 }));
       }
     if (type === "fill") {
       const bytes = this.#space.fill();

@@ -18,11 +18,6 @@ export const MAX_SOLITARY_JOBS = 8;
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
   admit(state);
-  if (state.spawnAt === Number.POSITIVE_INFINITY && state.ready.size + state.light.size > 0) {
-    // A job has been queued since the pool gave up. Whatever kept workers from starting may have been fixed.
-    state.spawnAt = 0;
-    state.failedStarts = 0;
-  }
   let wanted = assign(state, isUrgent);
   if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
     admitFirst(state);
@@ -33,6 +28,11 @@ export function dispatch(state: State, isUrgent = false): void {
 
 // Returns the number of additional workers that the remaining jobs need.
 function assign(state: State, isUrgent: boolean): number {
+  if (state.spawnAt === Number.POSITIVE_INFINITY && state.ready.size + state.light.size > 0) {
+    // A job has been queued since the pool gave up. Whatever kept workers from starting may have been fixed.
+    state.spawnAt = 0;
+    state.failedStarts = 0;
+  }
   const wanted = new Round(state).run();
   return isUrgent && wanted > 0 ? new Round(state, false).run() : wanted;
 }

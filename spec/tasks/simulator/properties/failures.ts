@@ -69,6 +69,8 @@ export class Failures extends Property {
       check(isThrown || isMoved || this.#mayRunAgain(job), () => `started again: ${nameOf(job)} is retried`);
       const isDeserved = event.type !== "exited" || isMoved || history.hadStarted || history.deaths > LIMITS.deaths;
       check(isDeserved, () => `${nameOf(job)} loses a retry without having started`);
+      // That death counts against its module instead.
+      if (isMoved && job.worker !== 0) history.deaths--;
       history.retries++;
       history.delayedAt = now;
     }

@@ -8,6 +8,8 @@ import type { Member } from "./roster.ts";
 /** Workers start, serve and stop as the pool's options say: no sooner, no later, and no more of them. */
 export class Scaling extends Property {
   #hasTicked = false;
+  /** A job that needs a worker may have lost its resources to another one during this dispatch. */
+  #hasTakenResources = false;
 
   override onEvent(event: Event): void {
     if (event.type === "dispatch" && this.#hasTicked)
@@ -15,6 +17,7 @@ export class Scaling extends Property {
         !this.world.roster.all.some(member => this.#isSurplus(member, EPSILON)),
         () => "left behind: an idle worker",
       );
+    this.#hasTakenResources = false;
     this.#hasTicked = event.type === "tick";
   }
 
@@ -22,6 +25,7 @@ export class Scaling extends Property {
     if (job.state !== "ready" || to !== "assigned") return;
     const { roster } = this.world;
     const member = roster.of(job);
+    this.#hasTakenResources ||= job.call.options.resources !== undefined;
     check(roster.accepts(member), () => `wrong worker: ${nameOf(job)} is sent to one that is out of service`);
     check(member.canLoad(job), () => `wrong worker: ${nameOf(job)} is sent to one with another version`);
   }
@@ -62,7 +66,9 @@ export class Scaling extends Property {
   }
 
   #isInDemand(): boolean {
-    const { runnable, freeSlots, starting } = this.world.roster;
+    const { roster } = this.world;
+    const { freeSlots, starting } = roster;
+    const runnable = this.#hasTakenResources ? this.world.jobsIn("ready") : roster.runnable;
     const heavy = sum(runnable, ({ cpus }) => cpus > 0 && cpus <= freeSlots);
     return starting < sum(runnable, ({ cpus }) => cpus === 0) + Math.min(heavy, Math.max(0, freeSlots));
   }

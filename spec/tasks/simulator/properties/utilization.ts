@@ -25,6 +25,7 @@ export class Utilization extends Property {
     const member = "worker" in event ? this.world.roster.members.get(event.worker) : undefined;
     if (member === undefined) return;
     if (event.type === "blocked" && event.count > 0 && !this.world.scenario.config.isInline) this.#blocked.add(member);
+    if (event.type === "threadBlocked" && event.isBlocked) this.#blocked.add(member);
     if (event.type !== "reported") return;
     const ms = event.ms / event.count;
     this.#depths.set(member, ms < 1 ? LIMITS.ahead : ms < WORKER_POLL_MS ? 2 : 1);
@@ -60,7 +61,7 @@ export class Utilization extends Property {
     for (const member of roster.members.values()) {
       const isPolled = this.world.nextTickAt <= this.world.now + WORKER_POLL_MS + EPSILON;
       check(isPolled || !member.hasQueue, () => "idle: nothing will take back a job behind a slow task");
-      if (!member.isThreadBlocked && !this.#blocked.has(member)) continue;
+      if (!this.#blocked.has(member)) continue;
       const isAlone = member.jobs.some(job => this.#attemptOf(job)?.isAlone);
       const isShutOut = (job: Job) =>
         job.cpus > 0 &&

@@ -50,7 +50,7 @@ describe("cancellation", () => {
 
   test("a neighbour survives the subtask of a timed-out parent that never yields", () => {
     const parent = task([children(task([children(task([spin], LIGHT))]))], { timeoutMs: 200 });
-    expect(outcomesOf(run([task([sleep(500)], LIGHT), parent]))).toEqual(["done", "timeout"]);
+    expect(outcomesOf(run([parent, task([sleep(500)], LIGHT)]))).toEqual(["timeout", "done"]);
   });
 });
 

@@ -64,6 +64,12 @@ describe("if workers fail to start", () => {
     expect(outcomesOf(world)).toEqual(["done"]);
   });
 
+  test("a pool that has given up tries again at once for a task that is admitted over the budget", () => {
+    const parent = task([sleep(500), children(task([], {}, { inputs: [0] })), sleep(1)], { cpus: 0 }, { inputs: [4] });
+    const world = run([parent], { incidents: [incident(100, "refusal", 0, 100), incident(101, "replace")] });
+    expect(outcomesOf(world)).toEqual(["done"]);
+  });
+
   test("a node keeps the tasks that other nodes may be able to run", () => {
     const programs = [task([compute(1)], { idempotent: true, retries: 5 }), task([])];
     expect(outcomesOf(run(programs, { isNode: true, failedStarts: 3 }))[1]).toBe("noWorkers");

@@ -77,6 +77,14 @@ test("a reader with `cpus: 0` may be waiting for a job that needs bytes, even if
   expect(world.topLevel[0]!.endedAt).toBeLessThan(1000);
 });
 
+test("jobs that the planner resumes at different times keep the queue in order", () => {
+  const world = run(
+    times(30, () => task([sleep(10)])),
+    { incidents: [incident(1, "hold", 0, 200)] },
+  );
+  expect(outcomesOf(world)).toEqual(times(30, () => "done"));
+});
+
 describe("resources", () => {
   test.each([0, 1])("go to the highest priority first, with `cpus: %d`", cpus => {
     const programs = [0, -1, 2, 1, 3].map(priority => task([sleep(25)], { cpus, priority, resources: { gpu: 1 } }));
