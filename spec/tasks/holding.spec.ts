@@ -3,8 +3,8 @@ import type { Event } from "../../src/tasks/core/events.ts";
 import { Job } from "../../src/tasks/core/job.ts";
 import { handle } from "../../src/tasks/core/machine.ts";
 import { State } from "../../src/tasks/core/state.ts";
-import { validate } from "../../src/tasks/core/validate.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
+import { validate } from "./simulator/validate.ts";
 
 function poolWith(calls: readonly { priority?: number; needs?: [] }[]) {
   const limits = { idleMs: 1000, maxTasksPerWorker: Infinity, maxMemory: Infinity, importMs: 1000 };

@@ -5,11 +5,11 @@ import type { Event } from "../../src/tasks/core/events.ts";
 import { Job } from "../../src/tasks/core/job.ts";
 import { handle } from "../../src/tasks/core/machine.ts";
 import { State } from "../../src/tasks/core/state.ts";
-import { validate } from "../../src/tasks/core/validate.ts";
 import type { Worker } from "../../src/tasks/core/worker.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
 import { SUBTASK_STALL_MS } from "../../src/tasks/timeouts.ts";
+import { validate } from "./simulator/validate.ts";
 
 /** A pool whose workers start at once, and whose tasks all block as soon as they have started. */
 function blockingPool(slots: number) {

@@ -4,11 +4,11 @@ import type { Effect, Event } from "../../../src/tasks/core/events.ts";
 import type { Job } from "../../../src/tasks/core/job.ts";
 import { handle } from "../../../src/tasks/core/machine.ts";
 import { State } from "../../../src/tasks/core/state.ts";
-import { validate } from "../../../src/tasks/core/validate.ts";
 import type { Worker } from "../../../src/tasks/core/worker.ts";
 import type { Random } from "../../support/random.ts";
 import type { Clock, Timer } from "./clock.ts";
 import { BYTE_LIMIT, type Program, type Scenario } from "./scenario.ts";
+import { validate } from "./validate.ts";
 import { SimulatedWorker } from "./worker.ts";
 
 export type Result = number | "failure";

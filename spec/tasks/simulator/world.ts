@@ -3,7 +3,6 @@
 import type { Effect, Event } from "../../../src/tasks/core/events.ts";
 import { isFinal, Job, type JobState } from "../../../src/tasks/core/job.ts";
 import { handle } from "../../../src/tasks/core/machine.ts";
-import { validate } from "../../../src/tasks/core/validate.ts";
 import type { Worker } from "../../../src/tasks/core/worker.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { inlineCallOf } from "../../../src/tasks/scheduler/requirements.ts";
@@ -25,6 +24,7 @@ import { Utilization } from "./properties/utilization.ts";
 import { scenarioOf } from "./random-scenario.ts";
 import { BYTE_LIMIT, bytesOf, expectedOf, type Incident, type Program, type Scenario } from "./scenario.ts";
 import { Space } from "./store.ts";
+import { validate } from "./validate.ts";
 import { SimulatedWorker } from "./worker.ts";
 
 /** Every random scenario is over long before this time. */

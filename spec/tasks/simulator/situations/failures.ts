@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { validate } from "../../../../src/tasks/core/validate.ts";
+import { validate } from "../validate.ts";
 import { children, compute, effectsOf, incident, outcomesOf, run, sleep, task, times, waitFor } from "./build.ts";
 
 const RETRIED = { idempotent: true, retries: 1 };

@@ -1,9 +1,17 @@
-import { TOLERANCE } from "./budgets.ts";
-import { holdsBytes, isAway, isFinal, isOnWorker, isUnconfirmed, isWatched, type Job } from "./job.ts";
-import type { JobQueue } from "./job-queue.ts";
-import { MAX_EXTRA_WORKERS } from "./scale.ts";
-import type { State } from "./state.ts";
-import type { Worker } from "./worker.ts";
+import { TOLERANCE } from "../../../src/tasks/core/budgets.ts";
+import {
+  holdsBytes,
+  isAway,
+  isFinal,
+  isOnWorker,
+  isUnconfirmed,
+  isWatched,
+  type Job,
+} from "../../../src/tasks/core/job.ts";
+import type { JobQueue } from "../../../src/tasks/core/job-queue.ts";
+import { MAX_EXTRA_WORKERS } from "../../../src/tasks/core/scale.ts";
+import type { State } from "../../../src/tasks/core/state.ts";
+import type { Worker } from "../../../src/tasks/core/worker.ts";
 
 /** Derives every counter and index again from the jobs. @throws Error that names the first one that differs */
 export function validate(state: State): void {
