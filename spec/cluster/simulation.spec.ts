@@ -8,7 +8,7 @@
  * 6. a task runs the version of the code that its submitter has;
  * 7. between faults, no node idles while a task that it could run waits, and nothing else is late (progress.ts);
  * 8. between faults, tasks run near their arguments and in order (placement.ts);
- * 9. the numbers of messages and timers are bounded (traffic.ts).
+ * 9. the numbers of messages and timers are bounded (traffic.ts), and outdated events change nothing (outdated.ts).
  *
  * A failure prints its seed and a trace. `simulate(seed)` repeats it.
  */
@@ -135,6 +135,16 @@ describe("placement", () => {
     expect(starts[15]).toBeLessThan(maxMs);
   });
 
+  test("a pinned task stays in the queue of its busy node", () => {
+    const { seen } = run(TWO, [{ owner: 1, ms: 900 }, { near: 1 }]);
+    expect(seen).not.toContain("message unstarted");
+  });
+
+  test("a task moves while one worker has short tasks and another a long one", () => {
+    const sketches = [SLOW, ...times(150, { bytes: 0, steps: [{ type: "compute", ms: 0.4 }] })];
+    expect(run([node({ slots: 2 }), node()], sketches, [], { latencyMs: 0.1 }).places).toContain("B");
+  });
+
   test("a wide task gets a turn beside narrow guests and their successors", () => {
     const narrow = Array.from({ length: 16 }, (_, i) => ({ near: 1, ms: i === 0 ? 150 : 300 }));
     const { starts } = run([node(), node({ slots: 2 })], [...narrow, { options: { cpus: 2 }, at: 100 }]);
@@ -176,7 +186,7 @@ describe("placement", () => {
 
   test("a node takes back only as many tasks as it has slots for", () => {
     const waiting = [{}, GPU].map(options => ({ needs: [0], options, at: 400 }));
-    const sketches = [{ near: 1, bytes: 1 }, { near: 0, ms: 410 }, { near: 1, ms: 900, at: 200 }, ...waiting];
+    const sketches = [{ near: 1, bytes: 1 }, { near: 0, ms: 600 }, { near: 1, ms: 900, at: 200 }, ...waiting];
     expect(run([node(GPU), node(GPU)], sketches).places.slice(3)).toEqual(["A", "A"]);
   });
 
@@ -263,11 +273,21 @@ describe("order", () => {
     expect(order).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  test.each<Sketch["stalls"]>(["locating", "arriving"])("a task that is %s holds up its client for 1 s", stalls => {
-    const sketches = [{ stalls }, {}, { client: 2 }].map(one => ({ ...one, near: 1 }));
-    const { starts } = run([node(), node({ slots: 3 })], sketches);
-    expect(starts[1]).toBeWithin(1000, 1100);
-    expect(starts[2]).toBeLessThan(100);
+  describe.each<Sketch["stalls"]>(["locating", "arriving"])("a task that is %s", stalls => {
+    const NODES = [node(), node({ slots: 6 })];
+    const later = [{ stalls }, {}, {}, { client: 2 }].map(one => ({ ...one, near: 1, at: 260 }));
+    const sketches = [{ near: 1, ms: 1500 }, ...later];
+
+    test("holds up its client for 1 s", () => {
+      const { starts } = run(NODES, sketches);
+      expect(starts[2]).toBeWithin(1250, 1350);
+      expect(starts[4]).toBeLessThan(350);
+    });
+
+    test("holds up nothing once it is cancelled", () => {
+      const { starts } = run(NODES, sketches, [incident(400, "cancel", 0, 0, 2), incident(500, "cancel", 0, 0, 1)]);
+      expect(starts[3]).toBeWithin(490, 600);
+    });
   });
 
   test("a guest whose argument list is late keeps its slot for 1 s", () => {
@@ -312,8 +332,8 @@ describe("cost", () => {
     expect(run(TWO, [{ near: 1, prints: 2100 }]).results).toEqual([1]);
   });
 
-  test("a task that runs where it was submitted costs nothing", () => {
-    expect(run(TWO, [SLOW]).counts).toMatchObject({ send: 0, post: 0 });
+  test("a task that soon runs where it was submitted costs nothing", () => {
+    expect(run(TWO, [{ ms: 3 }, SLOW]).counts).toMatchObject({ send: 0, post: 0 });
   });
 
   test("a long task on another node costs only heartbeats", () => {
@@ -494,6 +514,14 @@ describe("a draining node", () => {
     }
   });
 
+  test("does not make the others forget an offer when it leaves", () => {
+    const sketches = [
+      { near: 1, ms: 1500 },
+      { near: 1, options: GPU, at: 100 },
+    ];
+    expect(run([node(), node(GPU), node()], sketches, [incident(200, "drain", 2, 3000)]).starts[1]).toBeLessThan(1650);
+  });
+
   test("does not make the others miss an offer", () => {
     const sketches = [{ owner: 1 }, ...times(2, { ms: 400, at: 6000 })];
     expect(run(THREE, sketches, [incident(100, "drain", 1, 7000)]).places).toEqual(["B", "A", "C"]);
@@ -646,6 +674,14 @@ describe("schedules that are rare among the random ones", () => {
     ]);
   });
 
+  test("a server stops while a subtask waits for another node", () => {
+    const sketches = [
+      { owner: 1, near: 1, ms: 900 },
+      { near: 0, children: times(2, { near: 1 }) },
+    ];
+    expect(run(TWO, sketches, [incident(300, "restart", 0, 50)], { shutdownMs: 20 }).results).toEqual([1, "failure"]);
+  });
+
   test("a task that waits for a lost argument leaves its resource to the task that computes it again", () => {
     const options = { ...IDEMPOTENT, ...GPU };
     const sketches = [{ near: 1, options }, { ms: 1000 }, { near: 2, options, needs: [0], at: 400 }];
@@ -665,6 +701,7 @@ describe("schedules that are rare among the random ones", () => {
 describe("faults that the simulator has found", () => {
   test("a task is not granted to a node that can claim it but not receive it", () => {
     expect(run([node(), node({ defect: "unreachable" })], [{ near: 1 }]).results).toEqual([1]);
+    expect(run(TWO, [{ near: 1 }], [incident(0, "partition", 0, 45_000, 50)]).results).toEqual([1]);
   });
 
   test("a task with `cpus: 0` does not wait for a node without workers", () => {

@@ -18,6 +18,11 @@ export const OUTDATED_MESSAGES: readonly Message[] = [
 export function* outdatedEvents(state: State, { job, guest }: ServerCall): Generator<Event> {
   for (const node of state.members.keys())
     yield { type: "sent", node, batch: { from: "", to: "", sequence: 1, messages: [] }, reply: "another session" };
+  for (const { node, peerId, receivedCount } of state.sessions.values()) {
+    if (peerId === undefined || !state.members.has(node)) continue;
+    const batch = { from: peerId, to: "an earlier session", sequence: receivedCount + 1 };
+    yield { type: "received", node, batch: { ...batch, messages: [{ type: "ping" }] } };
+  }
   if (guest === undefined) {
     const task = state.tasks.get(job);
     if (job.state !== "away" || task !== undefined) {

@@ -3,6 +3,7 @@
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import type { Batch, Effect, Event, Guest, GuestClient, Offer } from "../../../src/cluster/tasks/core/events.ts";
 import { handle } from "../../../src/cluster/tasks/core/machine.ts";
+import { isAnnouncedOnYield } from "../../../src/cluster/tasks/core/runner.ts";
 import { sessionIdFor } from "../../../src/cluster/tasks/core/sessions.ts";
 import { State } from "../../../src/cluster/tasks/core/state.ts";
 import { MIN_RENEWAL_INTERVAL_MS, MIN_SESSION_LOSS_MS } from "../../../src/cluster/timeouts.ts";
@@ -133,7 +134,8 @@ export class Queue {
   /** The function of a guest starts. */
   onGuestStart(call: ServerCall): void {
     const { guest, task, program } = call;
-    if (call.isSpent && task.program.options.retries > 0) this.emit({ type: "yielded", guest: guest! });
+    if ((call.isSpent || !program.isStream) && isAnnouncedOnYield(guest!.grant))
+      this.emit({ type: "yielded", guest: guest! });
     for (let line = 0; line < program.prints; line++) {
       const printed = `${task.name} ${task.runs.length} ${line}`;
       task.unprinted.add(printed);

@@ -153,6 +153,7 @@ export class Task {
   checkFailure(cause: Cause, server: Server, hasCrashed: boolean): void {
     const why = typeof cause === "string" ? cause : cause.message;
     this.failure = why;
+    check(typeof cause === "string" || cause.pid === 0, () => `blames a process: ${why}`);
     check(this.#mayFail(cause, server, hasCrashed), () => `innocent task failed: ${this.name} (${why})`);
     this.home.cluster.seen.add(`failure ${typeof cause === "string" ? cause : `of kind ${cause.kind}`}`);
   }
