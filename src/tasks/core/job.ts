@@ -53,7 +53,7 @@ export const NO_INPUTS: readonly Input[] = [];
 export type CancelReason = "request" | "timeout" | "import";
 
 /** One call of a task, from its submission to its result. */
-export class Job {
+class TaskJob {
   readonly number: number;
   readonly call: TaskCall;
   /** The client that submitted the job, or its top-level ancestor. Clients are served round-robin. */
@@ -68,7 +68,7 @@ export class Job {
   /** Assigned only by `State.transition`. */
   state: JobState = "new";
   /** The unfinished jobs that this one submitted. */
-  children: Set<Job> | undefined;
+  children: Set<TaskJob> | undefined;
   /** The number of retries used. */
   retries = 0;
   /** How many of the retries don't count, because the worker was killed on account of another job. */
@@ -96,8 +96,8 @@ export class Job {
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
   /** Links of the `JobQueue` list that the job is in. */
-  previous: Job | undefined;
-  next: Job | undefined;
+  previous: TaskJob | undefined;
+  next: TaskJob | undefined;
   /** The node that has been granted the job. The cluster sets it, and the state machine never reads it. */
   node: string | undefined;
   /** The job has ended with its results pending, because another server or node will run it. The host sets it. */
@@ -108,7 +108,7 @@ export class Job {
   cancelledBy: string | undefined;
 
   /** `parent` is the number of the submitting job, and `parentJob` that job if it is still unfinished. */
-  constructor(number: number, call: TaskCall, owner: number, parent?: number, parentJob?: Job) {
+  constructor(number: number, call: TaskCall, owner: number, parent?: number, parentJob?: TaskJob) {
     this.number = number;
     this.call = call;
     this.owner = parentJob?.owner ?? owner;
@@ -126,6 +126,9 @@ export class Job {
     return this.retriesLeft > 0;
   }
 }
+
+// With the same name as the public class `Job`, one of the two would be renamed in the bundle.
+export { TaskJob as Job };
 
 export function isFinal(state: JobState): boolean {
   return state === "done" || state === "failed" || state === "cancelled";
@@ -156,11 +159,11 @@ export function isPlain({ options, file }: TaskCall): boolean {
 }
 
 /** Whether a job's caller has prepared for stopping it by force. */
-export function isKillable({ call: { options } }: Job): boolean {
+export function isKillable({ call: { options } }: TaskJob): boolean {
   return options.timeoutMs !== undefined || options.hasSignal === true;
 }
 
 /** Whether the scheduler must learn when a job starts: to start its timeout, or to see that its inputs are in use. */
-export function isWatched({ call, inputs }: Job): boolean {
+export function isWatched({ call, inputs }: TaskJob): boolean {
   return call.options.timeoutMs !== undefined || inputs.length > 0;
 }
