@@ -84,6 +84,15 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     }
   }, 60_000);
 
+  test("a free reaches the object's home even if the ref is parsed and released in the same instant", async () => {
+    const text = String(a.store.put("pinned", { pin: true }));
+    {
+      using ref = b.store.parse(text);
+      b.store.free(ref);
+    }
+    await until(() => !lives(a, text));
+  });
+
   test("a value can be fetched after an object that it refers to was freed", async () => {
     const leaf = a.store.put("leaf", { pin: true });
     const box = a.store.put({ leaf, more: a.store.put("more") }, { pin: true });

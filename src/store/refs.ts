@@ -6,6 +6,8 @@ import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome } from "../object/ref.ts";
 import { checkObjectName } from "./name.ts";
+import { Origins } from "./remote/origins.ts";
+import { RecentFrees } from "./remote/recent-frees.ts";
 import { RemoteRows } from "./remote/rows.ts";
 import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts";
 
@@ -18,6 +20,7 @@ export class Refs {
   readonly #home: RefHome;
   #name: string | undefined;
   #nameBytes = 0;
+  #recentFrees: RecentFrees | undefined;
 
   constructor(segment: Segment, home: RefHome) {
     this.#segment = segment;
@@ -199,6 +202,7 @@ export class Refs {
 
   free(target: Target): boolean {
     const { core, at } = this.#segment;
+    this.#holdIfRemote(target);
     const code = this.tryCall(target, core.plasmid_free);
     // Warn if the name is only reserved by an unsealed draft: it looks taken, but there is nothing to free yet.
     if (
@@ -213,6 +217,18 @@ export class Refs {
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, formatTarget(target));
     return true;
+  }
+
+  // Only a parsed ref can be new to the server.
+  #holdIfRemote(given: Target): void {
+    const target = targetOf(given, this.#home);
+    const origin = typeof target === "string" ? undefined : parsedOriginOf(target);
+    if (origin === undefined || origin.node === new Origins(this.#segment).id) return;
+    const { slot, a, b, c, d } = this.tryBind(target as ObjectRef);
+    const held = this.tryHold(Int32Array.of(slot, a, b, c, d));
+    if (held === undefined) return;
+    this.#recentFrees ??= new RecentFrees();
+    this.#recentFrees.add(held);
   }
 
   /**

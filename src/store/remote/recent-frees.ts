@@ -1,0 +1,24 @@
+import { startTimeout, type Timeout } from "../../base/clock.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { REMOTE_FREE_HOLD_MS } from "../timeouts.ts";
+
+/** Each takes a slot of the object table. */
+const MAX_HELD = 1024;
+
+/**
+ * Holds the local entries of other nodes' objects for a while after they were freed. The server passes a free on when it
+ * next reads the table, and would find nothing if the entry had come and gone since its last reading.
+ */
+export class RecentFrees {
+  readonly #held: ObjectRef[] = [];
+  #timer: Timeout | undefined;
+
+  /** Takes over the ref. */
+  add(ref: ObjectRef): void {
+    if (this.#held.push(ref) > MAX_HELD) this.#held.shift()![Symbol.dispose]();
+    this.#timer?.cancel();
+    this.#timer = startTimeout(() => {
+      for (const held of this.#held.splice(0)) held[Symbol.dispose]();
+    }, REMOTE_FREE_HOLD_MS).unref();
+  }
+}
