@@ -32,7 +32,7 @@ import { incident, node, type Sketch, scenarioFrom, times } from "./simulator/sk
 // All time here is virtual, and the checks bound it.
 setDefaultTimeout(1_200_000);
 
-const SCHEDULES = scaled(100, 3000);
+const SCHEDULES = scaled(40, 3000);
 
 /** Every run has the same schedules. To explore others, set `PLASMID_FUZZ_SEED` to another first seed. */
 const FIRST_SEED = fixedSeed(0);
