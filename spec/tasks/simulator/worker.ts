@@ -54,7 +54,6 @@ export class SimulatedWorker {
   #outboxAt = 0;
   isAlive = true;
   hasCrashed = false;
-  isHeldForever = false;
   /** The last time at which the thread was free. */
   heldSince = 0;
   /** The task that has computed last. */
@@ -401,7 +400,6 @@ export class SimulatedWorker {
           value = combine(value, result === "failure" ? expectedOf(pool.scenario, program) : result!);
         }
       } else if (step.type === "compute") {
-        this.isHeldForever = step.ms === Infinity;
         yield resume => {
           this.#hold(release => pool.after(step.ms, release), resume);
           this.holder = attempt;

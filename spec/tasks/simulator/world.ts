@@ -30,6 +30,9 @@ import { SimulatedWorker } from "./worker.ts";
 /** Every random scenario is over long before this time. */
 const TIME_LIMIT_MS = 60_000;
 
+/** Ends a loop of events in which no time passes. */
+const MAX_EVENTS = 200_000;
+
 const PROPERTIES = [Failures, Cancellation, Scaling, Utilization, Sharing, Order, Admission, Economy];
 
 /** A call, and what has really happened to it. */
@@ -250,7 +253,7 @@ export class World extends Pool<TrackedCall> {
     const properties = this.#properties;
     if (this.now > this.lastEventAt) for (const property of properties) property.onTime();
     this.event = event;
-    this.eventCount++;
+    check(++this.eventCount < MAX_EVENTS, () => `hang: an endless series of "${event.type}"`);
     if (event.type !== "tick" && event.type !== "dispatch" && event.type !== "inspected") this.#changes++;
     this.lastEventAt = this.now;
     this.roster.onEvent(event);

@@ -10,6 +10,12 @@ describe("cancellation", () => {
     expect(outcomesOf(run([task([children(task([spin], { timeoutMs: 50 }))])]))).toEqual(["done"]);
   });
 
+  test("a task that is queued behind another one in its worker ends at once", () => {
+    const programs = [task([]), task([compute(500)], {}, { at: 100 }), task([], {}, { at: 100 })];
+    const world = run(programs, { incidents: [incident(102, "cancel", 1)] });
+    expect(world.topLevel[2]).toMatchObject({ sentAt: 100, endedAt: 102, cause: "request" });
+  });
+
   test("a timeout stops every descendant by force, even below tasks that obey their signals", () => {
     const child = task([children(task([spin]))], {}, { obeys: true });
     expect(outcomesOf(run([task([children(child)], { timeoutMs: 300 }, { obeys: true })]))).toEqual(["timeout"]);
