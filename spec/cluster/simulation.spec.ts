@@ -179,6 +179,15 @@ describe("placement", () => {
     expect(run([node(), node(GPU), node(GPU)], [retried]).places[0]).toMatch(/^(BC|CB)$/);
   });
 
+  test.each<[string, Sketch["options"], string]>([
+    ["is kept for a wide task", { cpus: 2 }, "A"],
+    ["is of no use to a task that waits for a resource", GPU, "B"],
+  ])("a free slot %s", (_, options, place) => {
+    const own = [GPU, options].map(options => ({ owner: 1, ms: 600, options }));
+    const sketches = [...own, ...times(2, { ms: 300, at: 100 })];
+    expect(run([node(), node({ slots: 2, ...GPU })], sketches).places[3]).toBe(place);
+  });
+
   test("a task that takes no slot moves to a free resource on a busy node", () => {
     const sketches = [{ owner: 1, ms: 600 }, ...times(2, { ms: 300, options: { cpus: 0, ...GPU } })];
     expect(run([node(GPU), node(GPU)], sketches).starts[2]).toBeLessThan(150);
@@ -729,6 +738,13 @@ describe("faults that the simulator has found", () => {
   test("no session remains with a node that spoke up after its expulsion, and then left", () => {
     const incidents = [incident(11, "longPause", 1, 15_000), incident(100, "drain", 1, 3000)];
     expect(run([node(), node()], [{ near: 1 }], incidents).results).toEqual([1]);
+  });
+
+  test("the offer of an owner that is not listed opens no session, and holds up no stream", () => {
+    const { state } = simulate(1, { change: scenarioFrom(TWO, []) }).nodes[1]!.server.queue;
+    handle(state, { type: "offers", stream: "any", offers: [{ owner: "Z", id: 1, lane: "", priority: 0 }] }, state.now);
+    const effects = handle(state, { type: "dispatch" }, state.now + 100);
+    expect(effects.filter(({ type }) => type !== "setTick")).toEqual([{ type: "read", stream: "any" }]);
   });
 
   test("a node reads no further offer from a shared stream while it holds one, which the next would replace", () => {
