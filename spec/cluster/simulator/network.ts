@@ -28,9 +28,11 @@ export class Network {
     const { clock, random, seen, scenario } = this.#cluster;
     const { server } = to;
     let isAnswered = false;
+    server.openRequests++;
     const finish = (reply?: T) => {
       if (isAnswered) return;
       isAnswered = true;
+      server.openRequests--;
       onReply(reply);
     };
     const isRefused = to.setup.defect === "unreachable" || to.secret !== from.node.secret || !server.isAlive;

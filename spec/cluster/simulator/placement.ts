@@ -115,7 +115,15 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
 function areAlike(one: ServerCall, other: ServerCall): boolean {
   const keyOf = ({ job, guest, task, program: { module, near, needs, stalls, options } }: ServerCall) =>
     guest === undefined && job.parent === undefined && task.isUndisturbed && needs.length === 0 && !stalls
-      ? JSON.stringify([job.owner, module, task.version, near, options.cpus, options.resources, task.runs.length])
+      ? JSON.stringify([
+          job.owner,
+          module,
+          task.version,
+          near,
+          options.cpus,
+          options.resources,
+          task.runs.map(({ node }) => node.id),
+        ])
       : task;
   return keyOf(one) === keyOf(other);
 }

@@ -83,9 +83,9 @@ function* idleNodesFor(call: ServerCall, server: Server, servers: readonly Serve
   const { task, job, guest } = call;
   // A task that has failed to move stays where it is, and so does a guest that is being retried.
   if (task.interruptedAt >= 0 || (guest !== undefined && job.retries > 0)) return;
-  // The owner may not know yet that the node of the option `near` cannot run the task.
-  const near = server.cluster.nodes[task.program.near ?? -1];
-  if (near !== undefined && !task.canRunOn(near) && (task.fits(near) || near.setup.defect === "noWorkers")) return;
+  // The owner may not know yet that the node of the option `near`, or one that a retry waits for, cannot run the task.
+  const awaited = server.cluster.nodes.filter((_, index) => index === task.program.near || task.runs.length > 0);
+  if (awaited.some(node => !task.canRunOn(node) && (task.fits(node) || node.setup.defect === "noWorkers"))) return;
   // A wide guest waits for the slots that are being kept free for it.
   if (guest !== undefined && job.cpus > 1) return;
   const heldMs = server.queue.heldMsOf(call);

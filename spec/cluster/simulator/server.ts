@@ -4,7 +4,7 @@ import type { Derivation } from "../../../src/cluster/lineage/graph.ts";
 import type { Guest, Member } from "../../../src/cluster/tasks/core/events.ts";
 import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
 import { fits } from "../../../src/cluster/tasks/core/routing.ts";
-import { LAST_REPORTS_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
+import { LAST_REPORTS_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import type { Effect, Event } from "../../../src/tasks/core/events.ts";
 import { isFinal, isOnWorker, Job } from "../../../src/tasks/core/job.ts";
 import { handle } from "../../../src/tasks/core/machine.ts";
@@ -38,6 +38,8 @@ export class Server extends Pool<ServerCall> {
   /** The clients that have disconnected. */
   readonly exited = new Set<number>();
   #turns = 0;
+  /** The requests of other nodes that will time out if it exits now. */
+  openRequests = 0;
   isAlive = true;
   hasJoined = false;
   isStopping = false;
@@ -100,9 +102,9 @@ export class Server extends Pool<ServerCall> {
   }
 
   get #isBusy(): boolean {
-    const { workers, ready } = this.state;
+    const { workers, ready, throttled } = this.state;
     for (const { jobs } of workers.values()) if (jobs.size > 0) return true;
-    return this.queue.guests.size > 0 || ready.size > 1;
+    return this.queue.guests.size + throttled.size > 0 || ready.size > 1;
   }
 
   log(describe: () => string | undefined): void {
@@ -177,7 +179,7 @@ export class Server extends Pool<ServerCall> {
   exit(): void {
     this.log(() => "exits");
     this.isAlive = false;
-    this.cluster.disturb();
+    this.cluster.disturb(this.openRequests > 0 ? PEER_REQUEST_TIMEOUT_MS : 0);
     this.cluster.redis.unblock(this.queue.streams);
     for (const [task, entry] of this.node.store) {
       entry.waiters.length = 0;
