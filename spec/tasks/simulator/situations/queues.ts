@@ -85,6 +85,12 @@ test("jobs that the planner resumes at different times keep the queue in order",
   expect(outcomesOf(world)).toEqual(times(30, () => "done"));
 });
 
+test("jobs that are held while they are away stay held when they come back", () => {
+  const programs = times(20, () => task([], {}, { isAway: true }));
+  const world = run(programs, { incidents: [incident(0.5, "hold", 0, 500)] });
+  expect(world.topLevel.some(({ worker, startedAt }) => worker !== undefined && startedAt > 100)).toBe(true);
+});
+
 describe("resources", () => {
   test.each([0, 1])("go to the highest priority first, with `cpus: %d`", cpus => {
     const programs = [0, -1, 2, 1, 3].map(priority => task([sleep(25)], { cpus, priority, resources: { gpu: 1 } }));
