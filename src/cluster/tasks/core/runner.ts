@@ -55,7 +55,9 @@ export function pull(state: State): void {
     state.held.clear();
     return;
   }
-  state.idleSince = freeSlots(state) > 0 ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
+  // A node whose own jobs wait for space claims nothing, and would only read the offers for those jobs.
+  const hasRoom = freeSlots(state) > 0 && state.scheduler.throttled.size === 0;
+  state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
   if (state.held.size > 0) claim(state);
   // A node always reads its own stream, to tell the owners when it is busy.
   read(state, nodeStream(state.config.node));
