@@ -740,6 +740,13 @@ describe("faults that the simulator has found", () => {
     expect(run([node(), node()], [{ near: 1 }], incidents).results).toEqual([1]);
   });
 
+  test("a guest keeps its slot while it is passed to the scheduler", () => {
+    const guests = [{ stalls: "arriving" as const }, { at: 150 }].map(one => ({ ...one, near: 1, ms: 300 }));
+    const later = times(2, { near: 1, client: 2, ms: 300, at: 200 });
+    const { maxGuests } = run([node(), node({ slots: 2 })], [...guests, ...later]);
+    expect(maxGuests[1]).toBe(3);
+  });
+
   test("the offer of an owner that is not listed opens no session, and holds up no stream", () => {
     const { state } = simulate(1, { change: scenarioFrom(TWO, []) }).nodes[1]!.server.queue;
     handle(state, { type: "offers", stream: "any", offers: [{ owner: "Z", id: 1, lane: "", priority: 0 }] }, state.now);

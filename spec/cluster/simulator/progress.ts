@@ -6,6 +6,7 @@ import { isOnWorker, type Job } from "../../../src/tasks/core/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
+import type { Node } from "./node.ts";
 import { bestFor, transferMsOf } from "./placement.ts";
 import type { Server } from "./server.ts";
 
@@ -83,9 +84,11 @@ function* idleNodesFor(call: ServerCall, server: Server, servers: readonly Serve
   const { task, job, guest } = call;
   // A task that has failed to move stays where it is, and so does a guest that is being retried.
   if (task.interruptedAt >= 0 || (guest !== undefined && job.retries > 0)) return;
-  // The owner may not know yet that the node of the option `near`, or one that a retry waits for, cannot run the task.
+  // The owner may not know that the node of the option `near`, or one that a retry waits for, cannot run the task.
   const awaited = server.cluster.nodes.filter((_, index) => index === task.program.near || task.runs.length > 0);
-  if (awaited.some(node => !task.canRunOn(node) && (task.fits(node) || node.setup.defect === "noWorkers"))) return;
+  const isUnknown = (node: Node) =>
+    task.fits(node) || node.setup.defect === "noWorkers" || node.cluster.excused.has(node);
+  if (awaited.some(node => !task.canRunOn(node) && isUnknown(node))) return;
   // A wide guest waits for the slots that are being kept free for it.
   if (guest !== undefined && job.cpus > 1) return;
   const heldMs = server.queue.heldMsOf(call);

@@ -372,6 +372,9 @@ export class Server extends Pool<ServerCall> {
 
   override perform(effect: Effect): void {
     if (effect.type === "run") for (const job of effect.jobs) this.callOf(job).wasOnWorker = true;
+    // A task that has waited for a worker in vain has used a retry.
+    if (effect.type === "retry" && this.node.setup.breakage === "failsToStart")
+      this.callOf(effect.job).task.interruptions++;
     if (effect.type === "retry") this.queue.emit(effect);
     else super.perform(effect);
   }

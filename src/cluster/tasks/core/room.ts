@@ -106,6 +106,6 @@ function slotsOf({ cpus = 1 }: Requirements): number {
   return cpus;
 }
 
-function isPreparing({ state, job }: Guest): boolean {
-  return state === "arriving" || job?.state === "waiting" || job?.state === "fetching";
+function isPreparing({ job }: Guest): boolean {
+  return job === undefined || job.state === "waiting" || job.state === "fetching";
 }
