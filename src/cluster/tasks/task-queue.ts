@@ -280,11 +280,13 @@ export class TaskQueue implements ClusterQueue {
     for (const [i, value] of sent.entries())
       if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
     if (job.call.stream || !sent.some(value => typeof value === "number")) return;
-    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results.map(String)));
+    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
   }
 
-  async #bytesOn(node: string, refs: readonly string[]): Promise<number> {
-    return checkNumbers(await this.#parts.node.request(node, TaskPath.BYTES, refs)).reduce((a, b) => a + b, 0);
+  async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
+    // The text of a ref needs the store's lock. An error must not reach `#perform`, whose later effects would be lost.
+    const texts = refs.map(String);
+    return checkNumbers(await this.#parts.node.request(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
   }
 
   async #send(node: string, batch: Batch): Promise<void> {
