@@ -94,6 +94,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
       for (let at = directory; digestOf(join(at, "node_modules", name)) === "" && at !== "/"; ) at = dirname(at);
     const isRequire = kind.startsWith("require");
     const found = attempt(() =>
+      // bun-ignore TS100096: it only resolves paths on disk.
       isRequire ? createRequire(importer).resolve(specifier) : Bun.resolveSync(specifier, directory),
     )?.replace(/\?[^/?]*$/, "");
     if (found !== undefined && !isAbsolute(found)) return undefined;

@@ -7,6 +7,7 @@ import { PACKAGE_ROOT } from "../../base/package-root.ts";
 export function sharePackage(): void {
   const manifest = join(PACKAGE_ROOT, "package.json");
   const { name, exports } = JSON.parse(readFileSync(manifest, "utf8")) as { name: string; exports: object };
+  // bun-ignore TS100096: the workers of a compiled program never call this.
   const load = createRequire(manifest);
   const specifiers = Object.keys(exports).map(subpath => name + subpath.slice(1));
   const paths = specifiers.map(specifier => load.resolve(specifier));
