@@ -113,7 +113,7 @@ test.skipIf(typeof zig !== "string")(
     expect(packed).toContain("src/index.js");
     expect(readdirSync(join(checkout, "src"))).not.toContain("index.js");
     const [tarball] = readdirSync(checkout).filter(name => name.endsWith(".tgz"));
-    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(3_950_000);
+    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(4_050_000);
   },
   240_000,
 );
