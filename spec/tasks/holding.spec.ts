@@ -34,7 +34,7 @@ test("preferred jobs are queued in order, ahead of the others with the same prio
   expect(queued()).toEqual([5, 4, 2, 0, 1]);
 });
 
-test("a held job looks for its arguments only once it is resumed", () => {
+test("a held job resolves its arguments only once it is resumed", () => {
   const { emit, jobs, queued } = poolWith([{ needs: [] }]);
   const job = jobs[0]!;
   const resolved: Event = { type: "resolved", job, inputs: [], byteLimit: Infinity };
