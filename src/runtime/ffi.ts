@@ -1,0 +1,62 @@
+/** Calls into the core, and buffers over its memory. */
+import { dlopen, type FFIFunction, type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
+
+export { cc, type Pointer, ptr, read } from "bun:ffi";
+
+/** Wraps `bytes` bytes at an address. `deallocator` is called with `context` once nothing uses them, on any thread. */
+export type ToArrayBuffer = (
+  at: Pointer,
+  offset: number,
+  bytes: number,
+  context?: Pointer,
+  deallocator?: Pointer,
+) => ArrayBuffer;
+
+// The cast adds the deallocator parameters, which bun-types omits.
+export const toArrayBuffer = toArrayBufferOf as ToArrayBuffer;
+
+const PLACEHOLDER = new Uint8Array(4096);
+
+/** An address for the buffers of handles, which need one but are never read or written. */
+export const PLACEHOLDER_AT: Pointer = ptr(PLACEHOLDER);
+
+/** Returns a buffer with the given non-zero length that takes no memory. It must not be read or written. */
+export function placeholderBuffer(bytes: number): ArrayBuffer {
+  return toArrayBuffer(ptr(PLACEHOLDER), 0, bytes);
+}
+
+/** Loads the core. The `ptr` of a function is its address. `warn` reports a fallback that changes behaviour. */
+export function openCore<Signatures extends Record<string, FFIFunction>>(
+  path: string,
+  signatures: Signatures,
+  _warn: (message: string) => void,
+) {
+  return dlopen(path, signatures).symbols;
+}
+
+const MFD_CLOEXEC = 1;
+
+/** Creates a memfd and returns its descriptor, or undefined if the system refuses. */
+export function createMemoryFile(name: string): number | undefined {
+  try {
+    // The name "libc.so.6" also works on musl.
+    const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
+    const file = symbols.memfd_create(Buffer.from(`${name}\0`), MFD_CLOEXEC);
+    return file < 0 ? undefined : file;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Maps a whole file, shared with other processes, until the buffer is garbage-collected. */
+export function mapFile(descriptor: number): ArrayBuffer {
+  return Bun.mmap(`/proc/self/fd/${descriptor}`, { shared: true }).buffer as ArrayBuffer;
+}
+
+/** Whether `transfer()` detaches a buffer on which I/O is in flight. Bun leaves such a buffer attached. */
+export const DETACHES_DURING_IO: boolean = false;
+
+/** Whether I/O may go on using the memory of a buffer that is detached now. */
+export function mayIoOutliveDetach(): boolean {
+  return false;
+}

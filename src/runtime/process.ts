@@ -1,0 +1,54 @@
+/** Facts about this process, its clocks and its module loader. */
+
+/** Matches `engines` in package.json. FFI calls can crash in older versions. */
+export const OLDEST_BUN = "1.4.5";
+
+/** Why a runtime cannot do something, and what to do about it. */
+export interface Obstacle {
+  readonly what: string;
+  readonly advice: string;
+}
+
+/** Returns what prevents this runtime from loading the native core, if anything. */
+export function nativeCoreObstacle(version: string = Bun.version): Obstacle | undefined {
+  if (Bun.semver.order(version, OLDEST_BUN) >= 0) return undefined;
+  return {
+    what: `plasmid-store needs Bun ${OLDEST_BUN} or newer, but this is Bun ${version}`,
+    advice: "Update it with bun upgrade, or with npm install --global bun.",
+  };
+}
+
+/** Returns what prevents this runtime from having in-process stores, if anything. */
+export function memoryCoreObstacle(): Obstacle | undefined {
+  return undefined;
+}
+
+export const isMainThread: boolean = Bun.isMainThread;
+
+/** Whether this process is a compiled executable. */
+export const isExecutable: boolean = Bun.isStandaloneExecutable;
+
+/** The path of the script that this process was started with. */
+export function mainFile(): string {
+  return Bun.main;
+}
+
+/** Resolves a module specifier from a directory. @throws if there is no such module */
+export function resolveFrom(specifier: string, directory: string): string {
+  return Bun.resolveSync(specifier, directory);
+}
+
+export function sleepSync(ms: number): void {
+  Bun.sleepSync(ms);
+}
+
+/** Monotonic milliseconds, from a clock that libraries of fake timers don't replace. */
+export function uptimeMs(): number {
+  return Bun.nanoseconds() / 1e6;
+}
+
+/** Returns the real Unix time in milliseconds, even under fake timers. */
+export function unixMs(): number {
+  // Fake timers don't affect the timestamp in a version 7 UUID.
+  return Bun.randomUUIDv7("buffer").readUIntBE(0, 6);
+}

@@ -1,0 +1,47 @@
+/** Starts processes that exchange JSON with this one, and reads their output. */
+import { closeSync } from "node:fs";
+
+export interface Subprocess {
+  readonly pid: number;
+  readonly exitCode: number | null;
+  readonly signalCode: string | number | null;
+  readonly exited: Promise<unknown>;
+  /** May throw ERR_IPC_CHANNEL_CLOSED. */
+  send(message: object): void;
+  disconnect(): void;
+}
+
+export interface SpawnOptions {
+  readonly cwd?: string;
+  readonly argv0?: string;
+  readonly env: Record<string, string | undefined>;
+  /** The child's descriptors from 2 on. It has no input, and shares this process's output. */
+  readonly descriptors: readonly number[];
+  ipc(message: object): void;
+  onExit(child: Subprocess): void;
+}
+
+/** In a process group of its own, the child does not get the terminal's Ctrl-C, and can be killed with its subprocesses. */
+export function spawnWithIpc(command: string[], { descriptors, ...options }: SpawnOptions): Subprocess {
+  const stdio = ["ignore", "inherit", ...descriptors] as ["ignore", "inherit", number];
+  return Bun.spawn(command, { ...options, detached: true, stdio, serialization: "json" });
+}
+
+export interface DescriptorReader {
+  readonly ended: Promise<void>;
+  cancel(): void;
+}
+
+/** Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. */
+export function readToEnd(fd: number, onData: (part: Uint8Array) => void, onClose: () => void): DescriptorReader {
+  const reader = Bun.file(fd).stream().getReader();
+  const copy = async () => {
+    try {
+      for (let part = await reader.read(); !part.done; part = await reader.read()) onData(part.value);
+    } finally {
+      onClose();
+      closeSync(fd);
+    }
+  };
+  return { ended: copy(), cancel: () => void reader.cancel() };
+}
