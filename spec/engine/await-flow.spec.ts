@@ -1,8 +1,8 @@
-// Canaries: if one fails, this Bun's `await` treats async contexts differently. Review src/engine/await-flow.ts.
+// Canaries: if one fails, this Bun's `await` treats async contexts differently. Review src/runtime/await-flow.ts.
 
 import { expect, test } from "bun:test";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { currentFlow, FlowPromise, newFlow, permitsIn } from "../../src/engine/await-flow.ts";
+import { currentFlow, FlowPromise, newFlow, permitsIn } from "../../src/runtime/await-flow.ts";
 
 function acquire(id: string): Promise<void> {
   const flow = newFlow(id);

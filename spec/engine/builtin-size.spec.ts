@@ -1,4 +1,4 @@
-// Canaries: if one fails, the sizes of objects have changed in this Bun. Update the table in src/engine/builtin-size.ts.
+// Canaries: if one fails, the sizes of objects have changed in this Bun. Update the table in src/runtime/builtin-size.ts.
 
 import { expect, test } from "bun:test";
 import {
@@ -8,8 +8,8 @@ import {
   isCertainlyPlain,
   isEmptyObject,
   MAX_SIZE,
-} from "../../src/engine/builtin-size.ts";
-import { shallowSizeOf } from "../../src/engine/object-size.ts";
+} from "../../src/runtime/builtin-size.ts";
+import { shallowSizeOf } from "../../src/runtime/object-size.ts";
 
 const samples: [BuiltinName, object][] = [
   ["Map", new Map([[1, 2]])],

@@ -1,9 +1,9 @@
-// Canaries: if one fails, this Bun retains garbage differently. Review src/engine/jit-roots.ts and
+// Canaries: if one fails, this Bun retains garbage differently. Review src/runtime/jit-roots.ts and
 // src/gc/thread.ts.
 
 import { edenGC, numberOfDFGCompiles } from "bun:jsc";
 import { expect, test } from "bun:test";
-import { awaitCompiler, installCompiledCode } from "../../src/engine/jit-roots.ts";
+import { awaitCompiler, installCompiledCode } from "../../src/runtime/jit-roots.ts";
 
 const countAlive = (refs: WeakRef<object>[]): number => refs.filter(ref => ref.deref() !== undefined).length;
 

@@ -1,7 +1,7 @@
-// Canaries: if one fails, this Bun reveals native classes differently. Review src/engine/native-class.ts.
+// Canaries: if one fails, this Bun reveals native classes differently. Review src/runtime/native-class.ts.
 
 import { expect, test } from "bun:test";
-import { nativeClassOf, wrongReceiverTest } from "../../src/engine/native-class.ts";
+import { nativeClassOf, wrongReceiverTest } from "../../src/runtime/native-class.ts";
 
 test("jscDescribe names the native class, whatever the prototype", () => {
   expect(nativeClassOf(Object.setPrototypeOf(new WeakMap(), null))).toBe("WeakMap");

@@ -1,7 +1,7 @@
-// Canaries: if one fails, this Bun estimates sizes differently. Review src/engine/object-size.ts.
+// Canaries: if one fails, this Bun estimates sizes differently. Review src/runtime/object-size.ts.
 
 import { expect, test } from "bun:test";
-import { isOrdinaryArray, isOrdinaryTypedArray, shallowSizeOf } from "../../src/engine/object-size.ts";
+import { isOrdinaryArray, isOrdinaryTypedArray, shallowSizeOf } from "../../src/runtime/object-size.ts";
 
 test("the size of an array does not depend on its elements", () => {
   for (const array of [[], [1], [0.5, "a", {}], new Array(10_000).fill(1)]) expect(isOrdinaryArray(array)).toBe(true);

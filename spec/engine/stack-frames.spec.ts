@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { callSite } from "../../src/engine/call-site.ts";
-import { isFromPackage } from "../../src/engine/package-class.ts";
+import { isFromPackage } from "../../src/runtime/package-class.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "plasmid-frames-")));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

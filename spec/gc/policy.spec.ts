@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { Glob } from "bun";
 import { root } from "../../scripts/paths.ts";
 import { type Cause, decide, type Generation, type Situation } from "../../src/gc/policy.ts";
@@ -91,9 +92,10 @@ test("an asynchronous put delays a slow collection, and collections for proxies 
   expect([0, 1, 20].map(futile => delay("full", "proxies", { since: NOW, futile }))).toEqual([1000, 2000, 60_000]);
 });
 
-test("only the governor forces collections", async () => {
-  const files: string[] = [];
-  for await (const file of new Glob("src/**/*.{ts,js}").scan(root))
-    if (/Bun\.(gc|shrink)\b|edenGC|fullGC|gcAndSweep/.test(await Bun.file(`${root}/${file}`).text())) files.push(file);
-  expect(files).toEqual(["src/gc/thread.ts"]);
+test("only the governor forces collections", () => {
+  const sources = [...new Glob("src/**/*.{ts,js}").scanSync(root)].sort();
+  const filesWith = (pattern: RegExp) => sources.filter(file => pattern.test(readFileSync(`${root}/${file}`, "utf8")));
+  const collectors = ["src/runtime/collector.node.ts", "src/runtime/collector.ts"];
+  expect(filesWith(/Bun\.(gc|shrink)\b|edenGC|fullGC|gcAndSweep|globalThis\.gc\b/)).toEqual(collectors);
+  expect(filesWith(/\bcollect(All|Young)\b[^;]*\/collector\.ts"/)).toEqual(["src/gc/thread.ts"]);
 });

@@ -1,3 +1,4 @@
+import { inspect } from "../runtime/values.ts";
 import { type FailureContext, InvalidArgumentError } from "./errors.ts";
 import type { OptionNames } from "./option-names.ts";
 
@@ -6,7 +7,7 @@ const MAX_SHOWN_LENGTH = 80;
 /** Formats an invalid argument for an error message. Never throws. */
 export function showValue(value: unknown): string {
   try {
-    return Bun.inspect(value, { depth: 0 }).replace(/\n\s*/g, " ").slice(0, MAX_SHOWN_LENGTH);
+    return inspect(value, { depth: 0 }).replace(/\n\s*/g, " ").slice(0, MAX_SHOWN_LENGTH);
   } catch {
     return `a value of type ${typeof value}`;
   }

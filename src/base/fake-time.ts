@@ -1,7 +1,8 @@
+import { isNative } from "../runtime/is-native.ts";
+import { unixMs } from "../runtime/process.ts";
 import { now } from "./clock.ts";
-import { isNative } from "./is-native.ts";
 import { areTimersReplaced } from "./real-clock.ts";
-import { areClocksStopped, unixMs } from "./stopped-clocks.ts";
+import { areClocksStopped } from "./stopped-clocks.ts";
 
 /** A margin added when switching between real and fake time, so that rounding never makes time go backwards. */
 const RESOLUTION_MS = 1;
@@ -35,7 +36,7 @@ function readFakeClock(): FakeSession | undefined {
   const { performance, setTimeout } = globalThis;
   if (areClocksStopped()) {
     if (wasReinstalled()) session = undefined;
-    return advance(Bun, performance.now(), 0);
+    return advance(areClocksStopped, performance.now(), 0);
   }
   // Handle @sinonjs/fake-timers, which Jest and Vitest use. It does not always fake `performance`.
   const { clock } = setTimeout as { clock?: { hrtime?(): [number, number] } };

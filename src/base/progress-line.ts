@@ -1,3 +1,5 @@
+import { truncateToWidth } from "../runtime/values.ts";
+
 export interface Terminal {
   readonly columns?: number;
   write(text: string): unknown;
@@ -20,7 +22,7 @@ export class ProgressLine {
     this.#text = text;
     // Stay out of the last column, where the erase sequence would delete the final character.
     const width = (this.#terminal.columns || Infinity) - 1;
-    this.#terminal.write(`\r${Bun.stringWidth(text) > width ? Bun.sliceAnsi(text, 0, width) : text}${ERASE_TO_END}`);
+    this.#terminal.write(`\r${truncateToWidth(text, width)}${ERASE_TO_END}`);
   }
 
   clear(): void {

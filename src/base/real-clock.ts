@@ -1,9 +1,10 @@
-import { isNative } from "./is-native.ts";
+import { isNative } from "../runtime/is-native.ts";
+import { uptimeMs } from "../runtime/process.ts";
 import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
 
 // The runtime's clock and timers, captured when the package loads. An application's tests may replace the globals with
 // fake timers that stand still, so that no wait would ever end. If they were already fake when the package loaded, this
-// module uses `Bun.nanoseconds` and `AbortSignal.timeout` instead.
+// module uses `uptimeMs` and `AbortSignal.timeout` instead.
 
 const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;
@@ -30,7 +31,7 @@ export interface Clock {
 
 /** Real time, which keeps running under fake timers. */
 export const realClock: Clock = {
-  now: unstoppable(isReal ? () => readClock.call(performance) : () => Bun.nanoseconds() / 1e6),
+  now: unstoppable(isReal ? () => readClock.call(performance) : uptimeMs),
   startTimeout(work, ms) {
     if (areClocksStopped()) return startWaiter(work, ms);
     return isReal ? startTimer(work, ms) : startSignal(work, ms);

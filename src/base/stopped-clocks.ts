@@ -1,3 +1,5 @@
+import { unixMs } from "../runtime/process.ts";
+
 const { setTimeout } = globalThis;
 
 /** Whether fake timers were on at load. On Bun 1.5, the `setTimeout` above then looks fake even after they are off. */
@@ -26,10 +28,4 @@ export function unstoppable(read: () => number): () => number {
     shift ??= unixMs() - origin - read();
     return read() + shift;
   };
-}
-
-/** Returns the real Unix time in milliseconds, even under fake timers. */
-export function unixMs(): number {
-  // Fake timers don't affect the timestamp in a version 7 UUID.
-  return Bun.randomUUIDv7("buffer").readUIntBE(0, 6);
 }

@@ -1,4 +1,5 @@
 import { fstatSync, writeSync } from "node:fs";
+import { sleepSync } from "../runtime/process.ts";
 
 export const STDOUT = 1;
 export const STDERR = 2;
@@ -15,7 +16,7 @@ export function writeAll(fd: number, bytes: Uint8Array): void {
     } catch (error) {
       // Retry on EAGAIN, which occurs if another process has made the pipe non-blocking.
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
-      Bun.sleepSync(1);
+      sleepSync(1);
     }
   }
 }

@@ -7,6 +7,7 @@ import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { isFulfilled, peek } from "../runtime/values.ts";
 import { Store } from "../store/store.ts";
 import { checkUpdate } from "../store/update/update-options.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
@@ -518,7 +519,7 @@ export class Cache<T = unknown> implements Disposable {
         entries.counters.count(Stat.RUNS);
         const result = compute({ key, signal, stale: old as T | undefined });
         // Avoid `await` where possible: another computation could run meanwhile and overwrite a buffer in this value.
-        const value = isPending(result) ? await result : Bun.peek(result);
+        const value = isPending(result) ? await result : peek(result);
         // After an abort, the function may have returned a partial result or a fallback.
         try {
           if (!signal.aborted) job.createdAt = entries.write(name, key, value, times, tagSlots, state);
@@ -539,7 +540,7 @@ export class Cache<T = unknown> implements Disposable {
 /** Whether a result must be awaited: false for a plain value and for a promise that is already fulfilled. */
 function isPending(result: unknown): boolean {
   // Don't inspect the status of a Promise subclass, because it may only start its work when `then` is called.
-  if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
+  if (result instanceof Promise && result.constructor === Promise) return !isFulfilled(result);
   return isThenable(result);
 }
 

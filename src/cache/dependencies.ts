@@ -1,5 +1,6 @@
 import { startTimeout } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
+import { xxHash32 } from "../runtime/hash.ts";
 import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
@@ -42,7 +43,7 @@ export class Dependencies {
     };
     // Record this wait before reading the others, so that the thread that closes a cycle sees all of its edges.
     const check = () => {
-      const [low, high] = [from, to].map(({ id }) => Bun.hash.xxHash32(id)) as [number, number];
+      const [low, high] = [from, to].map(({ id }) => xxHash32(id)) as [number, number];
       const waits = [...new Set([from.dependencies, to.dependencies])].flatMap(one => one.#record(low, high, cleanups));
       if (!leadsTo(waits, high, low)) return;
       end();

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
 import { race } from "../base/race.ts";
+import { xxHash32 } from "../runtime/hash.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { Dependencies, type WaitNode } from "./dependencies.ts";
@@ -266,5 +267,5 @@ export class Flights {
 
 // Builds the request for an exclusive lock on an entry. Entries whose name hashes collide are computed in turn.
 function requestFor(name: string): ClaimRequest {
-  return { low: Bun.hash.xxHash32(name, 1) | 0, high: Bun.hash.xxHash32(name, 2) | 0, permits: 1, limit: 1 };
+  return { low: xxHash32(name, 1) | 0, high: xxHash32(name, 2) | 0, permits: 1, limit: 1 };
 }

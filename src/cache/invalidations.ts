@@ -1,3 +1,4 @@
+import { xxHash32, xxHash64 } from "../runtime/hash.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
 
 export const INVALIDATIONS_NAME = "ended";
@@ -87,17 +88,17 @@ export class Invalidations {
 
   /** Returns the table position for a tag. `level` is the position for the tag's namespace, and identifies it. */
   slotOfTag(level: number, tag: string): number {
-    return FIRST_SLOT + (Bun.hash.xxHash32(`${level}:${tag}`) % this.tagSlots);
+    return FIRST_SLOT + (xxHash32(`${level}:${tag}`) % this.tagSlots);
   }
 
   /** Returns the table position that records deletions of `name`, so that a running computation can detect them. */
   slotOfKey(name: string): number {
-    return FIRST_SLOT + this.tagSlots + (Bun.hash.xxHash32(name) % (this.tagSlots / 4));
+    return FIRST_SLOT + this.tagSlots + (xxHash32(name) % (this.tagSlots / 4));
   }
 
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
-    return this.#slotOfHash(BigInt.asIntN(64, Bun.hash.xxHash64(prefix)) || 1n);
+    return this.#slotOfHash(BigInt.asIntN(64, xxHash64(prefix)) || 1n);
   }
 
   /** Returns the table positions of all namespaces that have been used. */

@@ -1,7 +1,7 @@
 import { warnOnce } from "../base/arguments.ts";
 import { FreedError, ObjectLostError } from "../base/errors.ts";
-import { unixMs } from "../base/stopped-clocks.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { unixMs } from "../runtime/process.ts";
 import type { Store } from "../store/store.ts";
 import type { Converter } from "../transfer/load-objects.ts";
 import { cacheNameOf, Entries } from "./entries.ts";

@@ -3,7 +3,7 @@
  * their times are readings of its clock, so a load recreates the tables and lets the clock continue.
  */
 
-import { unixMs } from "../base/stopped-clocks.ts";
+import { unixMs } from "../runtime/process.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { SaveFileError } from "../transfer/save-format.ts";

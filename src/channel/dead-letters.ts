@@ -1,8 +1,8 @@
 import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
-import { unixMs } from "../base/stopped-clocks.ts";
 import { POSTPONED } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { unixMs } from "../runtime/process.ts";
 import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";

@@ -1,6 +1,7 @@
 import { isCount } from "../base/arguments.ts";
 import { StoreError } from "../base/errors.ts";
 import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
+import { inspect } from "../runtime/values.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { ChannelCalls } from "./calls.ts";
 
@@ -31,7 +32,7 @@ function describe(error: unknown): { error?: string; stack?: string | undefined 
   if (error === undefined) return {};
   try {
     const text =
-      error instanceof Error || typeof error === "string" ? String(error) : Bun.inspect(error, { compact: true });
+      error instanceof Error || typeof error === "string" ? String(error) : inspect(error, { compact: true });
     const stack = error instanceof Error ? error.stack?.slice(0, MAX_STACK_LENGTH) : undefined;
     return { error: text.slice(0, MAX_ERROR_LENGTH), stack };
   } catch {

@@ -1,4 +1,4 @@
-import { unixMs } from "../base/stopped-clocks.ts";
+import { unixMs } from "../runtime/process.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";

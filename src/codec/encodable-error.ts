@@ -1,3 +1,4 @@
+import { inspect } from "../runtime/values.ts";
 import { customOf } from "./classes/serializers.ts";
 import { nativeAncestor } from "./classes/unsupported-reasons.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";
@@ -44,7 +45,7 @@ class Copier {
   #copyOrDescribe(value: unknown): unknown {
     const copy = this.#copy(value);
     if (copy !== OMITTED) return copy;
-    return attempt(() => Bun.inspect(value, { depth: 2 })) ?? "a value that cannot be read";
+    return attempt(() => inspect(value, { depth: 2 })) ?? "a value that cannot be read";
   }
 
   #copy(value: unknown): unknown {

@@ -1,13 +1,10 @@
 // Runs code without any AsyncLocalStorage value. There is no API for that: `exit` clears one storage, and `snapshot`
 // needs a context that is empty already. That of a module is not, if a preload has called `enterWith`, or a request has
 // loaded it with `require`.
-//
-// The workaround relies on JavaScriptCore passing a promise's value on without restoring any context, if `then` was
-// called without a handler. It checks whether the value is thenable, so a getter runs there.
-// Canary: spec/engine/empty-context.spec.ts.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { realClock } from "../base/real-clock.ts";
+import { callWithoutContext } from "../runtime/no-context.ts";
 
 let enter = AsyncLocalStorage.snapshot();
 let found: Promise<void> | undefined;
@@ -20,19 +17,11 @@ export function inEmptyContext<T>(work: () => T): T {
 /** Resolves in the next turn of the event loop, because `enterWith` affects the rest of the current one. */
 export function findEmptyContext(): Promise<void> {
   found ??= new Promise(resolve =>
-    realClock.inNextTurn(() => {
-      let reads = 0;
-      const probe = {
-        // biome-ignore lint/suspicious/noThenProperty: see above.
-        get then() {
-          if (++reads === 2) enter = AsyncLocalStorage.snapshot();
-          return undefined;
-        },
-      };
-      void Promise.resolve(probe)
-        .then()
-        .then(() => resolve());
-    }),
+    realClock.inNextTurn(() =>
+      callWithoutContext(() => {
+        enter = AsyncLocalStorage.snapshot();
+      }).then(resolve),
+    ),
   );
   return found;
 }

@@ -3,6 +3,7 @@
  * objects then fail `instanceof` against the reloaded classes, so classes are identified by a mark on their prototype
  * instead. Canary: spec/engine/hot-reload.spec.ts.
  */
+import { isMainThread } from "../runtime/process.ts";
 import type { Reloads } from "./reloads.ts";
 
 interface Mark {
@@ -46,7 +47,7 @@ export function keptAcrossReloads<T>(name: string, create: () => T): T {
 }
 
 /** Whether `bun --hot` reloads this thread. */
-const isHot = process.execArgv.includes("--hot") && Bun.isMainThread;
+const isHot = process.execArgv.includes("--hot") && isMainThread;
 
 const hot = isHot
   ? keptAcrossReloads("reloads", (): { copies: number; reloads?: Reloads } => ({ copies: 0 }))

@@ -3,11 +3,13 @@
  * reload empties `require.cache`, even if the new code throws or no longer imports this package. Only loaded
  * under `--hot`. Canary: spec/engine/hot-reload.spec.ts.
  */
+
 import { inNextTurn, startInterval, type Timeout } from "../base/clock.ts";
+import { mainFile } from "../runtime/process.ts";
 
 const { Module } = process.getBuiltinModule("node:module");
 // bun-ignore TS100096: a compiled program does not run under `--hot`, so it never loads this module.
-const { cache } = Module.createRequire(Bun.main);
+const { cache } = Module.createRequire(mainFile());
 
 const POLL_MS = 50;
 
@@ -34,7 +36,7 @@ export class Reloads {
 
   /** Whether the top-level code of the application is still running. */
   get isLoading(): boolean {
-    return !isCached(Bun.main);
+    return !isCached(mainFile());
   }
 
   /** Whether an outdated loop is still finishing its jobs. */

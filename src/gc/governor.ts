@@ -1,6 +1,7 @@
 import { now, startTimeout, type Timeout } from "../base/clock.ts";
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
+import { type Weak, weakRef } from "../runtime/collector.ts";
 import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
 import { collect, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
 
@@ -185,11 +186,11 @@ export class Governor {
     if (at >= this.#timerAt) return;
     this.#timer?.cancel();
     this.#timerAt = at;
-    this.#timer = Governor.#startWeakTimer(new WeakRef(this), at - time);
+    this.#timer = Governor.#startWeakTimer(weakRef(this), at - time);
   }
 
   // Starts a timer that keeps neither the process nor a dropped store alive.
-  static #startWeakTimer(target: WeakRef<Governor>, ms: number): Timeout {
+  static #startWeakTimer(target: Weak<Governor>, ms: number): Timeout {
     const timer = startTimeout(() => {
       const governor = target.deref();
       if (governor === undefined) return;

@@ -1,10 +1,17 @@
 // Runs the collections of this thread, whose stores all share one heap. No other module may force one.
 
-import { edenGC, heapSize } from "bun:jsc";
 import { showValue, warnOnce } from "../base/arguments.ts";
 import { now, startInterval } from "../base/clock.ts";
-import { awaitCompiler, installCompiledCode } from "../engine/jit-roots.ts";
 import type { Segment } from "../native/segment.ts";
+import {
+  awaitCompiler,
+  collectAll,
+  collectYoung,
+  heapSize,
+  IS_DELAYED_BY_VIEWS,
+  type Weak,
+  weakRef,
+} from "../runtime/collector.ts";
 import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run, type Situation } from "./policy.ts";
 
 /** A full collection of a heap below this size takes 5 to 25 ms. */
@@ -16,12 +23,12 @@ export const NO_RUN: Run = { endedAt: -Infinity, costMs: 0 };
 export const lastRuns: Record<Generation, Run> = { young: NO_RUN, full: NO_RUN };
 
 const state = { garbageLeft: RECORD_GARBAGE_BYTES, isHeapSmall: true, measuredAt: -Infinity };
-const openStores = new Map<WeakRef<Segment>, GcMode>();
-const dropped = new FinalizationRegistry<WeakRef<Segment>>(store => openStores.delete(store));
+const openStores = new Map<Weak<Segment>, GcMode>();
+const dropped = new FinalizationRegistry<Weak<Segment>>(store => openStores.delete(store));
 
 /** Counts this thread's collections in the store's statistics, until the returned function is called. */
 export function register(segment: Segment, mode: GcMode): () => void {
-  const store = new WeakRef(segment);
+  const store = weakRef(segment);
   openStores.set(store, mode);
   dropped.register(segment, store);
   return () => openStores.delete(store);
@@ -48,11 +55,8 @@ export function collect(generation: Generation, cause: Cause): Run {
   if (cause === "last-resort") awaitCompiler();
   const begin = now();
   const usage = process.cpuUsage();
-  if (generation === "young") edenGC();
-  else {
-    installCompiledCode();
-    Bun.gc(true);
-  }
+  if (generation === "young") collectYoung();
+  else collectAll();
   const { user, system } = process.cpuUsage(usage);
   const endedAt = now();
   const ms = endedAt - begin;
@@ -86,6 +90,7 @@ export function collectIfDue(generation: Generation, cause: Cause, facts?: Parti
  * 300 MB of decoded records first. The canary is in spec/engine/gc-pacing.spec.ts.
  */
 export function noteGarbage(bytes: number): void {
+  if (!IS_DELAYED_BY_VIEWS) return;
   state.garbageLeft -= bytes;
   if (state.garbageLeft < 0) state.garbageLeft = RECORD_GARBAGE_BYTES / (collectIfDue("young", "records") ? 1 : 8);
 }

@@ -5,13 +5,14 @@
  * we note each channel's number, list the messages up to it in steps, and then list the later ones of all channels in one
  * critical section. A message that is in some channel at that moment is in one of the two lists.
  */
-import { unixMs } from "../base/stopped-clocks.ts";
+
 import { ChannelCalls } from "../channel/calls.ts";
 import { ChannelEndedError } from "../channel/errors.ts";
 import { FailureTable } from "../channel/failures.ts";
 import { optionsOf } from "../channel/options.ts";
 import { listAtOnce, listInSteps, type Queued } from "../channel/queued.ts";
 import { QueuedRow } from "../native/layout.ts";
+import { unixMs } from "../runtime/process.ts";
 import type { Store } from "../store/store.ts";
 import { namesOfKind } from "./find-structures.ts";
 

@@ -1,6 +1,5 @@
 import { warnOnce } from "../base/arguments.ts";
 import { now, sleep } from "../base/clock.ts";
-import { unixMs } from "../base/stopped-clocks.ts";
 import { BUNDLE_HEAD_BYTES, bundleOf } from "../channel/bundle.ts";
 import { ChannelCalls } from "../channel/calls.ts";
 import { encodeFailure, FailureTable } from "../channel/failures.ts";
@@ -9,6 +8,8 @@ import { listAtOnce } from "../channel/queued.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { QueuedRow, setU64 } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { xxHash32 } from "../runtime/hash.ts";
+import { unixMs } from "../runtime/process.ts";
 import type { Store } from "../store/store.ts";
 import { checkSignal } from "../store/wait/wait-options.ts";
 import { SPACE_TIMEOUT_MS } from "../transfer/load-objects.ts";
@@ -49,7 +50,7 @@ export class ChannelLoader implements Disposable {
     this.name = name;
     this.#store = store;
     this.#signal = signal;
-    const suffix = Bun.hash.xxHash32(`${save} ${name}`).toString(16);
+    const suffix = xxHash32(`${save} ${name}`).toString(16);
     this.#overflowName = `${name.slice(0, MAX_PREFIX_LENGTH).toWellFormed()}-overflow-${suffix}`;
     const existing = onlyIfMissing ? ChannelCalls.find(structures, name) : undefined;
     existing?.close();

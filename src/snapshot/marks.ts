@@ -1,6 +1,7 @@
 // What a store remembers about the files that were loaded into it. docs/internals/format.md has the layouts.
 
 import { basename } from "node:path";
+import { xxHash64 } from "../runtime/hash.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
@@ -52,7 +53,7 @@ export class Mark implements Disposable {
 
   /** The channels and counters of the store with this id, from whichever of its files. @throws StoreFullError */
   static ofOrigin(store: Store, origin: string): Mark {
-    return new Mark(store, `origin ${Bun.hash.xxHash64(origin).toString(16)}`);
+    return new Mark(store, `origin ${xxHash64(origin).toString(16)}`);
   }
 
   get state(): LoadState {
@@ -103,7 +104,7 @@ export function stateOf(store: Store, path: string): LoadState {
 }
 
 function nameOf(path: string): string {
-  return `${basename(path).slice(0, SHOWN_CHARACTERS).toWellFormed()} ${Bun.hash.xxHash64(path).toString(16)}`;
+  return `${basename(path).slice(0, SHOWN_CHARACTERS).toWellFormed()} ${xxHash64(path).toString(16)}`;
 }
 
 /** Waits until no other load of this store runs. A `Lock` would take a `save` from within a load for a deadlock. */

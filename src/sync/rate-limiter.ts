@@ -7,6 +7,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { formatBytes } from "../base/size-text.ts";
 import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
+import { sha256 } from "../runtime/hash.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
@@ -196,7 +197,7 @@ export class RateLimiter {
   #callCore(action: number, key: string, uses: number): number {
     const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
-    const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : Bun.SHA256.hash(key, "hex"));
+    const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : sha256(key));
     const { table, overflow } = this.#structures;
     // 0 selects the real clock.
     const time = this.#clock.fakeTime() ?? 0;

@@ -3,6 +3,7 @@ import { isPart } from "../codec/wire/envelope.ts";
 import { isFull } from "../native/failure.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { deepEquals } from "../runtime/values.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../store/write/drafts.ts";
@@ -210,6 +211,6 @@ export class ObjectLoader implements Disposable {
       return [inband, buffers, references.map(String)];
     };
     const store = this.#store;
-    return store.lease(first).use(a => store.lease(second).use(b => Bun.deepEquals(partsOf(a), partsOf(b))));
+    return store.lease(first).use(a => store.lease(second).use(b => deepEquals(partsOf(a), partsOf(b))));
   }
 }

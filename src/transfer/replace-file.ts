@@ -22,7 +22,8 @@ import { open } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { ownPidNamespace } from "../base/procfs.ts";
-import { unixMs } from "../base/stopped-clocks.ts";
+import { xxHash64 } from "../runtime/hash.ts";
+import { unixMs } from "../runtime/process.ts";
 import { ByteWriter } from "./bytes.ts";
 
 /** A partial file that has not grown for this long is removed, even if its writer may be alive. */
@@ -74,7 +75,7 @@ async function tryReplace<T>(
 ): Promise<{ result: T } | undefined> {
   const startMs = unixMs();
   const before = statSync(target, { throwIfNoEntry: false });
-  const prefix = `.${Bun.hash.xxHash64(basename(target)).toString(16)}-`;
+  const prefix = `.${xxHash64(basename(target)).toString(16)}-`;
   const earlier = partialFiles(dirname(target), prefix);
   for (const path of earlier) if (isAbandoned(path)) remove(path);
   const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${crypto.randomUUID()}.partial`);

@@ -1,3 +1,4 @@
+import { RUNTIME_ERRORS } from "../../runtime/values.ts";
 import type { Callable, Name } from "./callable.ts";
 
 /** Messages refer to this function by name, so that decoded `searchParams` stay linked to their URL. */
@@ -15,17 +16,12 @@ const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
   "node:assert": { AssertionError: () => process.getBuiltinModule("node:assert").AssertionError },
   "node:fs": {
     Dirent: () => process.getBuiltinModule("node:fs").Dirent,
-    Stats: () => process.getBuiltinModule("node:fs").Stats,
-    // No module exports BigIntStats, so get the class from an instance.
+    // No module exports BigIntStats, and Node.js exports only a wrapper of Stats. So get the classes from instances.
+    Stats: () => process.getBuiltinModule("node:fs").statSync("/").constructor,
     BigIntStats: () => process.getBuiltinModule("node:fs").statSync("/", { bigint: true }).constructor,
   },
   "plasmid-store/codec": { searchParamsOf: () => searchParamsOf },
-  bun: {
-    SQLError: () => Bun.SQL.SQLError,
-    PostgresError: () => Bun.SQL.PostgresError,
-    MySQLError: () => Bun.SQL.MySQLError,
-    SQLiteError: () => Bun.SQL.SQLiteError,
-  },
+  ...RUNTIME_ERRORS,
 };
 
 interface Entry extends Name {

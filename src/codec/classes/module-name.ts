@@ -1,3 +1,5 @@
+import { resolveFrom } from "../../runtime/process.ts";
+
 /** Matches this package's module specifiers, under its current name and its former name `plasmid`. */
 const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 
@@ -27,8 +29,8 @@ export function isOwnName(name: string, module: string): boolean {
  * @throws if there is no such module
  */
 function resolveModule(specifier: string): string {
-  if (!OWN.test(specifier)) return Bun.resolveSync(specifier, process.cwd());
-  return Bun.resolveSync(specifier.replace(OWN, "plasmid-store"), import.meta.dir);
+  if (!OWN.test(specifier)) return resolveFrom(specifier, process.cwd());
+  return resolveFrom(specifier.replace(OWN, "plasmid-store"), import.meta.dir);
 }
 
 /**

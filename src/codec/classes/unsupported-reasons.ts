@@ -1,5 +1,5 @@
-import { isNative } from "../../base/is-native.ts";
-import { isFromPackage } from "../../engine/package-class.ts";
+import { isNative } from "../../runtime/is-native.ts";
+import { isFromPackage } from "../../runtime/package-class.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { hasNamesake, nameOf, registeredClass } from "./names.ts";
@@ -92,6 +92,9 @@ export function nativeAncestor(value: object): string | null {
   return known;
 }
 
+/** In Node.js, `process.env` has an empty prototype of its own. */
+const ENVIRONMENT_PROTOTYPE: unknown = Object.getPrototypeOf(process.env);
+
 const ancestors = new WeakMap<object, string | null>();
 
 function findNativeAncestor(first: object): string | null {
@@ -136,7 +139,7 @@ export function constructorOf(value: object): Callable | undefined {
 
 /** Whether a prototype is `Object.prototype` of this or another realm (`node:vm`). */
 export function isObjectPrototype(prototype: object): boolean {
-  if (prototype === Object.prototype) return true;
+  if (prototype === Object.prototype || prototype === ENVIRONMENT_PROTOTYPE) return true;
   if (Object.getPrototypeOf(prototype) !== null) return false;
   const ctor = ownConstructor(prototype);
   return ctor !== undefined && ctor.name === "Object" && isNative(ctor);

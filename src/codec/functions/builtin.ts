@@ -1,3 +1,4 @@
+import { isNative } from "../../runtime/is-native.ts";
 import { requireModule } from "../classes/module-name.ts";
 import { isObject } from "./environment.ts";
 
@@ -136,7 +137,7 @@ function indexMembers(found: Map<unknown, BuiltinName>, module: string | null, h
     // Some module exports are lazy getters.
     const value: unknown = module !== null && member?.get !== undefined ? member.get.call(holder) : member?.value;
     if (typeof value !== "function" || found.has(value) || key.includes(".")) continue;
-    const own = module !== null || Function.prototype.toString.call(value).includes("[native code]");
+    const own = module !== null || isNative(value);
     if (own) found.set(value, { module, name: prefix + key });
   }
 }

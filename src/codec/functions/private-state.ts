@@ -1,4 +1,4 @@
-import { isNative } from "../../base/is-native.ts";
+import { isNative } from "../../runtime/is-native.ts";
 
 const known = new WeakMap<object, boolean>();
 

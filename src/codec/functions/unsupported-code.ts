@@ -1,5 +1,5 @@
-import { isNative } from "../../base/is-native.ts";
-import { isFromPackage } from "../../engine/package-class.ts";
+import { isNative } from "../../runtime/is-native.ts";
+import { isFromPackage } from "../../runtime/package-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import type { DecodeContext } from "../context.ts";
 import { builtinName } from "./builtin.ts";

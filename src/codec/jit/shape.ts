@@ -1,4 +1,4 @@
-import { shallowSizeOf } from "../../engine/object-size.ts";
+import { shallowSizeOf } from "../../runtime/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";

@@ -63,8 +63,9 @@ export function equivalentType(prototype: object): Leaf | Composite | undefined 
 }
 
 function findEquivalent(prototype: object): Leaf | Composite | undefined {
+  if (isCodedPrototype(prototype)) return error as unknown as Composite;
   const ctor = ownConstructor(prototype);
-  if (ctor === undefined) return isCodedPrototype(prototype) ? (error as unknown as Composite) : undefined;
+  if (ctor === undefined) return undefined;
   const type = typeByName.get(ctor.name);
   if (type !== undefined && ctor.prototype === prototype && isEngineClass(ctor, ctor.name)) return type;
   if (replacesDate(ctor)) return date as unknown as Leaf;

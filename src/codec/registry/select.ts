@@ -1,4 +1,4 @@
-import { isOrdinaryArray } from "../../engine/object-size.ts";
+import { isOrdinaryArray } from "../../runtime/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
 import { nameOf, registeredName } from "../classes/names.ts";

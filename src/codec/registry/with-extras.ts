@@ -1,5 +1,5 @@
 import * as types from "node:util/types";
-import { isNative } from "../../base/is-native.ts";
+import { isNative } from "../../runtime/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isEngineClass } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
@@ -249,7 +249,8 @@ function mayDefine(array: readonly unknown[], key: string, value: unknown): bool
 
 function integrityLevelOf(value: object): number {
   if (Object.isExtensible(value)) return EXTENSIBLE;
-  if (Object.isFrozen(value)) return FROZEN;
+  // V8 overlooks the writable length of an empty array.
+  if (Object.isFrozen(value) && (!Array.isArray(value) || hasFixedLength(value))) return FROZEN;
   return Object.isSealed(value) ? SEALED : NON_EXTENSIBLE;
 }
 

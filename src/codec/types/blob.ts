@@ -29,7 +29,7 @@ export const blob: Composite<Blob> = {
   pairs: false,
   step: () => "",
   partsToCreate: 4,
-  owns: value => isPolyfill(EngineBlob, value),
+  owns: (value, key) => isPolyfill(EngineBlob, value) || (typeof key === "symbol" && isInternalKey(key)),
 
   parts(value, encoder) {
     const blobs = encoder.attachment;
@@ -48,6 +48,14 @@ export const blob: Composite<Blob> = {
 
   fill: (_, parts) => parts.length === 4,
 };
+
+let internalKeys: readonly symbol[] | undefined;
+
+/** Node.js keeps the state of a Blob in properties. */
+function isInternalKey(key: symbol): boolean {
+  internalKeys ??= Object.getOwnPropertySymbols(new EngineFile([], ""));
+  return internalKeys.includes(key);
+}
 
 /** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */
 function describeBlob(value: Blob): readonly [type: string, name: string | null, lastModified: number | null] {

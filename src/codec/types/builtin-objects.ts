@@ -3,15 +3,15 @@ import {
   areSizesKnown,
   type BuiltinName,
   candidatesBySize,
-  hasIndexes,
   hasNoNativeState,
   hasPlainSignature,
   isEmptyObject,
   isNotBuiltin,
   MAX_SIZE,
-} from "../../engine/builtin-size.ts";
-import { nativeClassOf } from "../../engine/native-class.ts";
-import { shallowSizeOf } from "../../engine/object-size.ts";
+} from "../../runtime/builtin-size.ts";
+import { hasIndexes } from "../../runtime/index-keys.ts";
+import { nativeClassOf } from "../../runtime/native-class.ts";
+import { shallowSizeOf } from "../../runtime/object-size.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { blob } from "./blob.ts";
 import { boxed } from "./boxed.ts";
@@ -24,7 +24,7 @@ import { isZonedDateTime, temporal } from "./temporal.ts";
 import { arrayBuffer, sharedBuffer, view } from "./views.ts";
 import { headers, searchParams, url } from "./web.ts";
 
-// Recognizes built-ins whose prototype was replaced. See engine/builtin-size.ts for the size filter.
+// Recognizes built-ins whose prototype was replaced. See runtime/builtin-size.ts for the size filter.
 
 type Type = Leaf | Composite;
 
@@ -58,10 +58,7 @@ function candidateOf(name: BuiltinName): Candidate {
   return { type, is: name === "ZonedDateTime" ? isZonedDateTime : type.isInstance! };
 }
 
-/**
- * Whether an object has no own keys besides `keys`, is extensible, and is not a built-in. Only the length of
- * `Reflect.ownKeys` is used, which lets JavaScriptCore skip allocating the array.
- */
+/** Whether an object has no own keys besides `keys`, is extensible, and is not a built-in. */
 export function isOrdinaryObject(object: object, keys: readonly string[]): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);

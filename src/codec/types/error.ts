@@ -1,5 +1,5 @@
-import { isNative } from "../../base/is-native.ts";
-import type { Callable } from "../classes/callable.ts";
+import { isPrototypeOfErrorCode } from "../../runtime/error-codes.ts";
+import { isNative } from "../../runtime/is-native.ts";
 import {
   accepts,
   currentClass,
@@ -139,16 +139,9 @@ function inheritedParts(value: Error & { readonly code?: unknown }, kind: string
   return parts;
 }
 
-/**
- * Whether this is the prototype of errors with a Node error code, such as ERR_INVALID_ARG_TYPE. Each code has its own
- * prototype, which has no `constructor` and inherits from a built-in error class.
- */
+/** Whether this is the prototype of errors with a Node error code, such as ERR_INVALID_ARG_TYPE. Each code has its own. */
 export function isCodedPrototype(prototype: object): boolean {
-  if (kindOfPrototype.has(prototype) || Object.hasOwn(prototype, "constructor")) return false;
-  if (!kindOfPrototype.has(Object.getPrototypeOf(prototype) as object)) return false;
-  const own = (key: string): unknown => Object.getOwnPropertyDescriptor(prototype, key)?.value;
-  const toText = own("toString");
-  return typeof own("code") === "string" && typeof toText === "function" && isNative(toText as Callable);
+  return !kindOfPrototype.has(prototype) && isPrototypeOfErrorCode(prototype, parent => kindOfPrototype.has(parent));
 }
 
 const EngineDOMException = domExceptionClass();

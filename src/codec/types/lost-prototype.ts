@@ -1,5 +1,5 @@
-import { isCertainlyPlain } from "../../engine/builtin-size.ts";
-import { nativeClassOf } from "../../engine/native-class.ts";
+import { isCertainlyPlain } from "../../runtime/builtin-size.ts";
+import { nativeClassOf } from "../../runtime/native-class.ts";
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import { builtinTypeOf, unknownNativeClassOf } from "./builtin-objects.ts";

@@ -1,3 +1,4 @@
+import { ownKeyCount } from "../../runtime/object-size.ts";
 import { NIL, STR8 } from "../wire/constants.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
@@ -98,10 +99,10 @@ function isIndex(key: string | symbol | undefined): boolean {
 
 /** Whether an object with `count` enumerable string keys has no other keys and is extensible. */
 export function hasNoExtraKeys(object: object, count: number): boolean {
-  return Reflect.ownKeys(object).length === count && Object.isExtensible(object);
+  return ownKeyCount(object) === count && Object.isExtensible(object);
 }
 
 /** Whether an object has no own properties and is extensible. */
 export function isEmptyAndExtensible(object: object): boolean {
-  return Reflect.ownKeys(object).length === 0 && Object.isExtensible(object);
+  return ownKeyCount(object) === 0 && Object.isExtensible(object);
 }

@@ -1,4 +1,4 @@
-import { wrongReceiverTest } from "../../engine/native-class.ts";
+import { wrongReceiverTest } from "../../runtime/native-class.ts";
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";

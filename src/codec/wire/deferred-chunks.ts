@@ -1,5 +1,5 @@
+import { copyBytes } from "../../runtime/copy-bytes.ts";
 import { MAX_MESSAGE_BYTES } from "./constants.ts";
-import { copyBytes } from "./copy-bytes.ts";
 import { EncodeError } from "./errors.ts";
 
 /** Bytes that belong at the offset `at` of the output. */

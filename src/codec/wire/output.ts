@@ -1,5 +1,5 @@
+import { copyBytes } from "../../runtime/copy-bytes.ts";
 import * as c from "./constants.ts";
-import { copyBytes } from "./copy-bytes.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
 import { EncodeError } from "./errors.ts";
 import { Rewrites } from "./rewrites.ts";

@@ -4,7 +4,6 @@
 // Bun 1.4 but not on 1.5.
 
 import { numberOfDFGCompiles } from "bun:jsc";
-import { now } from "../base/clock.ts";
 
 const COMPILER_TIMEOUT_MS = 100;
 const SPINS_BEFORE_SLEEP = 20;
@@ -28,8 +27,8 @@ export function installCompiledCode(): (() => number) | null {
 export function awaitCompiler(): void {
   const hot = installCompiledCode();
   if (hot === null) return;
-  const deadline = now() + COMPILER_TIMEOUT_MS;
-  for (let spins = 0; numberOfDFGCompiles(hot) === 0 && now() < deadline; spins++) {
+  // Counts the sleeps, because fake timers may have stopped the clock.
+  for (let spins = 0; numberOfDFGCompiles(hot) === 0 && spins < SPINS_BEFORE_SLEEP + COMPILER_TIMEOUT_MS; spins++) {
     if (spins >= SPINS_BEFORE_SLEEP) Bun.sleepSync(1);
     hot();
   }

@@ -1,4 +1,4 @@
-import { ptr } from "bun:ffi";
+import { ptr } from "./ffi.ts";
 
 const PAGE_BYTES = 4096;
 /** The size range in which libc copies with `rep movsb`, which can be slow; see `copyBytes`. */

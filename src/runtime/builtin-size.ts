@@ -8,6 +8,7 @@
 //   72 and more                   JavaScript objects with more slots
 
 import * as types from "node:util/types";
+import { hasIndexes } from "./index-keys.ts";
 import { nativeClassOf } from "./native-class.ts";
 import { shallowSizeOf } from "./object-size.ts";
 
@@ -37,7 +38,7 @@ export type BuiltinName = (typeof SIZES)[number]["name"];
 /** Whether the estimates match the table above. If not, every object gets every test. */
 export const areSizesKnown: boolean = [new Map(), new Date(0), { a: 1, b: 2 }].map(shallowSizeOf).join() === "32,48,32";
 
-export const MAX_SIZE = 150;
+export const MAX_SIZE: number = 150;
 
 /** The built-ins that an object may be, indexed by base size. The last entry also covers all larger sizes. */
 export const candidatesBySize: readonly (readonly BuiltinName[])[] = listCandidates();
@@ -63,12 +64,6 @@ const EMPTY_BYTES = shallowSizeOf({});
  */
 export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
   return isPlainSize[bytes - keys.length] === 1 && !hasIndexes(keys);
-}
-
-/** Whether `keys` (at least one) may include indexes, which are listed first and don't count towards the size. */
-export function hasIndexes(keys: readonly string[]): boolean {
-  const unit = keys[0]!.charCodeAt(0);
-  return unit >= 0x30 && unit <= 0x39;
 }
 
 /** Whether an object is certainly not a built-in, whatever its prototype. True for most objects. */

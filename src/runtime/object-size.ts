@@ -34,3 +34,8 @@ export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
 export function isOrdinaryAfterBufferRead(array: ArrayBufferView): boolean {
   return shallowSizeOf(array) === TYPED_ARRAY_BYTES && Object.isExtensible(array);
 }
+
+/** Only the length is used, which lets JavaScriptCore skip allocating the array. */
+export function ownKeyCount(object: object): number {
+  return Reflect.ownKeys(object).length;
+}

@@ -1,0 +1,29 @@
+/** The garbage collector. Only src/gc may force a collection. */
+import { edenGC } from "bun:jsc";
+import { installCompiledCode } from "./jit-roots.ts";
+
+export { heapSize } from "bun:jsc";
+export { awaitCompiler } from "./jit-roots.ts";
+
+/** Whether the collector waits longer when more shared memory is mapped, because it counts that as heap. */
+export const IS_DELAYED_BY_VIEWS: boolean = true;
+
+/** Like `collectAll`, for recently allocated objects only. */
+export function collectYoung(): void {
+  edenGC();
+}
+
+/** Returns after the deallocators of all unreachable buffers have run. */
+export function collectAll(): void {
+  installCompiledCode();
+  Bun.gc(true);
+}
+
+export interface Weak<T extends object> {
+  deref(): T | undefined;
+}
+
+/** Like a WeakRef, but a forced collection clears it even in the synchronous run of code that has used it. */
+export function weakRef<T extends object>(target: T): Weak<T> {
+  return new WeakRef(target);
+}
