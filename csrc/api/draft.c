@@ -146,6 +146,13 @@ PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft) 
 	return 0;
 }
 
+PLASMID_API int32_t plasmid_is_protected_at_seal(plasmid_store *store, uint32_t draft) {
+	if (draft == 0 || draft >= pm_load_relaxed(&store->client->tokens.high))
+		return 0;
+	const pm_token *at = pm_token_at(store->client, draft);
+	return at->kind == PM_TOKEN_DRAFT && at->count != PM_MAPPING_FIXED;
+}
+
 /* Invalidates the draft's token. If the draft has a view, the token's number can be reused only after the view's
  * deallocator has run. */
 static void retire(pm_client *client, uint32_t draft, pm_token *at) {

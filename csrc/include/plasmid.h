@@ -347,6 +347,9 @@ PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item);
  * Needed only for a draft that has no view of its own (plasmid_item.room is 0). Lock-free. Errors: NOT_DRAFT. */
 PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft);
 
+/* Returns 1 if sealing makes the draft's view read-only, and 0 if it shares its pages with other objects. Lock-free. */
+PLASMID_API int32_t plasmid_is_protected_at_seal(plasmid_store *store, uint32_t draft);
+
 /* Seals a draft. Returns a handle's token and sets exchange.ref. Errors: NOT_DRAFT, ALREADY_SEALED, NAME_TAKEN;
  * FREED, LOST: the promised object no longer exists, and the caller should abort the draft. */
 PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft);

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, PlatformError } from "../base/errors.ts";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
+import { bundledMemoryCore } from "../runtime/bundle.ts";
 
 let decided: boolean | undefined;
 
@@ -50,7 +51,7 @@ const CORE = ["prebuilds", "memory", "plasmid.wasm"];
  * @throws PlatformError if it is missing.
  */
 export function memoryCorePath(): string {
-  const path = bundledCore() ?? join(PACKAGE_ROOT, ...CORE);
+  const path = bundledMemoryCore() ?? join(PACKAGE_ROOT, ...CORE);
   if (existsSync(path)) return path;
   throw new PlatformError(
     `the core for in-process stores is missing: ${path} does not exist`,
@@ -59,15 +60,4 @@ export function memoryCorePath(): string {
       ? "A package from a git URL lacks it. Install the package from npm, which has it: bun add plasmid-store. Or run bun run build:prebuilds and bun pm pack in a checkout, and install that tarball."
       : "In a checkout, build it with PLASMID_BACKEND=memory bun run build.",
   );
-}
-
-// Returns the path of the WebAssembly core. This works in a bundle too, because bundlers copy the file and replace the
-// `require` with its new path. Without the `try`, bundling would fail if the file is missing.
-function bundledCore(): string | undefined {
-  try {
-    // bun-ignore TS100150: an installation from a git URL does not have it.
-    return require.resolve(require("../../prebuilds/memory/plasmid.wasm") as string);
-  } catch {
-    return undefined;
-  }
 }

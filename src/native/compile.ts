@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -12,6 +13,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
+import { sha256Hasher } from "../runtime/hash.ts";
 import { coreInMemory } from "./memory-file.ts";
 import { cacheDirectories, openTemporaryCache } from "./private-directory.ts";
 
@@ -29,8 +31,11 @@ export const FLAGS = [
   "-pthread",
 ];
 
-/** Hardening: relocations are read-only after loading, and the stack is not executable. */
-export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
+/**
+ * Relocations are read-only after loading, and the stack is not executable. The library is never unloaded, which Node.js
+ * would do when a Worker ends, although the core's threads and signal handlers are still in use.
+ */
+export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack", "-Wl,-z,nodelete"];
 
 /** The Debian, Fedora and Alpine packages of a C compiler. */
 export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel", apk: "gcc musl-dev" } as const;
@@ -42,6 +47,8 @@ export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel",
 const SCRIPT = `set -e
 xargs -0 -P "$JOBS" -n 3 sh -c 'printf %s "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
 exec $COMPILER $LINK_FLAGS -shared -s -o libplasmid.so ./*.o`;
+
+const MAX_OUTPUT_BYTES = 64 << 20;
 
 /** The WebAssembly build uses the sources in this directory instead of the rest of `platform/`. */
 const WASM = "platform/wasm/";
@@ -59,7 +66,7 @@ export function coreSources(sources: string, system: "linux" | "wasm" = "linux")
 }
 
 function isFor(system: "linux" | "wasm", file: string): boolean {
-  return system === "linux" ? !file.startsWith(WASM) : file.startsWith(WASM) || !file.startsWith("platform/");
+  return system === "linux" ? !file.startsWith(WASM) : file.startsWith(WASM) || !/^(platform|node)\//.test(file);
 }
 
 /**
@@ -71,7 +78,7 @@ function isFor(system: "linux" | "wasm", file: string): boolean {
  * @throws PlatformError if there is no compiler or no directory for the library, or if compilation fails
  */
 export function compiledCore(sources: string, target: string, environment = process.env): string {
-  const hash = new Bun.CryptoHasher("sha256").update([...FLAGS, ...LINK_FLAGS].join());
+  const hash = sha256Hasher().update([...FLAGS, ...LINK_FLAGS].join());
   for (const path of coreSources(sources)) hash.update(relative(sources, path)).update(readFileSync(path));
   const name = `${target}-${hash.digest("hex").slice(0, 32)}.so`;
   const libraryIn = (directory: string): string => {
@@ -97,8 +104,12 @@ function progressText(index: number, count: number): string {
   return index % Math.ceil(count / 4) === 0 ? `${line}\n` : "";
 }
 
+function isInstalled(program: string): boolean {
+  return (process.env.PATH ?? "").split(":").some(directory => existsSync(join(directory, program)));
+}
+
 function compile(sources: string, target: string, library: string, environment: NodeJS.ProcessEnv): string {
-  const compiler = environment.CC || ["cc", "gcc", "clang"].find(name => Bun.which(name) !== null);
+  const compiler = environment.CC || ["cc", "gcc", "clang"].find(isInstalled);
   if (compiler === undefined) {
     const { apt, dnf, apk } = COMPILER_PACKAGES;
     throw new PlatformError(
@@ -112,7 +123,7 @@ function compile(sources: string, target: string, library: string, environment: 
   try {
     const files = coreSources(sources).filter(path => path.endsWith(".c"));
     const jobs = files.map((path, i) => `${i}\0${relative(sources, path)}\0${progressText(i, files.length)}\0`);
-    const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", SCRIPT], {
+    const { status, stderr, error } = spawnSync("sh", ["-c", SCRIPT], {
       cwd: out,
       env: {
         ...environment,
@@ -123,13 +134,18 @@ function compile(sources: string, target: string, library: string, environment: 
         // The usual directory may be read-only, or let other users replace the compiler's intermediate files.
         TMPDIR: out,
       },
-      stdin: Buffer.from(jobs.join("")),
+      input: jobs.join(""),
       // Progress goes to standard error, because standard output belongs to the application.
-      stdout: 2,
+      stdio: ["pipe", 2, "pipe"],
+      maxBuffer: MAX_OUTPUT_BYTES,
     });
     if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
-    if (exitCode !== 0) {
-      const why = stderr.toString().trim().split("\n").slice(-20).join("\n");
+    if (status !== 0) {
+      const why = String(error ?? stderr)
+        .trim()
+        .split("\n")
+        .slice(-20)
+        .join("\n");
       throw new PlatformError(
         `${compiler} cannot build the core for ${target}:\n${why}`,
         {},

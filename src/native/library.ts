@@ -2,21 +2,23 @@ import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
-import { embeddedLibraries, isBundled } from "./embedded.ts";
-import { checkBun, hostTarget, packagedName, targetName } from "./platform.ts";
+import { isBundled } from "../runtime/bundle.ts";
+import { nativeCoreObstacle } from "../runtime/process.ts";
+import { embeddedLibraries } from "./embedded.ts";
+import { checkRuntime, hostTarget, packagedName, targetName } from "./platform.ts";
 
 /**
  * Returns the paths from which to try loading the core. PLASMID_LIBRARY takes precedence, followed by a checkout's
  * build (`build/release`), the packaged library (`prebuilds/linux-x64`), one compiled earlier on such a host
  * (`prebuilds/linux-x64-glibc`), and finally one compiled now.
  *
- * @throws PlatformError if this host or Bun version is not supported, or the library is missing.
+ * @throws PlatformError if this host or runtime is not supported, or the library is missing.
  */
 export function libraryPaths(
   environment: Record<string, string | undefined> = process.env,
   root: string = PACKAGE_ROOT,
 ): Iterable<string> {
-  checkBun();
+  checkRuntime(nativeCoreObstacle());
   const host = hostTarget();
   const target = targetName(host);
   const override = environment.PLASMID_LIBRARY;

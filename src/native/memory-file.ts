@@ -1,21 +1,9 @@
 /** Anonymous in-memory files (memfd). They need no file system, and other users cannot open them. */
-import { dlopen } from "bun:ffi";
+
 import { closeSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { createMemoryFile } from "../runtime/ffi.ts";
 
-const MFD_CLOEXEC = 1;
 const CORE = "libplasmid.so";
-
-/** Creates a memfd and returns its descriptor, or undefined if the system refuses. */
-export function createMemoryFile(name: string): number | undefined {
-  try {
-    // The name "libc.so.6" also works on musl.
-    const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
-    const file = symbols.memfd_create(Buffer.from(`${name}\0`), MFD_CLOEXEC);
-    return file < 0 ? undefined : file;
-  } catch {
-    return undefined;
-  }
-}
 
 /** Lists the open descriptors of a process, or none if it cannot be inspected. */
 export function descriptorsOf(procDirectory: string): string[] {

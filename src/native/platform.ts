@@ -1,4 +1,5 @@
 import { PlatformError } from "../base/errors.ts";
+import type { Obstacle } from "../runtime/process.ts";
 import { interpreterOf } from "./elf.ts";
 
 /** A platform on which the core runs. */
@@ -24,17 +25,9 @@ export function hostTarget(os: string = process.platform, arch: string = process
   return { os, arch, libc: isMusl() ? "musl" : "glibc" };
 }
 
-/** Matches `engines` in package.json. FFI calls can crash in older versions. */
-export const OLDEST_BUN = "1.4.5";
-
-/** Checks that this Bun can run the core. @throws PlatformError if it is too old. */
-export function checkBun(version: string = Bun.version): void {
-  if (Bun.semver.order(version, OLDEST_BUN) >= 0) return;
-  throw new PlatformError(
-    `plasmid-store needs Bun ${OLDEST_BUN} or newer, but this is Bun ${version}`,
-    {},
-    "Update it with bun upgrade, or with npm install --global bun.",
-  );
+/** @throws PlatformError if there is an obstacle. */
+export function checkRuntime(obstacle: Obstacle | undefined): void {
+  if (obstacle !== undefined) throw new PlatformError(obstacle.what, {}, obstacle.advice);
 }
 
 /** Returns a name like `linux-x64-glibc`. A locally compiled core runs only with the C library it was built for. */

@@ -1,9 +1,9 @@
-import { type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
 import type { StoreError } from "../base/errors.ts";
+import type { Weak } from "../runtime/collector.ts";
+import { PLACEHOLDER_AT, type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "../runtime/ffi.ts";
 import { Code, OpenFlag } from "./code.ts";
 import { failure } from "./failure.ts";
 import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, OPTIONS_UNMET, Options, setU64 } from "./layout.ts";
-import type { ToArrayBuffer } from "./memory/released.ts";
 import { OwnedBuffer } from "./owned-buffer.ts";
 import { type Symbols, symbols } from "./symbols.ts";
 
@@ -32,9 +32,8 @@ export interface OpenSettings {
   quota?: number;
 }
 
-// The cast adds the deallocator parameters, which bun-types omits. The in-process backend replaces this function, to
-// track its buffers.
-let toArrayBuffer = toArrayBufferOf as ToArrayBuffer;
+// The in-process backend replaces this function, to track its buffers.
+let toArrayBuffer = toArrayBufferOf;
 
 /** Names up to this length are encoded with a loop, which is faster than a TextEncoder. */
 const SHORT_NAME = 32;
@@ -51,10 +50,6 @@ function setSpill(options: Uint32Array, spill: SpillSettings, directories: Uint8
   setU64(options, Options.spillFileBytes, spill.fileBytes);
   options[Options.spillCount / 4] = spill.directories.length;
 }
-
-// Backing memory for handle buffers, which need a valid address but are never read or written.
-const PLACEHOLDER = new Uint8Array(4096);
-const PLACEHOLDER_AT = ptr(PLACEHOLDER);
 
 /**
  * An open native store: its pointer, and views of the buffer through which calls pass arguments and results
@@ -89,7 +84,7 @@ export class Segment {
   #nameData!: Uint8Array;
   readonly #contextBase: number;
   /** The readers that have the option `retireAfter`. */
-  readonly retiring = new Set<WeakRef<{ readonly retiringBytes: number }>>();
+  readonly retiring = new Set<Weak<{ readonly retiringBytes: number }>>();
 
   private constructor(directory: string, name: string, core: Symbols, at: Pointer) {
     this.directory = directory;
@@ -272,11 +267,6 @@ export class Segment {
   /** Returns a buffer over `bytes` (not 0) bytes at `address`, without a lease. The caller must keep them valid. */
   borrow(address: number, bytes: number): ArrayBuffer {
     return toArrayBuffer(address as Pointer, 0, bytes);
-  }
-
-  /** Returns a buffer with the given non-zero length but no backing memory. It must not be read or written. */
-  placeholder(bytes: number): ArrayBuffer {
-    return toArrayBuffer(PLACEHOLDER_AT, 0, bytes);
   }
 
   #view(exchange: ArrayBuffer): void {

@@ -1,10 +1,13 @@
-import { dlopen, type Pointer } from "bun:ffi";
 import { readFileSync } from "node:fs";
+import { warnOnce } from "../base/arguments.ts";
 import { PlatformError } from "../base/errors.ts";
+import { openCore, type Pointer } from "../runtime/ffi.ts";
+import { memoryCoreObstacle } from "../runtime/process.ts";
 import { isInProcess, memoryCorePath } from "./backend.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";
 import { coreInMemory } from "./memory-file.ts";
+import { checkRuntime } from "./platform.ts";
 
 // Ids and tokens are passed as i32, which has the same bits as u32 and the cheapest conversion. Addresses are returned
 // as numbers ("ptr"), or null for 0.
@@ -38,6 +41,7 @@ export const SIGNATURES = {
   plasmid_create: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_seal: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_attach_buffer: { args: ["ptr", "i32"], returns: "i32" },
+  plasmid_is_protected_at_seal: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_abort: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_peek: { args: ["ptr", ...id], returns: "i32" },
   plasmid_peek_name: { args: ["ptr", "i32"], returns: "i32" },
@@ -197,7 +201,7 @@ export const SIGNATURES = {
 } as const;
 
 function open(path: string) {
-  const { symbols } = dlopen(path, SIGNATURES);
+  const symbols = openCore(path, SIGNATURES, message => warnOnce("runtime", () => message));
   // toArrayBuffer takes its deallocator as the address of a native function.
   const release = (symbols.plasmid_release as unknown as { ptr: Pointer }).ptr;
   const drop = (symbols.plasmid_drop as unknown as { ptr: Pointer }).ptr;
@@ -214,6 +218,7 @@ const IN_PROCESS = Symbol.for("plasmid.in-process");
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 
 function openInProcess(): Symbols {
+  checkRuntime(memoryCoreObstacle());
   if (shared[IN_PROCESS] === undefined) {
     // Loaded lazily, because only the in-process backend needs it.
     const { openMemoryCore } = require("./memory/core.ts") as typeof import("./memory/core.ts");

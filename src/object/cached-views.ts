@@ -1,4 +1,5 @@
 import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
+import { type Weak, weakRef } from "../runtime/collector.ts";
 import type { ObjectRef } from "./ref.ts";
 
 /** An object is cached only if its encoded value, not counting its large buffers, is at most this size. */
@@ -25,8 +26,8 @@ export class CachedViews {
    * the buffers may have been modified.
    */
   readonly privatized: number;
-  readonly #first: WeakRef<ArrayBuffer>;
-  readonly #more: WeakRef<ArrayBuffer>[] | null;
+  readonly #first: Weak<ArrayBuffer>;
+  readonly #more: Weak<ArrayBuffer>[] | null;
   // Set if the whole value is one typed array, which can then be recreated without decoding.
   #type: (typeof TYPED_ARRAYS)[number] | null = null;
   #byteOffset = 0;
@@ -40,8 +41,8 @@ export class CachedViews {
     this.d = ref.d;
     this.inband = inband;
     this.privatized = privatized;
-    this.#first = new WeakRef(buffers[0]!);
-    this.#more = buffers.length === 1 ? null : buffers.slice(1).map(buffer => new WeakRef(buffer));
+    this.#first = weakRef(buffers[0]!);
+    this.#more = buffers.length === 1 ? null : buffers.slice(1).map(buffer => weakRef(buffer));
   }
 
   /** Whether an object is worth caching: it has a small encoded value, at least one buffer, and no refs. */

@@ -1,9 +1,9 @@
-import { type Pointer, ptr } from "bun:ffi";
 import { kindOfPrototype } from "../codec/buffers/typed-array.ts";
 import { Encoder } from "../codec/index.ts";
 import { wholeViewMessage } from "../codec/types/views.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
+import { type Pointer, placeholderBuffer, ptr } from "../runtime/ffi.ts";
 
 interface Shape {
   readonly BYTES_PER_ELEMENT: number;
@@ -23,7 +23,6 @@ const INBAND_BYTES = 64;
 export class DraftItem {
   /** The item's address, to pass to the core. */
   readonly at: Pointer;
-  readonly #segment: Segment;
   readonly #words: Uint32Array;
   readonly #ownInband: Uint8Array;
   /** The encoded description of the last draft's array. Kept alive here, because the core has only its address. */
@@ -36,7 +35,6 @@ export class DraftItem {
 
   constructor(segment: Segment) {
     const memory = new ArrayBuffer(INBAND_AT + INBAND_BYTES);
-    this.#segment = segment;
     this.#words = new Uint32Array(memory);
     this.#ownInband = new Uint8Array(memory, INBAND_AT);
     this.#inband = this.#ownInband;
@@ -88,7 +86,7 @@ export class DraftItem {
   // Encodes an array type that may have a custom serializer, by encoding an instance over a buffer with no memory
   // behind it. This is the slow path, because the garbage collector still counts that buffer's full size.
   #encodeOther(shape: Shape, bytes: number): Uint8Array {
-    const placeholder = this.#segment.placeholder(bytes);
+    const placeholder = placeholderBuffer(bytes);
     try {
       return new Encoder({ bufferThreshold: 1 }).encode(new shape(placeholder));
     } finally {

@@ -1,7 +1,7 @@
-import { type Pointer, ptr } from "bun:ffi";
 import { EncodeError } from "../codec/wire/errors.ts";
 import { ItemFlag } from "../native/code.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
+import { type Pointer, ptr } from "../runtime/ffi.ts";
 import type { ObjectRef } from "./ref.ts";
 
 /** A value as the core stores it. */

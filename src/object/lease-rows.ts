@@ -1,6 +1,6 @@
-import { type Pointer, read } from "bun:ffi";
 import { BufferRow, Exchange, ReferenceRow, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
+import { type Pointer, read } from "../runtime/ffi.ts";
 import { ObjectRef, type RefHome } from "./ref.ts";
 
 const TWO_32 = 4294967296;

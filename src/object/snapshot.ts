@@ -1,4 +1,5 @@
 import { isPlainObject } from "../codec/registry/select.ts";
+import { type Weak, weakRef } from "../runtime/collector.ts";
 import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 
@@ -58,7 +59,7 @@ export function flatCopyOf(value: unknown): object | undefined {
 }
 
 /** Maps each source buffer to the latest copy that `privateCopy` made of its bytes. */
-const lastCopies = new WeakMap<ArrayBufferLike, WeakRef<Uint8Array>>();
+const lastCopies = new WeakMap<ArrayBufferLike, Weak<Uint8Array>>();
 const copies = new WeakSet<ArrayBufferLike>();
 
 /**
@@ -71,6 +72,6 @@ export function privateCopy(bytes: Uint8Array): Uint8Array {
   if (last?.length === bytes.length && Buffer.compare(last, bytes) === 0) return last;
   const copy = new Uint8Array(bytes);
   copies.add(copy.buffer);
-  lastCopies.set(bytes.buffer, new WeakRef(copy));
+  lastCopies.set(bytes.buffer, weakRef(copy));
   return copy;
 }

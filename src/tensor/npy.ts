@@ -37,7 +37,7 @@ const dtypes = new Map(DTYPES.map(dtype => [codeOf(dtype), dtype]));
 export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
   const bytes = file instanceof ArrayBuffer ? new Uint8Array(file) : file;
   if (!(bytes instanceof Uint8Array)) {
-    throw new InvalidArgumentError("fromNpy() needs the bytes of a file", {}, "Pass await Bun.file(path).bytes().");
+    throw new InvalidArgumentError("fromNpy() needs the bytes of a file", {}, "Pass await readFile(path).");
   }
   const layout = npyLayout(bytes, bytes.length);
   const at = bytes.byteOffset + layout.start;

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
+import { FrameKind, FrameReader, frameOf } from "../../../src/cluster/link/signed-frames.ts";
 import { LinkError } from "../../../src/rpc/link-error.ts";
-import { FrameKind, FrameReader, frameOf } from "../../../src/rpc/signed-frames.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";

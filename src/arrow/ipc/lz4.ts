@@ -1,3 +1,4 @@
+import { xxHash32 } from "../../runtime/hash.ts";
 import { check, viewOf } from "./flatbuffers.ts";
 
 // A decoder for the LZ4 frame format: https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md
@@ -39,14 +40,14 @@ export function decompressLz4(input: Uint8Array, length: number): Uint8Array {
     for (let size = word(); size !== 0; size = word()) {
       const block = input.subarray(at, at + (size % UNCOMPRESSED_BLOCK));
       at += size % UNCOMPRESSED_BLOCK;
-      if (flags & Flag.BLOCK_CHECKSUM) check(word() === Bun.hash.xxHash32(block));
+      if (flags & Flag.BLOCK_CHECKSUM) check(word() === xxHash32(block));
       if (size < UNCOMPRESSED_BLOCK) written = decodeBlock(block, output, written, start);
       else {
         output.set(block, written);
         written += block.length;
       }
     }
-    if (flags & Flag.CONTENT_CHECKSUM) check(word() === Bun.hash.xxHash32(output.subarray(start, written)));
+    if (flags & Flag.CONTENT_CHECKSUM) check(word() === xxHash32(output.subarray(start, written)));
   }
   check(written === length);
   return output;

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
+import { deepEquals } from "../../runtime/values.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { toLittleEndian } from "./byte-order.ts";
@@ -47,8 +48,7 @@ export class IpcReader {
     for (const message of messages) {
       const { kind, header } = message;
       if (kind !== Kind.SCHEMA) this.#bodies.push(new Body(message));
-      else
-        check(isBigEndian(header) === this.#isBigEndian && Bun.deepEquals(readSchema(header, new Map()), this.schema));
+      else check(isBigEndian(header) === this.#isBigEndian && deepEquals(readSchema(header, new Map()), this.schema));
     }
     const converted = this.#bodies.filter(({ codec }) => codec !== undefined || this.#isBigEndian);
     if (converted.length === 0) return;

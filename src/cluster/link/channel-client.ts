@@ -4,8 +4,8 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { type Frame, FrameKind, FrameReader, frameOf } from "../../rpc/signed-frames.ts";
 import { CHANNEL_POLL_MS, CHANNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
+import { type Frame, FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 
 /** The channel closed before the reply arrived. The message can be resent as an HTTP request. */
 export class ChannelLost extends Error {}

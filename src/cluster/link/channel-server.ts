@@ -3,7 +3,7 @@ import { LockTimeoutError, PlasmidError } from "../../base/errors.ts";
 import { accept } from "../../rpc/accept.ts";
 import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { FrameKind, FrameReader, frameOf } from "../../rpc/signed-frames.ts";
+import { FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 
 /** The channel is closed if more than this many bytes are waiting for the peer to read them. */
 const MAX_BUFFERED_BYTES = 4 * MAX_MESSAGE_BYTES;

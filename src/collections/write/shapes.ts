@@ -1,3 +1,4 @@
+import { xxHash32 } from "../../runtime/hash.ts";
 import * as f from "../format.ts";
 import { isSameKind, type Kind } from "../kind.ts";
 import { AreaBuilder } from "./area-builder.ts";
@@ -54,7 +55,7 @@ export class Shapes {
 
   #consider(id: string, names: readonly string[], kind: Kind | null): Shape | undefined {
     if (this.items.count === f.MAX_SHAPES || this.#totalBytes > MAX_TOTAL_BYTES) return undefined;
-    const hash = Bun.hash.xxHash32(id);
+    const hash = xxHash32(id);
     if (!this.#isEager && !this.#candidates.has(hash)) {
       if (this.#candidates.size === MAX_CANDIDATES) this.#candidates.clear();
       this.#candidates.add(hash);

@@ -1,9 +1,9 @@
-import { type Pointer, toArrayBuffer } from "bun:ffi";
 import { MAX_TIMER_MS, startInterval, type Timeout } from "../../base/clock.ts";
+import { type Pointer, type ToArrayBuffer, toArrayBuffer } from "../../runtime/ffi.ts";
 import { BufferRow, Exchange, Item, Structure, setU64, u64 } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { bytesAt, Instance } from "./instance.ts";
-import { type OwnedBuffers, ownedBuffers, type ToArrayBuffer } from "./released.ts";
+import { type OwnedBuffers, ownedBuffers } from "./released.ts";
 
 type Signatures = Record<string, { readonly args: readonly string[]; readonly returns: string }>;
 type Argument = number | bigint | ArrayBufferView | null;

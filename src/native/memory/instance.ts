@@ -1,8 +1,9 @@
-import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { readFileSync } from "node:fs";
 import { inNextTurn, MAX_TIMER_MS } from "../../base/clock.ts";
 import { PlatformError } from "../../base/errors.ts";
 import { unstoppable } from "../../base/stopped-clocks.ts";
+import { type Pointer, ptr, toArrayBuffer } from "../../runtime/ffi.ts";
+import { sleepSync, uptimeMs } from "../../runtime/process.ts";
 
 /** The exports of csrc/platform/wasm, and the functions of plasmid.h. */
 interface Exports {
@@ -82,13 +83,13 @@ export class Instance {
 
   #imports(): Record<string, (...args: never[]) => unknown> {
     return {
-      host_monotonic_ms: unstoppable(() => Bun.nanoseconds() / 1e6),
+      host_monotonic_ms: unstoppable(uptimeMs),
       host_unix_ms: () => Date.now(),
       host_random: (at: number, count: number) => void crypto.getRandomValues(this.#at(at, count)),
       host_pid: () => process.pid,
       host_grow: (bytes: number) => this.#grow(bytes),
       host_say: (at: number, count: number) => void process.stderr.write(this.#at(at, count).slice()),
-      host_sleep: (ms: number) => Bun.sleepSync(Math.min(ms, MAX_TIMER_MS)),
+      host_sleep: (ms: number) => sleepSync(Math.min(ms, MAX_TIMER_MS)),
       host_run_threads: () => this.runThreads(),
       host_suspend: () => {
         throw SUSPENDED;

@@ -1,16 +1,7 @@
-import { cc, type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-
-/** The type of bun:ffi's `toArrayBuffer`, including the deallocator parameters that bun-types omits. */
-export type ToArrayBuffer = (
-  at: Pointer,
-  offset: number,
-  bytes: number,
-  context?: Pointer,
-  deallocator?: Pointer,
-) => ArrayBuffer;
+import { cc, type Pointer, ptr, type ToArrayBuffer, toArrayBuffer } from "../../runtime/ffi.ts";
 
 /**
  * C source of the buffer deallocators. The garbage collector may run them at any time, so they only append their
@@ -96,7 +87,7 @@ class ReleasedBuffers implements OwnedBuffers {
 
   create(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
     this.#add();
-    return (toArrayBuffer as ToArrayBuffer)(at, offset, bytes, context, deallocator);
+    return toArrayBuffer(at, offset, bytes, context, deallocator);
   }
 
   // Counts a new live buffer, and grows the queue if it no longer has room for all of them.

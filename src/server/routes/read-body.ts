@@ -1,6 +1,7 @@
 import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
 import { Encoder } from "../../codec/index.ts";
+import { placeholderBuffer } from "../../runtime/ffi.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
@@ -61,7 +62,7 @@ export function allocateAround(
   options: ConditionalPutOptions,
   around: (buffer: ArrayBuffer) => unknown,
 ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
-  const placeholder = drafts.segment.placeholder(bytes);
+  const placeholder = placeholderBuffer(bytes);
   try {
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };

@@ -11,7 +11,9 @@ import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from "
 import type { ProcessId } from "../../base/process-id.ts";
 import { procDirectory } from "../../base/procfs.ts";
 import { isInProcess } from "../../native/backend.ts";
-import { createMemoryFile, descriptorsOf, isMemoryFile } from "../../native/memory-file.ts";
+import { descriptorsOf, isMemoryFile } from "../../native/memory-file.ts";
+import { createMemoryFile } from "../../runtime/ffi.ts";
+import { crc32, xxHash64 } from "../../runtime/hash.ts";
 
 /** The name by which readers find the memfd. Increment its number whenever the file layout changes. */
 const NAME = "plasmid-call-sites-1";
@@ -79,11 +81,11 @@ function readSite(path: string, store: string, ref: string): string | undefined 
 /** Returns the file offset of an object's record. It depends on the object's slot, so live objects rarely collide. */
 function offsetOf(store: string, ref: string): number {
   const slot = Number(ref.slice(ref.lastIndexOf("@") + 1));
-  return ((Bun.hash.crc32(store) + slot) % RECORDS) * RECORD_BYTES;
+  return ((crc32(store) + slot) % RECORDS) * RECORD_BYTES;
 }
 
 function checksumOf(ref: string, text: Uint8Array): bigint {
-  return Bun.hash.xxHash64(text, Bun.hash.xxHash64(ref));
+  return xxHash64(text, xxHash64(ref));
 }
 
 /** Truncates a long call site at the front, because the file name and line are at the end. */

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { MAX_TIMER_MS, timeoutSignal } from "../../base/clock.ts";
 import {
@@ -11,6 +10,8 @@ import {
   PlasmidError,
   TimedOutError,
 } from "../../base/errors.ts";
+import { fetchFromSocket } from "../../runtime/fetch.ts";
+import type { SocketResponse } from "../../runtime/http-request.ts";
 import { directoryOf } from "../admin/directory.ts";
 import { LOCAL_SERVER_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -57,23 +58,6 @@ function errorOf(code: string, message: string, context: FailureContext): Plasmi
   return new PlasmidError(code, message);
 }
 
-/** Like `fetch`, which always keeps the process alive. */
-async function fetchInBackground(
-  path: string,
-  { method, unix, signal }: { method: string; unix: string; signal: AbortSignal },
-): Promise<Response> {
-  // Imported on demand, because few programs need it.
-  const http = await import("node:http");
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = http.request({ method, socketPath: unix, path, signal, agent: false }, resolve);
-    request
-      .on("socket", socket => socket.unref())
-      .on("error", reject)
-      .end();
-  });
-  return new Response(Buffer.concat(await response.toArray()), { status: response.statusCode! });
-}
-
 /** HTTP client for the local server's Unix socket. */
 export class LocalServer {
   readonly #socket: string;
@@ -94,18 +78,17 @@ export class LocalServer {
     const init = {
       method,
       unix: this.#socket,
+      isBackground,
       signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
       ...(body !== undefined && {
         body: JSON.stringify(body),
         headers: { "content-type": "application/json" },
       }),
     };
-    let response: Response;
+    let response: SocketResponse;
     let text: string;
     try {
-      response = await (isBackground
-        ? fetchInBackground(path, init)
-        : fetch(`http://localhost${path}`, init as RequestInit));
+      response = await fetchFromSocket(path, init);
       text = await response.text();
     } catch (cause) {
       if (signal?.aborted)

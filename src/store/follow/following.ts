@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { parseDuration } from "../../base/duration.ts";
 import type { Segment } from "../../native/segment.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
 import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
@@ -13,9 +14,9 @@ import { PublishedVersions, type VersionFetcher } from "./published-versions.ts"
 type FollowedStore = VersionFetcher & VersionReader;
 type NewRetiringReader = (name: string, retireAfterMs: number) => VersionReader;
 /** By `retireAfter` in milliseconds, and then by name. */
-type Currents = Map<number, Map<string, WeakRef<Current>>>;
+type Currents = Map<number, Map<string, Weak<Current>>>;
 
-const newMap = () => new Map<string, WeakRef<Current>>();
+const newMap = () => new Map<string, Weak<Current>>();
 
 /** Implements `Store.follow` and `Store.current`. */
 export class Following {
@@ -57,7 +58,7 @@ export class Following {
     const current = new Current(this.#segment, this.#refs, this.#waits, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
-    currents.set(name, new WeakRef(current));
+    currents.set(name, weakRef(current));
     return current;
   }
 

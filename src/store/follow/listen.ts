@@ -1,3 +1,4 @@
+import { weakRef } from "../../runtime/collector.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
 
 const dropped = new FinalizationRegistry<() => void>(cleanUp => cleanUp());
@@ -7,7 +8,7 @@ const dropped = new FinalizationRegistry<() => void>(cleanUp => cleanUp());
  * function that ends the notifications.
  */
 export function listenWeakly(waits: WaitQueue, listener: Listener, onDropped: () => void): () => void {
-  const weak = new WeakRef(listener);
+  const weak = weakRef(listener);
   const unlisten = () => waits.unlisten(weak);
   waits.listen(weak);
   dropped.register(listener, () => {

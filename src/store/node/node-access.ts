@@ -1,4 +1,3 @@
-import { ptr } from "bun:ffi";
 import { MAX_TIMER_MS, startInterval } from "../../base/clock.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
@@ -7,6 +6,7 @@ import { type Destination, Receive, type Transfer } from "../../native/receive.t
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
 import { ObjectRef, type Origin, type RefHome } from "../../object/ref.ts";
+import { ptr } from "../../runtime/ffi.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Origins } from "../remote/origins.ts";
 import { RemoteRows } from "../remote/rows.ts";

@@ -6,6 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { mayIoOutliveDetach } from "../../runtime/ffi.ts";
 
 /**
  * An object's value, with views that are detached on `release` or at the end of a `using` block. Use after release
@@ -152,7 +153,7 @@ export class Lease<T = unknown> implements Disposable {
     let released = false;
     for (const [i, buffer] of this.#buffers.entries()) {
       if (buffer.detached) continue;
-      if (this.#escaped) segment.detach(buffer, this.#contexts[i]!);
+      if (this.#escaped || mayIoOutliveDetach()) segment.detach(buffer, this.#contexts[i]!);
       else released = segment.detachAndRelease(buffer) || released;
     }
     this.#buffers = [];

@@ -9,6 +9,7 @@ import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
 import { idText, isRef, type ObjectRef, refAt } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
@@ -28,7 +29,7 @@ const MAX_COPIED_BYTES = 8 << 20;
 const MAX_RESTORED_SHARE = 0.5;
 
 interface CachedPart {
-  readonly value: WeakRef<object>;
+  readonly value: Weak<object>;
   /** See `CachedViews.privatized`. */
   readonly privatized: number;
 }
@@ -148,7 +149,7 @@ export class PartReader {
     this.#cache.delete(id);
     if (found.value === undefined) return found;
     if (this.#cache.size >= MAX_CACHED_PARTS) this.#cache.delete(this.#cache.keys().next().value!);
-    this.#cache.set(id, value === undefined ? { value: new WeakRef(found.value as object), privatized } : cached!);
+    this.#cache.set(id, value === undefined ? { value: weakRef(found.value as object), privatized } : cached!);
     return found;
   }
 

@@ -5,6 +5,8 @@ import type { ViewFields } from "../../codec/classes/serializers.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { PendingReads } from "./pending-reads.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
@@ -15,13 +17,13 @@ interface Version {
   /** Retains nothing. */
   readonly ref: ObjectRef;
   readonly buffers: readonly HeldBuffer[];
-  readonly fields: readonly (readonly [holder: WeakRef<object>, names: readonly string[]])[];
+  readonly fields: readonly (readonly [holder: Weak<object>, names: readonly string[]])[];
   /** Infinity until the version is replaced. */
   retiresAt: number;
 }
 
 interface HeldBuffer {
-  readonly buffer: WeakRef<ArrayBuffer>;
+  readonly buffer: Weak<ArrayBuffer>;
   readonly bytes: number;
   /** The latest version that uses it. Versions retire in order, so a shared part goes with that one. */
   owner: Version;
@@ -45,7 +47,7 @@ export class RetiringReader {
   readonly #fail: FailRetired;
   readonly #held = new WeakMap<ArrayBuffer, HeldBuffer>();
   /** Weak, because pending timers keep this reader alive. */
-  #watcher: WeakRef<object> | undefined;
+  #watcher: Weak<object> | undefined;
   #latest: Version | undefined;
   /** Oldest first. */
   readonly #replaced = new Set<Version>();
@@ -57,7 +59,7 @@ export class RetiringReader {
     this.#resolver = resolver;
     this.#retireAfterMs = retireAfterMs;
     this.#fail = failureOf(readers.segment.name, name, retireAfterMs);
-    const weak = new WeakRef(this);
+    const weak = weakRef(this);
     const { retiring } = readers.segment;
     retiring.add(weak);
     dropped.register(this, Set.prototype.delete.bind(retiring, weak));
@@ -72,7 +74,7 @@ export class RetiringReader {
   }
 
   setWatcher(watcher: object | undefined): void {
-    this.#watcher = watcher && new WeakRef(watcher);
+    this.#watcher = watcher && weakRef(watcher);
   }
 
   peek(ref: ObjectRef): unknown {
@@ -115,14 +117,14 @@ export class RetiringReader {
     const version = {
       ref: refAt([slot, a, b, c, d]),
       buffers: [] as HeldBuffer[],
-      fields: fields.map(([holder, names]) => [new WeakRef(holder), names] as const),
+      fields: fields.map(([holder, names]) => [weakRef(holder), names] as const),
       retiresAt: Infinity,
     };
     for (const used of [...buffers, ...fields.map(([holder]) => holder)]) watchers.set(used, this.#watcher?.deref());
     for (const buffer of new Set(buffers)) {
       let held = this.#held.get(buffer);
       if (held === undefined) {
-        held = { buffer: new WeakRef(buffer), bytes: buffer.byteLength, owner: version };
+        held = { buffer: weakRef(buffer), bytes: buffer.byteLength, owner: version };
         this.#held.set(buffer, held);
       } else if (this.#replaced.has(held.owner)) {
         this.#replacedBytes -= held.bytes;
@@ -151,7 +153,8 @@ export class RetiringReader {
       if (buffer === undefined) continue;
       watchers.delete(buffer);
       // As with a lease, a buffer that has I/O in flight stays valid until it is collected.
-      if (!buffer.detached && segment.detachAndRelease(buffer)) retiredBuffers.set(buffer, this.#fail);
+      if (buffer.detached || mayIoOutliveDetach()) continue;
+      if (segment.detachAndRelease(buffer)) retiredBuffers.set(buffer, this.#fail);
     }
     // If this call fails, a later call or the notifier thread frees the memory.
     segment.core.plasmid_finish_releases(segment.at);

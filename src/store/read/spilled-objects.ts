@@ -3,6 +3,7 @@ import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
 import { statsOf } from "../admin/stats.ts";
 import { formatTarget, type Target } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
@@ -19,7 +20,7 @@ export class SpilledObjects {
   /** Bytes of objects copied to this process's own memory since the last forced garbage collection. */
   #copied = 0;
   /** The buffers of private copies that may still be in use. Undefined unless `copyWhenFull` was called. */
-  #copies: { readonly buffer: WeakRef<ArrayBuffer>; readonly bytes: number }[] | undefined;
+  #copies: { readonly buffer: Weak<ArrayBuffer>; readonly bytes: number }[] | undefined;
 
   constructor(segment: Segment, codec: ObjectCodec, reclaimer: SpaceReclaimer) {
     this.#segment = segment;
@@ -95,7 +96,7 @@ export class SpilledObjects {
       const copy = this.#codec.leased();
       for (const buffer of copy.buffers) {
         this.#copied += buffer.byteLength;
-        this.#copies?.push({ buffer: new WeakRef(buffer), bytes: buffer.byteLength });
+        this.#copies?.push({ buffer: weakRef(buffer), bytes: buffer.byteLength });
       }
       return copy;
     }

@@ -5,6 +5,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
+import { weakRef } from "../../runtime/collector.ts";
 import { eventOf, type StoreEvent } from "./events.ts";
 import { signalOf } from "./wait-options.ts";
 import type { Listener, WaitQueue } from "./wait-queue.ts";
@@ -79,7 +80,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     this.#number = segment.check(core.plasmid_subscribe(at, kinds, options.existing ? 1 : 0));
     this.#handle = segment.handle(segment.check(core.plasmid_subscription_token(at, this.#number)));
     // The store and the signal must not keep the subscription alive.
-    const self = new WeakRef(this);
+    const self = weakRef(this);
     const onAbort = () => self.deref()?.onEnd();
     this.#forget = () => {
       signal?.removeEventListener("abort", onAbort);

@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
 import { whenAborted } from "../../base/race.ts";
+import type { Weak } from "../../runtime/collector.ts";
 import type { LockGate } from "./lock-gate.ts";
 import { beginWait } from "./thread-waits.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
@@ -45,7 +46,7 @@ export interface Listener {
 export class WaitQueue implements WakeHandler {
   readonly lock: LockGate;
   readonly #pending = new Set<PendingWait>();
-  readonly #listeners = new Set<WeakRef<Listener>>();
+  readonly #listeners = new Set<Weak<Listener>>();
   readonly #store: string;
   #wakeLoop!: WakeLoop;
   #pauseMs = 0;
@@ -115,13 +116,13 @@ export class WaitQueue implements WakeHandler {
   }
 
   /** Notifies the listener of every wake-up from now on. @throws SystemError if this thread can't be woken. */
-  listen(listener: WeakRef<Listener>): void {
+  listen(listener: Weak<Listener>): void {
     this.#wakeLoop.listen();
     this.#listeners.add(listener);
   }
 
   /** Removes a listener, and polls the pending waits because one may depend on it. */
-  unlisten(listener: WeakRef<Listener>): void {
+  unlisten(listener: Weak<Listener>): void {
     if (!this.#listeners.delete(listener)) return;
     this.#wakeLoop.unlisten();
     this.poll();

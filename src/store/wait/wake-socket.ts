@@ -1,8 +1,9 @@
 import { fstatSync } from "node:fs";
-import type { Socket } from "bun";
 import { coalesced } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { type WatchedSocket, watchSocket } from "../../runtime/wake.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
 /** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */
@@ -18,7 +19,7 @@ export interface WakeTarget {
 
 /** A Store registered with a wake socket. `strong` is only set during a wait, so an idle Store can be collected. */
 interface Listener {
-  readonly weak: WeakRef<WakeTarget>;
+  readonly weak: Weak<WakeTarget>;
   strong: WakeTarget | undefined;
 }
 
@@ -65,7 +66,7 @@ export class WakeSocket {
   #identity = "";
   readonly #core: Segment["core"];
   readonly #listeners = new Map<number, Listener>();
-  #socket: Socket | undefined;
+  #socket: WatchedSocket | undefined;
   #holds = 0;
   #closed = false;
 
@@ -79,23 +80,15 @@ export class WakeSocket {
     this.#identity = identityOf(fd);
     wakeSockets().set(fd, this);
     if (this.#core.host !== undefined) {
-      this.#opened(this.#core.host.connect(fd, () => this.#wakeAll()) as Socket);
+      this.#opened(this.#core.host.connect(fd, () => this.#wakeAll()));
       return;
     }
-    // Ignore close and error events from a descriptor that has been replaced.
-    const ifCurrent = (work: () => void) => () => {
-      if (this.#fd === fd) work();
-    };
-    const opening = Bun.connect({
-      fd,
-      socket: {
-        open: (socket: Socket) => this.#opened(socket),
-        data: () => this.#wakeAll(),
-        close: ifCurrent(() => this.#gone()),
-        error: (_: Socket, error: Error) => ifCurrent(() => this.#gone(error))(),
-      },
-    } as unknown as Bun.TCPSocketConnectOptions);
-    opening.catch(error => ifCurrent(() => this.#gone(error))());
+    watchSocket(fd, {
+      opened: socket => this.#opened(socket),
+      woken: () => this.#wakeAll(),
+      // Ignore a descriptor that has been replaced.
+      closed: cause => this.#fd === fd && this.#gone(cause),
+    });
   }
 
   /** Returns the wake socket of the Store's segment, and registers the Store with it. */
@@ -113,7 +106,7 @@ export class WakeSocket {
   /** Registers a Store. Public, because after a hot reload the new module copy cannot access private members. */
   join(store: WakeTarget): void {
     const { at } = store.segment;
-    const listener: Listener = { weak: new WeakRef(store), strong: undefined };
+    const listener: Listener = { weak: weakRef(store), strong: undefined };
     this.#listeners.set(at, listener);
     // Unregister a garbage-collected Store, unless the core has since reused its address `at` for another one.
     dropped.register(store, () => this.#listeners.get(at) === listener && this.#forget(at), listener);
@@ -195,7 +188,7 @@ export class WakeSocket {
     return true;
   }
 
-  #opened(socket: Socket): void {
+  #opened(socket: WatchedSocket): void {
     if (this.#closed) {
       socket.terminate();
       return;

@@ -2,6 +2,7 @@ import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/er
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { DETACHES_DURING_IO } from "../../runtime/ffi.ts";
 import type { Refs } from "../refs.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";
 
@@ -80,6 +81,8 @@ export class Draft<V extends View | Views = View> implements Disposable {
   #escaped = false;
   /** Undefined once sealed or aborted; an empty view is then created on demand. */
   #view: V | undefined;
+  /** Private memory that the view uses instead of `#buffer`, which gets its bytes at the seal. */
+  #standIn: ArrayBuffer | undefined;
   #ref: ObjectRef<V> | undefined;
 
   /** @internal `buffer` is the view's buffer, or a stand-in if the view is empty. Collecting it aborts the draft. */
@@ -106,6 +109,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
 
   /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
   get view(): V {
+    if (DETACHES_DURING_IO && !this.#escaped) this.#useStandIn();
     this.#escaped = true;
     return this.#view ?? this.#emptyView();
   }
@@ -173,7 +177,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     if (this.#state === "sealed") throw new AlreadySealedError("the draft is already sealed", this.#context());
     if (this.#state === "aborted") return;
     // A transferred buffer cannot be detached from here, so the draft is aborted when that buffer is collected.
-    if (this.#escaped && !this.#detached && this.#buffer!.detached) this.#abandon();
+    if (this.#escaped && !this.#detached && (this.#standIn ?? this.#buffer!).detached) this.#abandon();
     else {
       if (this.#escaped) this.#detach();
       this.#abort();
@@ -190,6 +194,15 @@ export class Draft<V extends View | Views = View> implements Disposable {
       return;
     }
     this.#abort();
+  }
+
+  // I/O that is still in flight at the seal must not change the object. The core makes a large draft read-only then, but
+  // a small one shares its pages with other objects.
+  #useStandIn(): void {
+    const { core, at } = this.#home.segment;
+    if (this.#view === undefined || core.plasmid_is_protected_at_seal(at, this.token) === 1) return;
+    this.#standIn = this.#buffer!.slice();
+    this.#view = new this.#type(this.#standIn);
   }
 
   /** Leaves the abort to the garbage collector, because the view may still be written to. */
@@ -217,7 +230,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   // Called after the core sealed or aborted the draft. Drops all references, so that the memory can be freed.
   #end(state: "sealed" | "aborted"): void {
     this.#state = state;
-    if (!this.#detached) this.#home.segment.detachAndRelease(this.#buffer!);
+    if (!this.#buffer!.detached) this.#home.segment.detachAndRelease(this.#buffer!);
     this.#buffer = null;
     this.#view = undefined;
     this.#home.ended(this.token);
@@ -232,10 +245,11 @@ export class Draft<V extends View | Views = View> implements Disposable {
 
   #detach(): void {
     if (this.#detached) return;
-    const buffer = this.#buffer!;
+    const buffer = this.#standIn ?? this.#buffer!;
     const { segment } = this.#home;
     if (buffer.detached) throw new DraftBusyError("the draft's buffer was transferred", this.#context());
-    this.#detached = segment.detach(buffer, segment.contextOf(this.token));
+    if (buffer === this.#standIn) new Uint8Array(this.#buffer!).set(new Uint8Array(buffer));
+    this.#detached = segment.detach(buffer, buffer === this.#standIn ? 0 : segment.contextOf(this.token));
     if (!this.#detached) throw new DraftBusyError("the draft's view is in use", this.#context());
   }
 

@@ -1,4 +1,3 @@
-import type { Pointer } from "bun:ffi";
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
@@ -8,6 +7,8 @@ import { DraftItem } from "../../object/draft-item.ts";
 import { Items } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
+import type { Pointer } from "../../runtime/ffi.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
@@ -39,7 +40,7 @@ export class Drafts implements DraftHome {
   readonly #reclaimer: SpaceReclaimer;
   readonly #gc: Governor;
   readonly #draftItem: DraftItem;
-  readonly #drafts = new Map<number, WeakRef<Draft<View | Views>>>();
+  readonly #drafts = new Map<number, Weak<Draft<View | Views>>>();
 
   constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, gc: Governor) {
     this.segment = segment;
@@ -180,7 +181,7 @@ export class Drafts implements DraftHome {
   }
 
   #draft<V extends View | Views>(draft: Draft<V>): Draft<V> {
-    this.#drafts.set(draft.token, new WeakRef(draft as unknown as Draft<View | Views>));
+    this.#drafts.set(draft.token, weakRef(draft as unknown as Draft<View | Views>));
     return draft;
   }
 

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
-import { Definitions, type Identity, localPathOf, withoutFingerprints } from "../protocol/definitions.ts";
+import { Definitions, type Identity, localPathOf, pathOf, withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
 import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
@@ -237,19 +237,15 @@ const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType
  * ```
  */
 export function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C> {
-  if (typeof meta?.path !== "string" || typeof name !== "string" || name === "" || typeof type !== "function") {
+  const module = pathOf(meta);
+  if (module === undefined || typeof name !== "string" || name === "" || typeof type !== "function") {
     throw new InvalidArgumentError(
       "an actor needs its module, a name and a class",
       {},
       'write actor(import.meta, "Name", class { … })',
     );
   }
-  return actors.add(
-    meta,
-    name,
-    type,
-    identity => new Actor<ActorType>(meta.path, identity, type),
-  ) as unknown as Actor<C>;
+  return actors.add(meta, name, type, identity => new Actor<ActorType>(module, identity, type)) as unknown as Actor<C>;
 }
 
 /** @internal Deserializes an actor definition. Encoded data refers to this function by name. */

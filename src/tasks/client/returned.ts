@@ -2,8 +2,10 @@
  * Captures the return values of user functions before other calls can mutate them. Concurrent calls in one process may
  * all reuse the same buffer for their results.
  */
+
 import { nextTurn } from "../../base/clock.ts";
 import { isThenable } from "../../base/race.ts";
+import { isFulfilled, peek } from "../../runtime/values.ts";
 
 /** Returned promises whose values have not been captured yet, and which may settle in the current turn. */
 const uncaptured = new Set<Promise<unknown>>();
@@ -20,7 +22,7 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   }
   if (!isThenable(returned)) return capture(returned);
   const promise = Promise.resolve(returned) as Promise<V>;
-  if (Bun.peek.status(promise) === "fulfilled") return capture(Bun.peek(promise) as V);
+  if (isFulfilled(promise)) return capture(peek(promise));
   uncaptured.add(promise);
   return promise.then(value => {
     uncaptured.delete(promise);

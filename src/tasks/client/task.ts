@@ -6,7 +6,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { Definitions, type Identity, localPathOf, withoutFingerprints } from "../protocol/definitions.ts";
+import { Definitions, type Identity, localPathOf, pathOf, withoutFingerprints } from "../protocol/definitions.ts";
 import { MAX_RESULTS } from "../protocol/messages.ts";
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
@@ -292,8 +292,8 @@ export function task<A extends unknown[], R, N extends number | undefined = unde
 ): Task<A, R, N>;
 export function task(meta: ImportMeta, name: string, run: (...args: never[]) => unknown, options: TaskOptions = {}) {
   const usage = 'write task(import.meta, "name", function)';
-  if (typeof meta?.path !== "string")
-    throw new InvalidArgumentError("the first argument must be import.meta", {}, usage);
+  const module = pathOf(meta);
+  if (module === undefined) throw new InvalidArgumentError("the first argument must be import.meta", {}, usage);
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
   checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);
@@ -316,13 +316,13 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
     retryDelayMs === undefined
       ? (options as TaskSettings)
       : { ...options, retryDelayMs: parseWholeMs(retryDelayMs, "retryDelayMs", 0) };
-  const create = (identity: Identity) => new Task(meta.path, identity, run, settings);
+  const create = (identity: Identity) => new Task(module, identity, run, settings);
   // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
-  const key = `${meta.path}\n${name}`;
+  const key = `${module}\n${name}`;
   // A duplicate name is an error only within one event loop turn, because `bun --hot` redefines tasks later.
   if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
-    throw new InvalidArgumentError(`two tasks are named "${name}" in ${meta.path}`, {}, "use a unique name for each");
+    throw new InvalidArgumentError(`two tasks are named "${name}" in ${module}`, {}, "use a unique name for each");
   if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
   definedThisTurn.set(key, run);
   return tasks.add(meta, name, run, create);

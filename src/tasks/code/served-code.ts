@@ -2,11 +2,11 @@ import { statSync } from "node:fs";
 import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import type { Graph } from "../../runtime/module-graph.ts";
 import { EMBEDDED_ROOT } from "../process/bundle.ts";
 import { findWorkerProgram, type WorkerProgram } from "../process/child.ts";
 import type { Relocation } from "../protocol/definitions.ts";
 import type { ClientExecutable } from "../protocol/messages.ts";
-import type { Graph } from "./graph.ts";
 import type { ModuleRules } from "./module-rules.ts";
 import { executableGraphOf, forgetGraph, graphOf } from "./version.ts";
 

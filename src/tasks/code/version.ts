@@ -2,12 +2,14 @@
  * The version of a module: a hash of all the code that it can load, or of the executable that contains it. It ignores
  * paths and times, so copies of one release have the same version.
  */
+
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
-import { parseBunFlags } from "../process/bun-flags.ts";
+import { parseBunFlags } from "../../runtime/bun-flags.ts";
+import { sha256 } from "../../runtime/hash.ts";
+import { type Graph, scanGraph } from "../../runtime/module-graph.ts";
 import { EMBEDDED_ROOT, ownBundle } from "../process/bundle.ts";
 import type { ClientExecutable } from "../protocol/messages.ts";
 import { MODULE_SCAN_TIMEOUT_MS } from "../timeouts.ts";
-import { type Graph, scanGraph } from "./graph.ts";
 import { areCurrent, stampOf } from "./stamp.ts";
 
 const MAX_SCAN_BYTES = 256 << 20;
@@ -82,7 +84,7 @@ function hashOfExecutable(file: string): string {
   try {
     const descriptor = openSync(file, "r");
     using _file = { [Symbol.dispose]: () => closeSync(descriptor) };
-    return Bun.SHA256.hash(sectionOf(descriptor, ".bun") ?? readFileSync(descriptor), "hex");
+    return sha256(sectionOf(descriptor, ".bun") ?? readFileSync(descriptor));
   } catch {
     return "";
   }

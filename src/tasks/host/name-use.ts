@@ -3,6 +3,7 @@
 import { warnOnce } from "../../base/arguments.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { type ProcessId, pidLabel } from "../../base/process-id.ts";
+import { wyhash } from "../../runtime/hash.ts";
 import { Claims, claimBytes } from "../../store/shared/claims.ts";
 import { StructureKind } from "../../store/shared/structures.ts";
 import type { Store } from "../../store/store.ts";
@@ -19,7 +20,7 @@ const PLAIN_NAME = /^[ -~]{0,200}$/;
  */
 export function announceName(store: Store, name: string): (() => void) | undefined {
   const { structures, server, lock } = store.internals;
-  const key = `plasmid.actor:${PLAIN_NAME.test(name) ? name : Bun.hash(name).toString(16)}`;
+  const key = `plasmid.actor:${PLAIN_NAME.test(name) ? name : wyhash(name).toString(16)}`;
   try {
     server.reap();
     const structure = structures.open(StructureKind.semaphore, key, { bytes: claimBytes(), isPersistent: false })!;

@@ -7,6 +7,7 @@ import type { Connection } from "../../rpc/connection.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import { isExecutable } from "../../runtime/process.ts";
 import { ClusterNames } from "../../store/cluster/cluster-names.ts";
 import { LocalServer } from "../../store/cluster/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
@@ -130,7 +131,7 @@ async function handshake(
       host: "localhost",
       [PROTOCOL_HEADER]: String(TASK_PROTOCOL),
       ...(resubmits && { [RESUBMITS_HEADER]: "1" }),
-      ...(Bun.isStandaloneExecutable && { [EXECUTABLE_HEADER]: describeExecutable() }),
+      ...(isExecutable && { [EXECUTABLE_HEADER]: describeExecutable() }),
     });
     // Loaded here, because it would add a tenth to the start-up of every pool and worker.
     const { createConnection } = process.getBuiltinModule("node:net");

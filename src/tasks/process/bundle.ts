@@ -2,9 +2,11 @@
  * A bundle or a compiled executable has no worker script beside it, and its tasks register with its own copy of this
  * package. Its workers therefore run the bundle itself: see worker/replay.ts.
  */
+
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { timeouts } from "../../base/timeouts.ts";
-import { hasOwnMeta, isBundled } from "../../native/embedded.ts";
+import { hasOwnMeta, isBundled } from "../../runtime/bundle.ts";
+import { isExecutable, mainFile } from "../../runtime/process.ts";
 import { BUNDLE_START_FACTOR, MAX_BUNDLE_START_TIMEOUT_MS } from "../timeouts.ts";
 
 /** JavaScript that `bun build` wrote, or an executable that contains it. */
@@ -20,12 +22,6 @@ export const EMBEDDED_ROOT = "/$bunfs/";
 export const BUNDLE_RULE =
   "The workers of a bundled or compiled program run its top-level code up to Pool.open or Pool.connect. Import its tasks first, then await the pool in the main thread, and only then start anything else.";
 
-/** The global that holds the path of the bundle that a worker was started for. */
-export const STARTED_BUNDLE = "plasmidStartedBundle";
-
-/** Imports the bundle instead of running it, so that `import.meta.main` is false and no default export is served. */
-export const BUNDLE_LOADER = `import(globalThis.${STARTED_BUNDLE} = process.argv.splice(1, 1, Bun.main)[0])`;
-
 let workerFile = import.meta.path;
 
 /** Names the file of a split bundle whose code turns a process into a worker. This module may be in another one. */
@@ -35,10 +31,10 @@ export function setWorkerFile(file: string): void {
 
 /** The bundle that this module is part of, if any. */
 export function ownBundle(): Bundle | undefined {
-  if (Bun.isStandaloneExecutable) return { file: ownExecutable(), kind: "executable" };
+  if (isExecutable) return { file: ownExecutable(), kind: "executable" };
   if (!isBundled) return undefined;
   // In a CommonJS bundle, `import.meta.path` is still the path of the source file.
-  return { file: hasOwnMeta ? Bun.main : workerFile, kind: "bundle" };
+  return { file: hasOwnMeta ? mainFile() : workerFile, kind: "bundle" };
 }
 
 /** If a deployment has replaced the executable, its workers must still run the code of this process. */

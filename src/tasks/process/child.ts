@@ -1,11 +1,13 @@
 import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
-import type { Subprocess } from "bun";
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { launchOf } from "../../runtime/launch.ts";
+import { isExecutable, sleepSync } from "../../runtime/process.ts";
+import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import {
   type FromWorker,
@@ -16,7 +18,6 @@ import {
 } from "../protocol/messages.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
-import { launchOf } from "./launch.ts";
 import { flushRelays, StderrRelay } from "./stderr-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
@@ -55,7 +56,7 @@ const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
  * InvalidArgumentError for several bundles
  */
 export function findWorkerProgram(directories: readonly string[]): WorkerProgram {
-  const environment: Record<string, string> = Bun.isStandaloneExecutable ? { BUN_BE_BUN: "1" } : {};
+  const environment: Record<string, string> = isExecutable ? { BUN_BE_BUN: "1" } : {};
   const [bundle, other] = directories.flatMap(path => bundleAt(realpathSync(path)) ?? []);
   if (other !== undefined) {
     const what = `the workers cannot run both ${bundle!.file} and ${other.file}`;
@@ -69,7 +70,7 @@ export function findWorkerProgram(directories: readonly string[]): WorkerProgram
     const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
     throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
   }
-  if (!Bun.isStandaloneExecutable) return { file: PROGRAM, environment };
+  if (!isExecutable) return { file: PROGRAM, environment };
   const where = directories.length === 0 ? "in a --modules directory" : `in ${directories.join(" or ")}`;
   throw new PlatformError(
     `the workers need the package plasmid-store ${where}`,
@@ -133,7 +134,7 @@ function killRunning(): void {
 
 function awaitExits(children: Iterable<Child>, ms: number): void {
   const end = now() + ms;
-  for (const { pid } of children) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
+  for (const { pid } of children) while (isAlive(pid) && now() < end) sleepSync(1);
   flushRelays();
 }
 
@@ -161,7 +162,7 @@ const THREAD_COUNT_FIELD = 16;
 
 /** A worker or actor process, and the IPC channel to it. It loads its code at once, and then waits for `open`. */
 export class Child {
-  readonly #child: Subprocess<"ignore", "inherit", number>;
+  readonly #child: Subprocess;
   readonly #stderr: StderrRelay;
   /** Resolves once the process has exited and its output is copied. */
   readonly #outputEnded: Promise<void>;
@@ -178,17 +179,14 @@ export class Child {
   /** `file` is a descriptor that the process inherits as fd 3. */
   constructor(program: WorkerProgram = ownProgram(), forwardsLines = false, file?: number) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
-    this.#inherited = program.sharesPackage ? { ...inherited, sharesPackage: true } : inherited;
+    this.#inherited = { ...inherited, protocol: TASK_PROTOCOL, ...(program.sharesPackage && { sharesPackage: true }) };
     this.#stderr = new StderrRelay(forwardsLines);
     using _sink = { [Symbol.dispose]: () => closeSync(this.#stderr.sink) };
-    this.#child = Bun.spawn(command, {
+    this.#child = spawnWithIpc(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
-      // In a process group of its own, it does not get the terminal's Ctrl-C, and can be killed with its subprocesses.
-      detached: true,
-      stdio: ["ignore", "inherit", this.#stderr.sink, ...(file === undefined ? [] : [file])],
-      serialization: "json",
+      descriptors: [this.#stderr.sink, ...(file === undefined ? [] : [file])],
       ipc: message => {
         if (this.#startTimer !== undefined && "ready" in message) {
           this.#startTimer.cancel();

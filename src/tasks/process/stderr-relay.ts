@@ -1,8 +1,9 @@
-import { closeSync, readSync } from "node:fs";
+import { readSync } from "node:fs";
 import { race } from "../../base/race.ts";
 import { STDERR, writeOutput } from "../../base/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
+import { type DescriptorReader, readToEnd } from "../../runtime/subprocess.ts";
 import { STDERR_DRAIN_TIMEOUT_MS } from "../timeouts.ts";
 
 /** How much of a worker's stderr is included in the error that reports its death. */
@@ -21,16 +22,15 @@ export function flushRelays(): void {
 
 /**
  * Copies a child's stderr to that of this process, and retains its last lines. It has its own sockets, because the pipes
- * of `Bun.spawn` cannot be read synchronously.
+ * of a subprocess cannot be read synchronously.
  */
 export class StderrRelay {
   /** The child's stderr. The caller closes it after the spawn. */
   readonly sink: number;
   readonly #source: number;
   readonly #isServer: boolean;
-  readonly #reader: { read(): Promise<{ value?: Uint8Array }>; cancel(): Promise<void> };
+  readonly #reader: DescriptorReader;
   readonly #decoder = new TextDecoder();
-  readonly #copying: Promise<void>;
   #tail = "";
 
   constructor(isServer: boolean) {
@@ -40,9 +40,12 @@ export class StderrRelay {
     this.#source = ends[0]!;
     this.sink = ends[1]!;
     this.#isServer = isServer;
-    this.#reader = Bun.file(this.#source).stream().getReader();
+    this.#reader = readToEnd(
+      this.#source,
+      part => this.#write(part),
+      () => openRelays.delete(this),
+    );
     openRelays.add(this);
-    this.#copying = this.#copy();
   }
 
   get tail(): string {
@@ -52,7 +55,7 @@ export class StderrRelay {
   /** Copies the rest of the output of a child that has exited. */
   finish(): Promise<void> {
     // A detached subprocess may hold the socket open, which would keep this process alive.
-    return race(this.#copying, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => this.#reader.cancel() });
+    return race(this.#reader.ended, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => this.#reader.cancel() });
   }
 
   /** Copies what the child has written so far, without waiting for more. */
@@ -63,19 +66,6 @@ export class StderrRelay {
       this.#write(buffer.subarray(0, readSync(this.#source, buffer)));
     } catch {
       // EAGAIN: the socket is empty.
-    }
-  }
-
-  async #copy(): Promise<void> {
-    try {
-      for (;;) {
-        const { value } = await this.#reader.read();
-        if (value === undefined) return;
-        this.#write(value);
-      }
-    } finally {
-      openRelays.delete(this);
-      closeSync(this.#source);
     }
   }
 

@@ -2,7 +2,10 @@
  * Tells workers apart from their host, and from the programs that their tasks start. Those inherit the worker's
  * environment, so the mark names the host, and counts only in its direct children.
  */
+
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { wyhash } from "../../runtime/hash.ts";
+import { mainFile } from "../../runtime/process.ts";
 
 /** Its value is the host's pid, then the command line hashes of all hosts above this process. Older hosts set "1". */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
@@ -15,7 +18,7 @@ export const WORKER_SUFFIX = " (worker)";
 
 const mark = process.env[WORKER_VARIABLE];
 const [hostPid, ...hostCommands] = mark?.split(":") ?? [];
-const ownCommand = Bun.hash([process.execPath, Bun.main, ...process.argv].join("\0")).toString(36);
+const ownCommand = wyhash([process.execPath, mainFile(), ...process.argv].join("\0")).toString(36);
 
 /** Whether this process runs tasks or an actor for its parent. */
 export const isWorker: boolean =

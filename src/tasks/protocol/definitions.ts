@@ -7,7 +7,8 @@
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import type { Callable } from "../../codec/index.ts";
 import { callSite } from "../../engine/call-site.ts";
-import { isBundled } from "../../native/embedded.ts";
+import { isBundled } from "../../runtime/bundle.ts";
+import { wyhash } from "../../runtime/hash.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;
@@ -30,6 +31,15 @@ const DEFINING_COPIES = Symbol.for("plasmid.definingCopies");
 /** For each module with definitions, the directory of the package copy that holds them. Shared by all copies. */
 const definingCopies: Map<string, string> = Reflect.get(globalThis, DEFINING_COPIES) ?? new Map();
 Reflect.set(globalThis, DEFINING_COPIES, definingCopies);
+
+/** Returns the file of the module whose `import.meta` this is. Runtimes and bundlers set different fields. */
+export function pathOf(meta: Partial<ImportMeta> | undefined): string | undefined {
+  const path = meta?.path ?? meta?.filename;
+  if (typeof path === "string") return path;
+  const url = meta?.url;
+  if (typeof url !== "string" || !url.startsWith("file:")) return undefined;
+  return process.getBuiltinModule("node:url").fileURLToPath(url);
+}
 
 /** The key by which messages refer to a definition. It changes when another definition with the same name appears. */
 export interface Identity {
@@ -64,7 +74,7 @@ export class Definitions<T> {
   /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
     const { definitions, countsBySite } = this.#groupOf(meta, name);
-    definingCopies.set(meta.path, PACKAGE_ROOT);
+    definingCopies.set(pathOf(meta)!, PACKAGE_ROOT);
     const text = hash(Function.prototype.toString.call(code));
     const sameSource = definitions.filter(other => other.text === text);
     const same = sameSource.find(other => other.code === code || isSelfContained(code));
@@ -111,7 +121,7 @@ export class Definitions<T> {
   #groupOf(meta: ImportMeta, name: string): DefinitionGroup<T> {
     // Identify the module evaluation by its `import.meta`. In a bundle from another node, that is the prototype.
     const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
-    const byName = this.#modules.getOrInsert(meta.path, new Map());
+    const byName = this.#modules.getOrInsert(pathOf(meta)!, new Map());
     const known = byName.get(name);
     if (known !== undefined && known.evaluation === evaluation) return known;
     const group = { evaluation, definitions: [], countsBySite: new Map() };
@@ -162,7 +172,7 @@ export function withoutFingerprints(text: string): string {
 }
 
 function hash(text: string): string {
-  return Bun.hash(text).toString(16).padStart(16, "0");
+  return wyhash(text).toString(16).padStart(16, "0");
 }
 
 /** Whether the code captures nothing but built-ins such as `Math`, so any two copies of it behave the same. */

@@ -8,6 +8,7 @@ import {
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { encodableError } from "../../codec/encodable-error.ts";
 import { storedError } from "../../codec/wire/errors.ts";
+import { inspect } from "../../runtime/values.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {
   ActorDiedError,
@@ -118,7 +119,7 @@ function truncated(text: string): string {
 }
 
 function describeThrown(thrown: unknown): string {
-  return typeof thrown === "object" ? Bun.inspect(thrown, { depth: 2 }) : String(thrown);
+  return typeof thrown === "object" ? inspect(thrown, { depth: 2 }) : String(thrown);
 }
 
 /** Converts a thrown value to a failure. An error from another task, such as a failed argument, is not wrapped. */

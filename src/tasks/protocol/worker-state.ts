@@ -1,5 +1,6 @@
 import { closeSync, constants, openSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { mapFile } from "../../runtime/ffi.ts";
 
 const BYTES = 16_384;
 
@@ -179,5 +180,5 @@ function openUnnamed(directory: string): number {
 }
 
 function mapped(file: number): Int32Array {
-  return new Int32Array(Bun.mmap(`/proc/self/fd/${file}`, { shared: true }).buffer);
+  return new Int32Array(mapFile(file));
 }

@@ -1,6 +1,7 @@
 import { now } from "../../base/clock.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { deepEquals } from "../../runtime/values.ts";
 import type { Store } from "../../store/store.ts";
 import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -172,7 +173,7 @@ export class PackedCalls {
       target.each === each &&
       target.consumes === consumes &&
       target.directRefs === directRefs &&
-      (target.options === options || Bun.deepEquals(target.options, options));
+      (target.options === options || deepEquals(target.options, options));
     // Try the newest entry first: consecutive calls usually have the same task and options.
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);

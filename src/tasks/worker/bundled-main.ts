@@ -1,21 +1,24 @@
 /** The counterpart of main.ts in a bundle or executable, where it runs before the application's code. */
+
 import { join } from "node:path";
-import { isBundled } from "../../native/embedded.ts";
-import { STARTED_BUNDLE, setWorkerFile } from "../process/bundle.ts";
+import { isBundled, setMainFile } from "../../runtime/bundle.ts";
+import { STARTED_BUNDLE } from "../../runtime/launch.ts";
+import { isExecutable, isMainThread, mainFile } from "../../runtime/process.ts";
+import { setWorkerFile } from "../process/bundle.ts";
 import { isWorker, WORKER_SUFFIX } from "../process/worker-mark.ts";
 import { reportForeignBundle } from "../protocol/definitions.ts";
 import { replayEntry } from "./replay.ts";
 
 setWorkerFile(import.meta.path);
 
-if (isWorker && Bun.isMainThread) {
-  const file: string | undefined = Bun.isStandaloneExecutable ? Bun.main : Reflect.get(globalThis, STARTED_BUNDLE);
+if (isWorker && isMainThread) {
+  const file: string | undefined = isExecutable ? mainFile() : Reflect.get(globalThis, STARTED_BUNDLE);
   if (file !== undefined) {
     // Only one copy of this package can serve the host.
     Reflect.deleteProperty(globalThis, STARTED_BUNDLE);
     // As in other workers, no module of the application is the main one.
-    process.argv[1] = join(Bun.main, "..", "[worker]");
-    Object.assign(Bun, { main: process.argv[1] });
+    process.argv[1] = join(mainFile(), "..", "[worker]");
+    setMainFile(process.argv[1]);
     // A task may use this path to start a process.
     process.argv0 = process.argv0.replace(WORKER_SUFFIX, "");
     // Loaded lazily, because every application imports this file.

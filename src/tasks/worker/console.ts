@@ -42,6 +42,7 @@ export function writeSynchronously(): void {
     if (!file.isCharacterDevice() || file.rdev === NULL_DEVICE)
       defineLazily(process, name, () => synchronousStream(fd));
   }
+  if (!Object.hasOwn(console, "write")) return;
   console.write = (...parts) => {
     const bytes = Buffer.concat(parts.map(part => Buffer.from(part as string)));
     print(STDOUT, bytes);

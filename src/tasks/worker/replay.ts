@@ -3,9 +3,12 @@
  * bundler has merged their modules with the entry point, and `bun build --compile` even replaces `import.meta.main`
  * with `true`. The code stops for good where it opens its pool. Until then it prints nothing and may start no server.
  */
+
 import { AsyncLocalStorage } from "node:async_hooks";
 import { race } from "../../base/race.ts";
 import { STDERR, writeOutput } from "../../base/write-all.ts";
+import { beforeListening } from "../../runtime/bundle.ts";
+import { inspect } from "../../runtime/values.ts";
 import { taskContext } from "../client/context.ts";
 import { BUNDLE_SETTLE_MS } from "../timeouts.ts";
 
@@ -37,12 +40,12 @@ export function outsideReplay<T>(construct: () => T): T {
 export async function replayEntry(file: string): Promise<void> {
   // Without a top-level await, the entry point can end before its `main()` has imported all tasks.
   entry = { file, settled: race(stopped.promise, { timeoutMs: BUNDLE_SETTLE_MS }) };
-  refuseServers();
+  beforeListening(refuseServer);
   process.on("exit", printHeldErrors);
   try {
     await evaluate(file);
   } catch (error) {
-    heldErrors += `${Bun.inspect(error)}\n`;
+    heldErrors += `${inspect(error)}\n`;
     process.exit(1);
   }
   process.off("exit", printHeldErrors);
@@ -85,23 +88,9 @@ export function suppressReplayed(fd: number, output: string | Buffer): boolean {
   return true;
 }
 
-/** A worker's server would compete for the application's port. The servers of `node:` modules use these functions too. */
-function refuseServers(): void {
-  for (const name of ["serve", "listen"] as const) {
-    const start = Bun[name] as (options: unknown) => unknown;
-    const guarded = (options: unknown) => {
-      if (new Error().stack?.includes("bun:main:")) return skipDefaultExport();
-      if (!isReplayed()) return start(options);
-      writeOutput(STDERR, "The program starts a server before it opens its pool.\n");
-      process.exit(1);
-    };
-    Object.assign(Bun, { [name]: guarded });
-  }
-}
-
-/** Bun's own module `bun:main` serves the default export of an executable, and then logs the server's address. */
-function skipDefaultExport(): object {
-  const { debug } = console;
-  console.debug = () => void Object.assign(console, { debug });
-  return {};
+/** A worker's server would compete for the application's port. */
+function refuseServer(): void {
+  if (!isReplayed()) return;
+  writeOutput(STDERR, "The program starts a server before it opens its pool.\n");
+  process.exit(1);
 }

@@ -1,9 +1,14 @@
 /** Starts workers the way this process was started, so that a module behaves the same in both. */
 import { existsSync, readFileSync } from "node:fs";
 import { isAbsolute, join, normalize } from "node:path";
-import { type Inherited, TASK_PROTOCOL } from "../protocol/messages.ts";
 import { type BunFlags, parseBunFlags } from "./bun-flags.ts";
-import { BUNDLE_LOADER, type Bundle } from "./bundle.ts";
+import { currentDirectory } from "./current-directory.ts";
+
+/** The global that holds the path of the bundle that a worker was started for. */
+export const STARTED_BUNDLE = "plasmidStartedBundle";
+
+/** Imports the bundle instead of running it, so that `import.meta.main` is false and no default export is served. */
+const BUNDLE_LOADER = `import(globalThis.${STARTED_BUNDLE} = process.argv.splice(1, 1, Bun.main)[0])`;
 
 /** Variables hidden from workers: the inspector's port is already in use, and `BUN_OPTIONS` is passed as flags. */
 const WITHHELD_VARIABLES = /^BUN_(INSPECT|OPTIONS$)/;
@@ -12,18 +17,19 @@ export interface Launch {
   readonly command: string[];
   readonly cwd: string | undefined;
   readonly env: Record<string, string | undefined>;
-  readonly inherited: Inherited;
+  /** What the worker applies once it runs. */
+  readonly inherited: { preloads: string[]; cwd: string | undefined; bunOptions?: string | undefined };
 }
 
 const cwdAtImport = currentDirectory();
 
 /** Describes a process that runs `file` with this process's flags, current environment and working directory. */
-export function launchOf(file: string, args: readonly string[], kind?: Bundle["kind"]): Launch {
+export function launchOf(file: string, args: readonly string[], kind?: "bundle" | "executable"): Launch {
   // Use getOwnPropertyNames, because Bun defines some environment variables as non-enumerable properties.
   const variables = Object.getOwnPropertyNames(process.env).filter(name => !WITHHELD_VARIABLES.test(name));
   const env = Object.fromEntries(variables.map(name => [name, process.env[name]]));
   const bunOptions = process.env.BUN_OPTIONS;
-  const inherited = { preloads: [], cwd: currentDirectory(), bunOptions, protocol: TASK_PROTOCOL };
+  const inherited = { preloads: [], cwd: currentDirectory(), bunOptions };
   if (kind === "executable") {
     // An executable takes flags only from this variable and from its own build.
     const flags = bunOptions && flagsOf(parseBunFlags(bunOptions.trim().split(/\s+/))).join(" ");
@@ -67,14 +73,4 @@ function startDirectory(script: string | undefined): string | undefined {
 
 function readCommandLine(): string[] {
   return readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(1, -1);
-}
-
-/** Returns the working directory, or undefined if it has been deleted, for example by a newer deployment. */
-function currentDirectory(): string | undefined {
-  try {
-    const cwd = process.cwd();
-    return existsSync(cwd) ? cwd : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
-import { MAX_MESSAGE_BYTES } from "./encoding.ts";
-import { LinkError } from "./link-error.ts";
+import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
+import { LinkError } from "../../rpc/link-error.ts";
 
 /** Frame types. The type is signed, so an attacker cannot send a request back to its sender as a reply. */
 export const FrameKind = { REQUEST: 1, ANSWER: 2, ERROR: 3 } as const;

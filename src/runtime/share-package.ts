@@ -1,11 +1,10 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { PACKAGE_ROOT } from "../../base/package-root.ts";
 
-/** Makes every later import of this package yield this copy, whichever one is installed beside the importer. */
-export function sharePackage(): void {
-  const manifest = join(PACKAGE_ROOT, "package.json");
+/** Makes every later import of this package yield the copy in `root`, whichever one is installed beside the importer. */
+export function sharePackage(root: string): void {
+  const manifest = join(root, "package.json");
   const { name, exports } = JSON.parse(readFileSync(manifest, "utf8")) as { name: string; exports: object };
   // bun-ignore TS100096: the workers of a compiled program never call this.
   const load = createRequire(manifest);
