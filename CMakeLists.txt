@@ -58,7 +58,7 @@ set_target_properties(plasmid_core PROPERTIES C_VISIBILITY_PRESET hidden)
 add_library(plasmid SHARED $<TARGET_OBJECTS:plasmid_core>)
 target_link_libraries(plasmid PRIVATE Threads::Threads)
 set_target_properties(plasmid PROPERTIES LINKER_LANGUAGE C)
-target_link_options(plasmid PRIVATE -Wl,--no-undefined -Wl,-z,now,-z,relro,-z,noexecstack)
+target_link_options(plasmid PRIVATE -Wl,--no-undefined -Wl,-z,now,-z,relro,-z,noexecstack,-z,nodelete)
 
 # The default build is the library alone. Every test program belongs to one of these groups, which is both a build target and a ctest label.
 enable_testing()

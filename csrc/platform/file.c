@@ -11,6 +11,8 @@
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
+#include <sys/syscall.h>
+#include <linux/memfd.h>
 #include <unistd.h>
 
 #include "platform/clock.h"
@@ -52,6 +54,11 @@ int pm_file_stat_at(int dir_fd, const char *path, pm_file_info *info) {
 		return -1;
 	fill_info(&from, info);
 	return 0;
+}
+
+int pm_file_in_memory(const char *name) {
+	/* glibc 2.17 has no wrapper. */
+	return (int)syscall(SYS_memfd_create, name, MFD_CLOEXEC);
 }
 
 void pm_fd_close(int fd) {

@@ -68,6 +68,9 @@ int pm_file_reopen(int fd);
 /* Closes the descriptor. Unlike pm_file_close, does not check which file it refers to. */
 void pm_fd_close(int fd);
 
+/* Creates a file that is in no file system. Its name appears only in /proc. Returns its descriptor. */
+int pm_file_in_memory(const char *name);
+
 /* If `fd` is 0, 1 or 2 (a standard stream's number), moves it to a higher number. Returns the resulting descriptor. If
  * `fd` is -1, returns -1 and preserves errno. */
 int pm_file_above_standard(int fd);

@@ -69,3 +69,12 @@ bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key) {
 	           0 ||
 	       errno == EAGAIN;
 }
+
+bool pm_wake_socket_drain(int fd) {
+	uint8_t bytes[8];
+	/* Bounded, because senders may be as fast as this loop. */
+	for (int i = 0; i < 64; i++)
+		if (recv(fd, bytes, sizeof bytes, MSG_DONTWAIT) < 0)
+			return errno == EAGAIN || errno == EINTR;
+	return true;
+}

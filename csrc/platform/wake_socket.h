@@ -17,4 +17,7 @@ int pm_wake_sender_open(void);
 /* Wakes the socket's reader. Returns false if the socket is closed or in another network namespace. */
 bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key);
 
+/* Discards the datagrams that have arrived. Returns false if the descriptor is no longer such a socket. */
+bool pm_wake_socket_drain(int fd);
+
 #endif
