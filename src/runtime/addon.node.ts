@@ -1,0 +1,48 @@
+/** The core's library is also a Node-API addon: see csrc/node. */
+import type { Pointer } from "./ffi.ts";
+
+type CreateBuffer = (at: number, bytes: number, context: number, deallocator: number) => ArrayBuffer;
+
+/** An opaque value of the addon. */
+export type External = { readonly external: unique symbol };
+
+/** The exports of csrc/node/addon.c. */
+export interface Addon {
+  /** The functions of plasmid.h. */
+  readonly core: Record<string, unknown>;
+  /** The addresses of `plasmid_release` and `plasmid_drop`, and of a deallocator that unmaps `context` bytes. */
+  readonly release: Pointer;
+  readonly drop: Pointer;
+  readonly unmap: Pointer;
+  /** The address of the number of libuv requests in flight on this thread. Null without libuv. */
+  readonly requestCountAt: Pointer | null;
+  /** Calls the deallocator when the memory is released. Missing if this V8 lacks the functions or fails their test. */
+  readonly promptBuffer?: CreateBuffer;
+  /** Calls the deallocator in a later turn of the event loop. */
+  readonly deferredBuffer: CreateBuffer;
+  /** Counts an object's own keys that are not indexes. Missing like `promptBuffer`. */
+  readonly countNames?: (object: object) => number;
+  addressOf(view: ArrayBufferView | ArrayBufferLike): Pointer;
+  readU32(at: Pointer, offset: number): number;
+  /** Returns -1 if the system refuses. */
+  createMemoryFile(name: Uint8Array): number;
+  /** Returns null if the file cannot be mapped. */
+  mapFile(descriptor: number, bytes: number): Pointer | null;
+  /** Calls a function as the event loop would, and so in an empty async context. */
+  makeCallback(work: () => void): void;
+  weakRef(target: object): External;
+  deref(ref: External): object | undefined;
+  /** Owns the descriptor. Calls back with false if it fails. Returns null if the event loop cannot watch it. */
+  watch(descriptor: number, callback: (isReadable: boolean) => void): External | null;
+  setReferenced(watcher: External, isReferenced: boolean): void;
+  unwatch(watcher: External): void;
+}
+
+/** Filled in when the core is loaded. The codec works without it. */
+export const addon = {} as Addon;
+
+export function loadAddon(path: string): void {
+  const module = { exports: {} };
+  process.dlopen(module, path);
+  Object.assign(addon, module.exports);
+}

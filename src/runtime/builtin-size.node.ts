@@ -1,0 +1,36 @@
+// On V8, the "size" of an object is 0 if it is plain, and 1 if it may be a built-in: see object-size.node.ts.
+import type { BuiltinName } from "./builtin-size.ts";
+import { hasIndexes } from "./index-keys.ts";
+import { nativeClassOf } from "./native-class.node.ts";
+import { ownKeyCount, shallowSizeOf } from "./object-size.node.ts";
+
+export const areSizesKnown: boolean = true;
+
+export const MAX_SIZE = 0;
+
+/** Lacks the classes that Node.js implements in JavaScript, whose tests throw for every other object. */
+export const candidatesBySize: readonly (readonly BuiltinName[])[] = [
+  ["Map", "Set", "RegExp", "boxed", "Date", "ArrayBuffer", "SharedArrayBuffer", "Error"],
+];
+
+export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
+  return bytes === 0 && !hasIndexes(keys);
+}
+
+export function isCertainlyPlain(object: object): boolean {
+  const keys = Object.keys(object);
+  if (ownKeyCount(object) !== keys.length) return false;
+  return keys.length === 0 ? isEmptyObject(object) : isNotBuiltin(shallowSizeOf(object), keys);
+}
+
+export function isEmptyObject(object: object): boolean {
+  return nativeClassOf(object) === null;
+}
+
+export function hasPlainSignature(bytes: number, _names: number, _last: string | symbol): boolean {
+  return bytes === 0;
+}
+
+export function hasNoNativeState(object: object, _keys: readonly (string | symbol)[], _bytes: number, _names: number) {
+  return nativeClassOf(object) === null;
+}

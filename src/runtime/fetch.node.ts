@@ -1,0 +1,1 @@
+export { httpRequest as fetchFromSocket } from "./http-request.ts";

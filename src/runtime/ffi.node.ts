@@ -1,0 +1,59 @@
+import { fstatSync } from "node:fs";
+import { addon, loadAddon } from "./addon.node.ts";
+import type * as portable from "./ffi.ts";
+import type { Pointer, ToArrayBuffer } from "./ffi.ts";
+
+export const ptr = (view: ArrayBufferView | ArrayBufferLike): Pointer => addon.addressOf(view);
+
+export const read = { u32: (at: Pointer, offset: number): number => addon.readU32(at, offset) };
+
+export function cc(): never {
+  throw new Error("Node.js has no C compiler");
+}
+
+export const toArrayBuffer: ToArrayBuffer = (at, offset, bytes, context, deallocator) =>
+  (addon.promptBuffer ?? addon.deferredBuffer)(at + offset, bytes, context ?? 0, deallocator ?? 0);
+
+/** The addon replaces this with the address of some zeros. */
+export const PLACEHOLDER_AT = 0 as Pointer;
+
+/** `util.inspect` reads a buffer, so it needs real memory. Pages that are never touched cost nothing. */
+export function placeholderBuffer(bytes: number): ArrayBuffer {
+  return new ArrayBuffer(bytes);
+}
+
+const DEFERRED =
+  "This Node.js lacks the V8 functions with which plasmid-store releases objects at once. They are now released when the event loop turns, so a long synchronous loop can fill a store. Update plasmid-store, or use Node.js 24 or 26.";
+
+/** Without libuv, I/O may always be in flight. */
+let requestCount: Uint32Array = Uint32Array.of(1);
+
+export const openCore = ((path, _signatures, warn) => {
+  loadAddon(path);
+  const { core, release, drop, requestCountAt } = addon;
+  // Deno's finalizers are prompt without V8's functions.
+  if (addon.promptBuffer === undefined && process.versions.deno === undefined) warn(DEFERRED);
+  if (requestCountAt !== null) requestCount = new Uint32Array(toArrayBuffer(requestCountAt, 0, 4));
+  Object.assign(core.plasmid_release as object, { ptr: release });
+  Object.assign(core.plasmid_drop as object, { ptr: drop });
+  return { ...core };
+}) as typeof portable.openCore;
+
+export function createMemoryFile(name: string): number | undefined {
+  const file = addon.core === undefined ? -1 : addon.createMemoryFile(Buffer.from(`${name}\0`));
+  return file < 0 ? undefined : file;
+}
+
+export function mapFile(descriptor: number): ArrayBuffer {
+  const { size } = fstatSync(descriptor);
+  const at = addon.mapFile(descriptor, size);
+  if (at === null) throw new RangeError(`cannot map ${size} bytes of the descriptor ${descriptor}`);
+  return toArrayBuffer(at, 0, size, size as Pointer, addon.unmap);
+}
+
+export const DETACHES_DURING_IO: boolean = true;
+
+/** Node.js does not record which buffers its requests use, so any request counts. */
+export function mayIoOutliveDetach(): boolean {
+  return requestCount[0] !== 0;
+}

@@ -1,0 +1,50 @@
+import { inspect } from "node:util";
+import * as types from "node:util/types";
+import { addon } from "./addon.node.ts";
+
+/**
+ * V8 has no size estimate. This stands in for it as the filter of builtin-size.ts: 1 if the object may be a built-in
+ * whose data the codec can encode, otherwise 0.
+ */
+export function shallowSizeOf(object: object): number {
+  const isCollection = types.isMap(object) || types.isSet(object);
+  const isBinary = ArrayBuffer.isView(object) || types.isAnyArrayBuffer(object);
+  const isOther = types.isDate(object) || types.isRegExp(object) || types.isBoxedPrimitive(object);
+  return isCollection || isBinary || isOther || Error.isError(object) ? 1 : 0;
+}
+
+/** `Reflect.ownKeys` takes several times as long. */
+export function ownKeyCount(object: object): number {
+  return Object.getOwnPropertyNames(object).length + Object.getOwnPropertySymbols(object).length;
+}
+
+/** Up to this length, listing all keys is faster than `inspect`. */
+const MAX_LISTED = 32;
+
+const OMIT_ELEMENTS = { showHidden: true, maxArrayLength: 0, depth: 0, customInspect: false, breakLength: Infinity };
+
+// Named properties would follow these.
+const END_OF_ARRAY = /\[ \.\.\. \d+ more items, \[length\]: \d+ \]$/;
+const END_OF_VIEW =
+  /, \[buffer\]: \[?\w+\]?( \{ \[?byteLength\]?: \d+ \})?(, parent: \[Getter\], offset: \[Getter\])? \]$/;
+
+/** `names` is the number of named properties that every such array has. */
+function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp): boolean {
+  if (types.isProxy(array)) return false;
+  if (addon.countNames !== undefined) return addon.countNames(array) === names;
+  // Indexes are listed first, and symbols last.
+  if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
+  return end.test(inspect(array, { ...OMIT_ELEMENTS, compact: true }));
+}
+
+const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);
+
+export function isOrdinaryArray(array: readonly unknown[]): boolean {
+  return hasNoOtherNames(array, 1, END_OF_ARRAY) && Object.isExtensible(array);
+}
+
+export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
+  return hasNoOtherNames(array as Uint8Array, 0, END_OF_VIEW) && Object.isExtensible(array);
+}
+
+export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = isOrdinaryTypedArray;

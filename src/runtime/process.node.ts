@@ -1,0 +1,47 @@
+import { createRequire } from "node:module";
+import { Performance, performance } from "node:perf_hooks";
+import type { Obstacle } from "./process.ts";
+
+export function nativeCoreObstacle(): Obstacle | undefined {
+  if (process.versions.electron === undefined) return undefined;
+  return {
+    what: "plasmid-store cannot run in Electron, which forbids buffers in shared memory",
+    advice: "Use it in a separate Node.js or Bun process.",
+  };
+}
+
+/** Views of an in-process store are separate buffers over the memory of WebAssembly, which only Bun can create. */
+export function memoryCoreObstacle(): Obstacle | undefined {
+  return {
+    what: "on Node.js, stores need Linux on x64 or arm64, and cannot be in-process",
+    advice: "Run it on Linux or in a Linux container, without PLASMID_BACKEND. Or run it with Bun.",
+  };
+}
+
+export const isMainThread: boolean = process.getBuiltinModule("node:worker_threads").isMainThread;
+
+export const isExecutable: boolean = false;
+
+export function mainFile(): string {
+  return process.argv[1] ?? "";
+}
+
+export function resolveFrom(specifier: string, directory: string): string {
+  return createRequire(`${directory}/`).resolve(specifier);
+}
+
+const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+
+export function sleepSync(ms: number): void {
+  Atomics.wait(neverNotified, 0, 0, ms);
+}
+
+const { now } = Performance.prototype;
+
+export function uptimeMs(): number {
+  return now.call(performance);
+}
+
+export function unixMs(): number {
+  return Math.floor(performance.timeOrigin + uptimeMs());
+}

@@ -1,0 +1,32 @@
+import { closeSync } from "node:fs";
+import { clearInterval, setInterval } from "node:timers";
+import { addon } from "./addon.node.ts";
+import type { SocketEvents, WatchedSocket } from "./wake.ts";
+
+const POLL_MS = 5;
+
+export function watchSocket(fd: number, { opened, woken, closed }: SocketEvents): void {
+  const watcher = addon.watch(fd, isReadable => (isReadable ? woken() : closed()));
+  opened(
+    watcher === null
+      ? poll(fd, woken)
+      : {
+          ref: () => addon.setReferenced(watcher, true),
+          unref: () => addon.setReferenced(watcher, false),
+          terminate: () => addon.unwatch(watcher),
+        },
+  );
+}
+
+/** For a runtime without libuv, such as Deno. A wake-up without a reason is harmless, and so is a full socket. */
+function poll(fd: number, woken: () => void): WatchedSocket {
+  const timer = setInterval(woken, POLL_MS);
+  return {
+    ref: () => timer.ref(),
+    unref: () => timer.unref(),
+    terminate() {
+      clearInterval(timer);
+      closeSync(fd);
+    },
+  };
+}
