@@ -2,9 +2,10 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { variantForNode } from "../scripts/node/bundle.ts";
 import { root } from "../scripts/paths.ts";
 import { type Layers, readLayers, systemIncludes, violations } from "./layers/rules.ts";
-import { cSources, typeScriptSources } from "./layers/source.ts";
+import { cSources, typeScriptSources, usesBun } from "./layers/source.ts";
 
 const planted: string[] = [];
 afterAll(() => {
@@ -43,6 +44,22 @@ describe("this repository", () => {
       expect(violations(found, layers, { typeCycles: treesWithoutTypeCycles.has(tree) })).toEqual([]);
     });
   }
+
+  test("code that also runs on Node.js uses Bun only through src/runtime", () => {
+    const onlyOnBun = new Bun.Glob("{capture,cli,cluster,code-cache,server}/**");
+    const isPortable = (path: string) =>
+      path.startsWith("runtime/")
+        ? path.endsWith(".node.ts") || variantForNode(join(root, "src", path)) === join(root, "src", path)
+        : path === "cluster/index.ts" || !onlyOnBun.match(path);
+    const portable = typeScriptSources(join(root, "src")).filter(({ path }) => isPortable(path));
+    const usingBun = portable.filter(({ path }) => usesBun(readFileSync(join(root, "src", path), "utf8")));
+    // Only the collector of Bun imports this one.
+    expect(usingBun.map(({ path }) => path)).toEqual(["runtime/jit-roots.ts"]);
+    const usedOnBun = portable.flatMap(({ path, uses }) =>
+      uses.filter(use => !isPortable(use.path) && !use.path.startsWith("runtime/")).map(use => `${path}: ${use.path}`),
+    );
+    expect(usedOnBun).toEqual([]);
+  });
 
   test("only the system layer of the core includes system headers", () => {
     const layers = readLayers(readFileSync(join(root, "csrc/README.md"), "utf8"));
@@ -124,6 +141,12 @@ describe("the TypeScript layer check", () => {
     expect(violations(sources, layers, { typeCycles: true })).toEqual([
       "a cycle: codec/a.ts -> codec/b.ts -> codec/a.ts",
     ]);
+  });
+
+  test("finds uses of Bun in code, but not in comments or strings", () => {
+    const uses = ["Bun.gc();", "const { gc } = Bun;", "globalThis.Bun.gc();", 'import "bun:jsc";', 'require("bun");'];
+    expect(uses.filter(usesBun)).toEqual(uses);
+    expect(["// Bun.gc", "/* Bun */", 'f("use Bun.");', "const isBun = 1;", "f(`on Bun`)"].filter(usesBun)).toEqual([]);
   });
 
   test("reports a file that belongs to no layer", () => {

@@ -5,7 +5,8 @@ import { packageEntries } from "../scripts/api/emit.ts";
 import { run } from "../scripts/command.ts";
 import { root } from "../scripts/paths.ts";
 import { PlatformError } from "../src/index.ts";
-import { checkBun, OLDEST_BUN } from "../src/native/platform.ts";
+import { checkRuntime } from "../src/native/platform.ts";
+import { nativeCoreObstacle, OLDEST_BUN } from "../src/runtime/process.ts";
 import { runText, temporaryFolder, well } from "./support/program.ts";
 
 const node = Bun.which("node")!;
@@ -13,7 +14,7 @@ const command = join(root, "src", "cli", "plasmid.js");
 const sentence =
   /^plasmid-store needs Bun \d+\.\d+\.\d+ or newer, but this is Node\.js [\d.]+: install Bun with "[^"]+"\.$/;
 
-test("every import of the package in Node.js fails with a message that it needs Bun", async () => {
+test("every import of the package in an old Node.js fails with a message that names the runtimes", async () => {
   using folder = temporaryFolder("node");
   mkdirSync(join(folder.path, "node_modules"));
   symlinkSync(root, join(folder.path, "node_modules", "plasmid-store"));
@@ -28,8 +29,11 @@ test("every import of the package in Node.js fails with a message that it needs 
   for (const program of programs) {
     await Bun.write(join(folder.path, "main.mjs"), program);
     const { code, output } = await run([node, "main.mjs"], { cwd: folder.path });
-    const message = output.split("\n").find(line => line.startsWith("Error: "));
-    expect([code, message?.slice(7)]).toEqual([1, expect.stringMatching(sentence)]);
+    const message = output.split("\n").find(line => /^\w*Error\b/.test(line));
+    expect([code, message]).toEqual([
+      1,
+      expect.stringMatching(/needs (Node\.js 24 or newer, or )?Bun.* but this is Node\.js \d+/),
+    ]);
   }
 });
 
@@ -67,6 +71,7 @@ test("a Bun version below the minimum in package.json is refused", () => {
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };
   expect(engines.bun).toBe(`>=${OLDEST_BUN}`);
   expect(readFileSync(command, "utf8")).toContain(`plasmid needs Bun ${OLDEST_BUN} or newer`);
+  const checkBun = (version: string) => checkRuntime(nativeCoreObstacle(version));
   for (const version of [OLDEST_BUN, "1.5.0", "1.10.0", "2.0.0"]) checkBun(version);
   for (const version of ["1.4.4", "1.2.22", "0.8.1"]) expect(() => checkBun(version)).toThrow(PlatformError);
 });

@@ -5,14 +5,22 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CommandResult } from "../command.ts";
 import { root } from "../paths.ts";
+import { addonFunctions } from "./addon-functions.ts";
 import { commandLinePage } from "./command-line.ts";
 import { configurationPage } from "./configuration.ts";
-import { declarationsOf, loaderOf, substituteOf } from "./declarations.ts";
+import { declarationsOf, loaderOf, nodeEntryOf, substituteOf } from "./declarations.ts";
 import { errorsPage } from "./errors.ts";
 import { readApi } from "./model.ts";
 import { referenceOf } from "./reference.ts";
 
-const GENERATED = ["types/*", "docs/reference/api/*", "docs/reference/{cli,configuration,errors}.md"];
+const ADDON_FUNCTIONS = "csrc/node/functions.h";
+const GENERATED = [
+  "types/*",
+  "types/node/*",
+  "docs/reference/api/*",
+  "docs/reference/{cli,configuration,errors}.md",
+  ADDON_FUNCTIONS,
+];
 
 /** Returns the contents of the generated files, by path relative to the checkout. */
 async function generate(): Promise<Map<string, string>> {
@@ -28,6 +36,8 @@ async function generate(): Promise<Map<string, string>> {
     const names = Object.keys(values).filter(name => isPublic.has(name));
     const path = `types/${entry.name}.js`;
     files.set(path, await format(path, substituteOf(entry, names)));
+    const forNode = `types/node/${entry.name}.js`;
+    if (names.length > 0) files.set(forNode, await format(forNode, nodeEntryOf(entry, names)));
   }
   const entries = await Promise.all(
     api.entries.map(async entry => {
@@ -40,6 +50,7 @@ async function generate(): Promise<Map<string, string>> {
   files.set("docs/reference/cli.md", await commandLinePage());
   files.set("docs/reference/configuration.md", configurationPage(entries));
   files.set("docs/reference/errors.md", errorsPage(entries));
+  files.set(ADDON_FUNCTIONS, addonFunctions());
   return files;
 }
 

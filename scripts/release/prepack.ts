@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { MEMORY_CORE } from "../build/memory-core.ts";
+import { buildNodeBundle } from "../node/bundle.ts";
 import { root } from "../paths.ts";
 import { CORES, type CoreName, prebuiltLibrary } from "./prebuild.ts";
 import { prebundle } from "./prebundle.ts";
@@ -13,3 +14,4 @@ if (missing.length > 0 || !existsSync(MEMORY_CORE)) {
   process.exit(1);
 }
 await prebundle(root);
+await buildNodeBundle(root);

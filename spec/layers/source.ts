@@ -57,6 +57,18 @@ export function typeScriptSources(folder: string): Source[] {
   });
 }
 
+const transpiler = new Bun.Transpiler({
+  loader: "ts",
+  target: "node",
+  define: { Bun: "$Bun", "globalThis.Bun": "$Bun" },
+});
+
+/** Whether TypeScript code refers to the global `Bun` or imports one of Bun's modules. */
+export function usesBun(text: string): boolean {
+  const imports = transpiler.scanImports(text).map(({ path }) => path);
+  return imports.some(path => /^bun(:|$)/.test(path)) || transpiler.transformSync(text).includes("$Bun");
+}
+
 /** The C files below a folder, with the headers that they include: of the same folder, and others. */
 export function cSources(folder: string): Source[] {
   return list(folder, "**/*.{c,h}").map(path => {

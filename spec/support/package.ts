@@ -1,6 +1,7 @@
 import { copyFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
+import { bundleForNode, NODE_BUNDLE, nodeSources } from "../../scripts/node/bundle.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { prebundle, prebundledFiles } from "../../scripts/release/prebundle.ts";
 import { hostTarget, packagedName } from "../../src/native/platform.ts";
@@ -19,12 +20,15 @@ export function copyPackage(folder: string): void {
 }
 
 let prebundled: Promise<Map<string, string>> | undefined;
+let forNode: Promise<string> | undefined;
 
 /** Like `copyPackage`, with the tarball's pre-bundled code. That is built once per process. */
 export async function installPackage(folder: string): Promise<void> {
   copyPackage(folder);
   prebundled ??= prebundledFiles(root);
   await prebundle(folder, await prebundled);
+  forNode ??= nodeSources(root).then(sources => bundleForNode(root, sources));
+  await Bun.write(join(folder, NODE_BUNDLE), await forNode);
 }
 
 /** Packs this checkout with the core for this host. Returns the path of the tarball. */
