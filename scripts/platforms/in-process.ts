@@ -1,6 +1,7 @@
 /** Reruns the public API's specs with in-process stores. */
 import { updateMemoryCore } from "../build/memory-core.ts";
 import { quick } from "../test/environment.ts";
+import { type ExceptedFiles, type ExceptedTests, patternsOf } from "../test/exceptions.ts";
 import type { Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";
 import { runSpecs, specsBelow } from "../test/specs.ts";
@@ -12,7 +13,7 @@ const FAULTS = "without page faults, a write through a view changes the store";
 const MOVES = "views cannot move to private memory";
 
 /** Spec files that do not apply to in-process stores, with the reason. */
-const FILES: Readonly<Record<string, string>> = {
+const FILES: ExceptedFiles = {
   "spec/store/checksum.spec.ts": FILE,
   "spec/store/copy-threads.spec.ts": "an in-process store has no threads",
   "spec/store/cut.spec.ts": FILE,
@@ -50,7 +51,7 @@ const FILES: Readonly<Record<string, string>> = {
 };
 
 /** Individual tests that do not apply to in-process stores, by file and reason. */
-const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...names: string[]])[]>> = {
+const TESTS: ExceptedTests = {
   "spec/channel/start-order.spec.ts": [[OTHERS, "in another process"]],
   "spec/store/start-order.spec.ts": [
     [OTHERS, "a process that opened the store first", "a process is refused", "two processes that race"],
@@ -174,16 +175,10 @@ function inProcessSpecs(): string[] {
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }
 
-/** Returns a name pattern that excludes a file's inapplicable tests, or undefined to run all of them. */
-function only(spec: string): string | undefined {
-  const names = TESTS[spec]?.flatMap(([, ...names]) => names.map(name => RegExp.escape(name)));
-  return names && `^(?!.*(${names.join("|")}))`;
-}
-
 export async function inProcessSteps(report: Report): Promise<void> {
   await report.step("stores in one process: specs", async () => {
     await machine.run(ALL_CORES, updateMemoryCore);
     const env = { ...quick, PLASMID_BACKEND: "memory" };
-    return runSpecs(inProcessSpecs(), { env, only });
+    return runSpecs(inProcessSpecs(), { env, only: patternsOf(TESTS) });
   });
 }

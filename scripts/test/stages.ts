@@ -1,6 +1,8 @@
 /** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { NODE_VERSIONS } from "../node/install.ts";
+import { nodeSteps } from "../node/specs.ts";
 import { root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
 import { inProcessSteps } from "../platforms/in-process.ts";
@@ -93,6 +95,12 @@ export const STAGES: readonly Stage[] = [
     about: `the specs of verify on Bun ${NEWER_BUN}`,
     programs: FEATURE_PROGRAMS,
     run: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
+  },
+  {
+    name: "node",
+    about: `the library's specs on Node.js ${NODE_VERSIONS.join(" and ")}`,
+    programs: ["redis-server"],
+    run: report => nodeSteps(report, NODE_VERSIONS),
   },
   {
     name: "platforms",

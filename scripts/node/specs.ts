@@ -1,0 +1,54 @@
+/** Runs specs on Node.js, unchanged. scripts/node/test has what they need of Bun. */
+import { readFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { root } from "../paths.ts";
+import type { Environment } from "../test/environment.ts";
+import { patternsOf } from "../test/exceptions.ts";
+import type { Report } from "../test/report.ts";
+import { runSpecs } from "../test/specs.ts";
+import { specsOf } from "../test/tiers.ts";
+import { bundleForNode, variantForNode } from "./bundle.ts";
+import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
+import { installNode } from "./install.ts";
+
+/** Programs, and code for the preload or for browsers. */
+const NOT_MODULES =
+  /^src\/(capture|code-cache|server\/page\/client)\/|\/(main|[\w-]+-worker-main|housekeeping-worker)\.ts$|\.(node|d)\.ts$/;
+
+const transpiler = new Bun.Transpiler({ loader: "ts" });
+
+function exportsOf(path: string): string[] {
+  const text = readFileSync(path, "utf8");
+  const starred = [...text.matchAll(/^export \* from "(.*)";$/gm)].map(([, from]) => join(dirname(path), from!));
+  return [...transpiler.scan(text).exports, ...starred.flatMap(exportsOf)];
+}
+
+/** Bundles all modules, since specs import internal ones. Returns the variables with which Node.js uses that bundle. */
+async function nodeEnvironment(directory: string): Promise<Environment> {
+  const sources = [...new Bun.Glob("src/**/*.ts").scanSync(root)].filter(source => !NOT_MODULES.test(source));
+  const names = sources.map(source => [source, exportsOf(variantForNode(join(root, source)))]);
+  await Bun.write(join(directory, "plasmid.cjs"), await bundleForNode(root, sources));
+  await Bun.write(join(directory, "exports.json"), JSON.stringify(Object.fromEntries(names)));
+  return {
+    NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${join(import.meta.dir, "test", "register.ts")}`,
+    NODE_COMPILE_CACHE: join(directory, "compiled"),
+    PLASMID_TEST_NODE_CODE: directory,
+    PLASMID_TEST_BUN: process.execPath,
+  };
+}
+
+/** The specs that run on Node.js. */
+export function nodeSpecs(): string[] {
+  return specsOf("verify").filter(spec => DIRECTORIES.includes(spec.split("/")[1]!) && FILES[spec] === undefined);
+}
+
+export async function nodeSteps(report: Report, versions: readonly string[], specs = nodeSpecs()): Promise<void> {
+  const environment = nodeEnvironment(join(root, "build", "node-code"));
+  const runOn = async (version: string) => {
+    const node = await installNode(version);
+    const env = { ...(await environment), PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+    const bun = [node, join(import.meta.dir, "test", "run.ts")];
+    return runSpecs(specs, { bun, env, isUnbundled: true, only: patternsOf(...testsFor(version)) });
+  };
+  await Promise.all(versions.map(version => report.step(`node: specs on ${version}`, () => runOn(version))));
+}

@@ -1,0 +1,63 @@
+/** The globals of Bun that specs use, for Node.js. The package itself must not see them, so `Bun` is named `$Bun`. */
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { inspect, isDeepStrictEqual } from "node:util";
+import { spawn, spawnSync } from "./bun-spawn.ts";
+import { installWorker } from "./bun-worker.ts";
+
+const { setTimeout } = globalThis;
+
+/** Loads a module of the package. */
+const load = <T>(source: string): T => Reflect.get(globalThis, Symbol.for("plasmid.spec.load"))(source);
+
+function file(path: string) {
+  const bytes = async () => new Uint8Array(readFileSync(path));
+  const text = async () => readFileSync(path, "utf8");
+  return {
+    bytes,
+    text,
+    json: async (): Promise<unknown> => JSON.parse(await text()),
+    arrayBuffer: async () => (await bytes()).buffer,
+    exists: async () => existsSync(path),
+    get size() {
+      return statSync(path).size;
+    },
+  };
+}
+
+const bun = {
+  spawn,
+  spawnSync,
+  file,
+  inspect,
+  argv: process.argv,
+  env: process.env,
+  stdin: { text: async () => Buffer.concat(await process.stdin.toArray()).toString() },
+  deepEquals: (a: unknown, b: unknown) => isDeepStrictEqual(a, b),
+  zstdCompressSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").zstdCompressSync(bytes),
+  zstdDecompressSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").zstdDecompressSync(bytes),
+  sleep: (ms: number) => new Promise(resolve => setTimeout(resolve, ms)),
+  sleepSync: (ms: number) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+  gc: () => load<typeof import("../../../src/runtime/collector.ts")>("src/runtime/collector.ts").collectAll(),
+  get hash() {
+    const hashes = load<typeof import("../../../src/runtime/hash.ts")>("src/runtime/hash.ts");
+    return Object.assign((data: Uint8Array) => BigInt(hashes.crc32(data)), hashes);
+  },
+  which: (name: string) =>
+    process.env
+      .PATH!.split(":")
+      .map(directory => join(directory, name))
+      .find(existsSync) ?? null,
+  async write(path: string, data: string | Uint8Array) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, data);
+  },
+};
+
+export function installBunGlobals(): void {
+  Object.defineProperty(globalThis, "$Bun", { value: bun });
+  Object.defineProperty(console, Symbol.asyncIterator, {
+    value: () => process.getBuiltinModule("readline").createInterface(process.stdin)[Symbol.asyncIterator](),
+  });
+  installWorker();
+}

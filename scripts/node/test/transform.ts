@@ -1,0 +1,52 @@
+/** Turns the TypeScript of specs and of their child processes into JavaScript for Node.js. Runs on Node.js. */
+import { hash } from "node:crypto";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { createRequire, stripTypeScriptTypes } from "node:module";
+import { join } from "node:path";
+import { threadId } from "node:worker_threads";
+
+const require = createRequire(import.meta.url);
+
+const CACHE = join(import.meta.dirname, "..", "..", "..", "build", "node-transforms");
+const VERSION = ["./transform.ts", "../lower.ts"].map(file => readFileSync(new URL(file, import.meta.url))).join();
+
+/** Like Bun, this gives every module a `require`, and accepts JSON imports without an attribute. */
+export function transform(text: string): string {
+  const cached = join(CACHE, hash("sha1", VERSION + text));
+  try {
+    return readFileSync(cached, "utf8");
+  } catch {
+    const code = uncached(text);
+    const temporary = `${cached}.${process.pid}.${threadId}`;
+    mkdirSync(CACHE, { recursive: true });
+    writeFileSync(temporary, code);
+    renameSync(temporary, cached);
+    return code;
+  }
+}
+
+function uncached(text: string): string {
+  const { LOWERING_HELPERS, lower } = require("../lower.ts") as typeof import("../lower.ts");
+  const code = lower(stripTypes(text.replace(/^#!.*/, "")))
+    .replace(/\bimport\.meta\.dir\b/g, "import.meta.dirname")
+    .replace(/\bimport\.meta\.path\b/g, "import.meta.filename")
+    .replace(/(?<![\w$])Bun\.(?=[a-zA-Z])/g, "$$Bun.");
+  // Functions are sent to other processes as text, so any code may contain lowered calls.
+  const helpers = /\$(getOrInsert|toHex|fromHex)/.test(code) ? LOWERING_HELPERS : "";
+  const needsRequire = /\brequire[(.]/.test(code) && !/\bconst require\b/.test(code);
+  const ownRequire = 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);';
+  return `${helpers}${needsRequire ? ownRequire : ""}${code}`;
+}
+
+function stripTypes(text: string): string {
+  // Node.js 24 lacks `accessor`, which only an older target replaces.
+  const target = /^\s+accessor \w/m.test(text) ? "ES2024" : "ESNext";
+  try {
+    if (target === "ESNext") return stripTypeScriptTypes(text);
+  } catch {
+    // It has enums or parameter properties.
+  }
+  const ts = require("typescript-5.9") as typeof import("typescript-5.9");
+  const compilerOptions = { target: ts.ScriptTarget[target], module: ts.ModuleKind.ESNext, verbatimModuleSyntax: true };
+  return ts.transpileModule(text, { compilerOptions }).outputText;
+}
