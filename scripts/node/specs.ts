@@ -1,6 +1,7 @@
 /** Runs specs on Node.js, unchanged. scripts/node/test has what they need of Bun. */
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import type { Environment } from "../test/environment.ts";
 import { patternsOf } from "../test/exceptions.ts";
@@ -27,6 +28,9 @@ function exportsOf(path: string): string[] {
 async function nodeEnvironment(directory: string): Promise<Environment> {
   const sources = [...new Bun.Glob("src/**/*.ts").scanSync(root)].filter(source => !NOT_MODULES.test(source));
   const names = sources.map(source => [source, exportsOf(variantForNode(join(root, source)))]);
+  // V8 would accept the bytecode of another bundle with the same length.
+  rmSync(join(directory, "bytecode"), { recursive: true, force: true });
+  mkdirSync(join(directory, "bytecode"), { recursive: true });
   await Bun.write(join(directory, "plasmid.cjs"), await bundleForNode(root, sources));
   await Bun.write(join(directory, "exports.json"), JSON.stringify(Object.fromEntries(names)));
   return {
@@ -47,6 +51,7 @@ export async function nodeSteps(report: Report, versions: readonly string[], spe
   const runOn = async (version: string) => {
     const node = await installNode(version);
     const env = { ...(await environment), PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+    await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
     const bun = [node, join(import.meta.dir, "test", "run.ts")];
     return runSpecs(specs, { bun, env, isUnbundled: true, only: patternsOf(...testsFor(version)) });
   };

@@ -17,7 +17,7 @@ interface Options {
 }
 
 /** Without these, a child could not load TypeScript. */
-const { NODE_OPTIONS, PLASMID_TEST_NODE_CODE, PLASMID_TEST_BUN } = process.env;
+const { NODE_OPTIONS, NODE_COMPILE_CACHE, PLASMID_TEST_NODE_CODE, PLASMID_TEST_BUN } = process.env;
 
 /** Adapts a command in which `process.execPath` is meant to be Bun. The CLI and the bundler do run on Bun. */
 function commandOf(words: readonly string[]): [string, string[]] {
@@ -34,7 +34,13 @@ function optionsOf(options: Options, defaultStderr: Stream) {
   const streams = options.stdio ?? [stdin, stdout, stderr];
   return {
     ...options,
-    env: { NODE_OPTIONS, PLASMID_TEST_NODE_CODE, PLASMID_TEST_BUN, ...(options.env ?? process.env) },
+    env: {
+      NODE_OPTIONS,
+      NODE_COMPILE_CACHE,
+      PLASMID_TEST_NODE_CODE,
+      PLASMID_TEST_BUN,
+      ...(options.env ?? process.env),
+    },
     input: streams[0] instanceof Uint8Array ? streams[0] : undefined,
     stdio: streams.map(stream => (stream instanceof Uint8Array ? "pipe" : stream)) as StdioOptions,
   };

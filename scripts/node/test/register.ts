@@ -11,7 +11,7 @@ import { transform } from "./transform.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const directory = process.env.PLASMID_TEST_NODE_CODE!;
-const bundle = join(directory, "plasmid.cjs");
+const bundle = join(import.meta.dirname, "cached-bundle.cjs");
 const exportedNames = JSON.parse(readFileSync(join(directory, "exports.json"), "utf8")) as Record<string, string[]>;
 
 Object.defineProperty(globalThis, Symbol.for("plasmid.spec.load"), {
