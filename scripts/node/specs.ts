@@ -31,7 +31,13 @@ async function nodeEnvironment(directory: string): Promise<Environment> {
   // V8 would accept the bytecode of another bundle with the same length.
   rmSync(join(directory, "bytecode"), { recursive: true, force: true });
   mkdirSync(join(directory, "bytecode"), { recursive: true });
-  await Bun.write(join(directory, "plasmid.cjs"), await bundleForNode(root, sources));
+  // Specs count and delay full collections by replacing `Bun.gc`.
+  const hook = "function collectAll(isFromHook) { if (!isFromHook) return $Bun.gc(true);";
+  const bundle = (await bundleForNode(root, sources)).replace("function collectAll() {", () => hook);
+  await Bun.write(join(directory, "plasmid.cjs"), bundle);
+  const ffi = ["-shared", "-fPIC", "-Icsrc", "-o", join(directory, "ffi.node"), "scripts/node/test/ffi.c"];
+  const { code, output } = await run([process.env.CC ?? "cc", ...ffi]);
+  if (code !== 0) throw new Error(output);
   await Bun.write(join(directory, "exports.json"), JSON.stringify(Object.fromEntries(names)));
   return {
     NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${join(import.meta.dir, "test", "register.ts")}`,

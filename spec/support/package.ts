@@ -1,4 +1,4 @@
-import { copyFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { bundleForNode, NODE_BUNDLE, nodeSources } from "../../scripts/node/bundle.ts";
@@ -27,8 +27,20 @@ export async function installPackage(folder: string): Promise<void> {
   copyPackage(folder);
   prebundled ??= prebundledFiles(root);
   await prebundle(folder, await prebundled);
+  await addNodeBundle(folder);
+}
+
+async function addNodeBundle(folder: string): Promise<void> {
   forNode ??= nodeSources(root).then(sources => bundleForNode(root, sources));
   await Bun.write(join(folder, NODE_BUNDLE), await forNode);
+}
+
+/** Lets the programs in a directory import the package on Node.js and on Bun. Cheaper than `installPackage`. */
+export async function linkForNode(directory: string): Promise<void> {
+  const folder = join(directory, "node_modules", "plasmid-store");
+  copyPackage(folder);
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  await addNodeBundle(folder);
 }
 
 /** Packs this checkout with the core for this host. Returns the path of the tarball. */

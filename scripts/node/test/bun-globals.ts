@@ -1,5 +1,5 @@
 /** The globals of Bun that specs use, for Node.js. The package itself must not see them, so `Bun` is named `$Bun`. */
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inspect, isDeepStrictEqual } from "node:util";
 import { spawn, spawnSync } from "./bun-spawn.ts";
@@ -38,7 +38,15 @@ const bun = {
   zstdDecompressSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").zstdDecompressSync(bytes),
   sleep: (ms: number) => new Promise(resolve => setTimeout(resolve, ms)),
   sleepSync: (ms: number) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
-  gc: () => load<typeof import("../../../src/runtime/collector.ts")>("src/runtime/collector.ts").collectAll(),
+  gc: () => load<{ collectAll(isFromHook: true): void }>("src/runtime/collector.ts").collectAll(true),
+  peek: { status: (promise: Promise<unknown>) => /<(pending|rejected)>/.exec(inspect(promise))?.[1] ?? "fulfilled" },
+  inflateSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").inflateRawSync(bytes),
+  mmap(path: string) {
+    const descriptor = openSync(path, "r+");
+    using _open = { [Symbol.dispose]: () => closeSync(descriptor) };
+    load<typeof import("../../../src/native/symbols.ts")>("src/native/symbols.ts").symbols();
+    return new Uint8Array(load<typeof import("../../../src/runtime/ffi.ts")>("src/runtime/ffi.ts").mapFile(descriptor));
+  },
   get hash() {
     const hashes = load<typeof import("../../../src/runtime/hash.ts")>("src/runtime/hash.ts");
     return Object.assign((data: Uint8Array) => BigInt(hashes.crc32(data)), hashes);

@@ -99,10 +99,26 @@ export const expect = Object.assign((value: unknown) => jestExpect(value), jestE
 
 export const { spyOn, fn: mock } = mocks;
 
-const needsBun = () => unreachable("the fake timers of bun:test need Bun");
+let clock: import("@sinonjs/fake-timers").Clock | undefined;
 
-export const jest = { fn: mock, useFakeTimers: needsBun, useRealTimers() {}, advanceTimersByTime: needsBun };
-export const setSystemTime = needsBun;
+/** The fake timers are those of Jest and Vitest. */
+export const jest = {
+  fn: mock,
+  useFakeTimers(): void {
+    jest.useRealTimers();
+    const { install } = require("@sinonjs/fake-timers") as typeof import("@sinonjs/fake-timers");
+    clock = install({ now: Date.now(), toNotFake: ["nextTick", "queueMicrotask"] });
+  },
+  useRealTimers(): void {
+    clock?.uninstall();
+    clock = undefined;
+  },
+  advanceTimersByTime: (ms: number): void => void clock!.tick(ms),
+};
+
+export function setSystemTime(time?: Date | number): void {
+  clock?.setSystemTime(time);
+}
 
 /** The runner's timeout is long enough. */
 export function setDefaultTimeout(): void {}

@@ -30,7 +30,7 @@ function uncached(text: string): string {
   const code = lower(stripTypes(text.replace(/^#!.*/, "")))
     .replace(/\bimport\.meta\.dir\b/g, "import.meta.dirname")
     .replace(/\bimport\.meta\.path\b/g, "import.meta.filename")
-    .replace(/(?<![\w$])Bun\.(?=[a-zA-Z])/g, "$$Bun.");
+    .replace(/(?<![\w$])Bun(?=\.[a-zA-Z]|, "gc"|;$)/gm, "$$Bun");
   // Functions are sent to other processes as text, so any code may contain lowered calls.
   const helpers = /\$(getOrInsert|toHex|fromHex)/.test(code) ? LOWERING_HELPERS : "";
   const needsRequire = /\brequire[(.]/.test(code) && !/\bconst require\b/.test(code);
