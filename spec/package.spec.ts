@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import manifest from "../package.json" with { type: "json" };
 import { root } from "../scripts/paths.ts";
 import { hostTarget, packagedName } from "../src/native/platform.ts";
 import { pack } from "./support/package.ts";
@@ -36,9 +37,10 @@ test("the packed tarball runs the README's tour in an empty project without inst
   await bun(["add", "--ignore-scripts", tarball], project, { BUN_INSTALL_CACHE_DIR: join(folder.path, "cache") });
 
   expect(existsSync(join(installed, "prebuilds", packagedName(hostTarget()), "libplasmid.so"))).toBe(true);
-  for (const absent of ["build", "spec", "perf", "scripts"]) {
-    expect(existsSync(join(installed, absent))).toBe(false);
-  }
+  for (const absent of ["build", "spec", "perf"]) expect(existsSync(join(installed, absent))).toBe(false);
+  expect([...new Bun.Glob("scripts/**").scanSync(installed)].sort()).toEqual(
+    manifest.files.filter(file => file.startsWith("scripts/")),
+  );
 
   await runExample(tour(), { project, env: packedEnvironment() });
 }, 120_000);

@@ -3,18 +3,17 @@ import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { packageEntries } from "../scripts/api/emit.ts";
 import { run } from "../scripts/command.ts";
+import { installNode } from "../scripts/node/install.ts";
 import { root } from "../scripts/paths.ts";
 import { PlatformError } from "../src/index.ts";
 import { checkRuntime } from "../src/native/platform.ts";
 import { nativeCoreObstacle, OLDEST_BUN } from "../src/runtime/process.ts";
 import { runText, temporaryFolder, well } from "./support/program.ts";
 
-const node = Bun.which("node")!;
 const command = join(root, "src", "cli", "plasmid.js");
-const sentence =
-  /^plasmid-store needs Bun \d+\.\d+\.\d+ or newer, but this is Node\.js [\d.]+: install Bun with "[^"]+"\.$/;
 
 test("every import of the package in an old Node.js fails with a message that names the runtimes", async () => {
+  const node = await installNode("18.20.8");
   using folder = temporaryFolder("node");
   mkdirSync(join(folder.path, "node_modules"));
   symlinkSync(root, join(folder.path, "node_modules", "plasmid-store"));
@@ -32,10 +31,10 @@ test("every import of the package in an old Node.js fails with a message that na
     const message = output.split("\n").find(line => /^\w*Error\b/.test(line));
     expect([code, message]).toEqual([
       1,
-      expect.stringMatching(/needs (Node\.js 24 or newer, or )?Bun.* but this is Node\.js \d+/),
+      expect.stringMatching(/needs (Node\.js 24 or newer, or )?Bun.* but this is Node\.js 18/),
     ]);
   }
-});
+}, 120_000);
 
 test("tools that do not know Bun, such as Vite, find the same modules", async () => {
   const entries = packageEntries().map(({ specifier, name }) => [specifier, join(root, "types", `${name}.js`)]);
@@ -48,11 +47,6 @@ test("tools that do not know Bun, such as Vite, find the same modules", async ()
 });
 
 test("the command reports that it needs Bun when Bun is missing", async () => {
-  const byNode = await run([node, command, "--version"]);
-  expect(byNode).toMatchObject({
-    code: 1,
-    output: expect.stringMatching(new RegExp(`${sentence.source.slice(0, -1)}\n$`)),
-  });
   using folder = temporaryFolder("path");
   for (const program of ["env", "sh"]) symlinkSync(Bun.which(program)!, join(folder.path, program));
   const byShell = await run([command, "--version"], { env: { PATH: folder.path } });
@@ -60,12 +54,17 @@ test("the command reports that it needs Bun when Bun is missing", async () => {
     code: 1,
     output: expect.stringMatching(/^plasmid needs Bun .* "npm install --global bun"\.\n$/),
   });
+  symlinkSync(await installNode(), join(folder.path, "node"));
+  expect(await run([command, "serve"], { env: { PATH: folder.path } })).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/^plasmid needs Bun .*npm install --global bun\n.*standalone binary.*\.ts"\n$/s),
+  });
   // The program may have another name in npm's package of Bun.
   symlinkSync(process.execPath, join(folder.path, "bun"));
   const byBun = await run([command, "--version"], { env: { PATH: folder.path } });
   expect(byBun.code).toBe(0);
   expect(byBun.output).toMatch(/^\d+\.\d+\.\d+\nstore layout \d+, message format \d+\n$/);
-});
+}, 120_000);
 
 test("a Bun version below the minimum in package.json is refused", () => {
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };

@@ -4,22 +4,30 @@ const runtime =
   : typeof process === "object" ? `Node.js ${process.versions.node}`
   : "another runtime";
 
-const needsBun = `plasmid-store needs Bun 1.4.5 or newer, but this is ${runtime}: install Bun with "npm install --global bun".`;
+const needsRuntime = `plasmid-store needs Node.js 24 or newer, or Bun 1.4.5 or newer, but was resolved for neither, and runs on ${runtime}. Import it only in server code, and leave it out of bundles for browsers and edge runtimes.`;
+
+const needsBun = `The preload plasmid-store/capture needs Bun 1.4.5 or newer, but this is ${runtime}: list the variables of a closure with capture(fn, { … }) instead, or install Bun with "npm install --global bun".`;
 
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 
+export function fail(message) {
+  throw Object.assign(new Error(message), { name: "PlatformError", code: "ERR_PLASMID_PLATFORM" });
+}
+
 export function loadSource(source) {
-  if (typeof Bun !== "object") throw new Error(needsBun);
+  if (typeof Bun !== "object") fail(source.includes("/capture/") ? needsBun : needsRuntime);
   // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);
 }
 
-// The build of Nitro and Nuxt usually runs on Node.js. It creates the drivers that its configuration names, so there
-// the error has to wait until such a driver is used.
 export function loadDriver(source) {
-  if (typeof Bun === "object") return loadSource(source).default;
-  const fail = () => loadSource(source);
-  const methods = { hasItem: fail, getItem: fail, setItem: fail, removeItem: fail, getKeys: fail, clear: fail };
-  return options => (options?.driver === undefined ? fail() : { name: "plasmid", ...methods });
+  return typeof Bun === "object" ? loadSource(source).default : failingDriver(() => loadSource(source));
+}
+
+// The build of Nitro and Nuxt may run on an old Node.js. It creates the drivers that its configuration names, so there
+// the error has to wait until such a driver is used.
+export function failingDriver(use) {
+  const methods = { hasItem: use, getItem: use, setItem: use, removeItem: use, getKeys: use, clear: use };
+  return options => (options?.driver === undefined ? use() : { name: "plasmid", ...methods });
 }

@@ -2,8 +2,10 @@
  * Bundles the library for Node.js, which cannot run the TypeScript of a package. In the bundle, `NAME.node.ts` replaces
  * `NAME.ts` of src/runtime. It is one CommonJS file, so that `import` and `require` share it and tools can trace it. A
  * module in it is evaluated on first use.
+ *
+ * A git install runs this script, so `files` in package.json must list what it imports.
  */
-import { existsSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { BunPlugin } from "bun";
 import { LOWERING_HELPERS, lower } from "./lower.ts";
@@ -55,7 +57,10 @@ export async function bundleForNode(directory: string, sources: readonly string[
 }
 
 export async function buildNodeBundle(directory: string): Promise<void> {
-  await Bun.write(join(directory, NODE_BUNDLE), await bundleForNode(directory, await nodeSources(directory)));
+  const file = join(directory, NODE_BUNDLE);
+  // Several processes may build it on first use, while others load it.
+  await Bun.write(`${file}.${process.pid}`, await bundleForNode(directory, await nodeSources(directory)));
+  renameSync(`${file}.${process.pid}`, file);
 }
 
 if (import.meta.main) await buildNodeBundle(join(import.meta.dir, "..", ".."));

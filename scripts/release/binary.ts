@@ -4,21 +4,10 @@ import { parseArgs } from "node:util";
 import { formatBytes } from "../../src/base/size-text.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
 import { setUpOrExit } from "../build/setup.ts";
-import { run, tail } from "../command.ts";
 import { builtLibrary, root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
+import { compileBinary } from "./executable.ts";
 import { coreFor, prebuild, prebuiltLibrary, TARGETS, type TargetName } from "./prebuild.ts";
-
-/** The `bun build --compile` target for each platform. Bun downloads these runtimes from npm. */
-const RUNTIMES: Record<TargetName, string> = {
-  "linux-x64-glibc": "bun-linux-x64",
-  "linux-arm64-glibc": "bun-linux-arm64",
-  "linux-x64-musl": "bun-linux-x64-musl",
-  "linux-arm64-musl": "bun-linux-arm64-musl",
-};
-
-/** Workers are started by file path, so each needs its own entry point. */
-const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts"];
 
 const host = targetName(hostTarget()) as TargetName;
 
@@ -40,29 +29,6 @@ export async function buildBinary(target: TargetName): Promise<string> {
   const file = join(root, "build", target === host ? "plasmid" : `plasmid-${target}`);
   await compileBinary(target, root, file);
   return file;
-}
-
-/** Compiles the executable from a directory that contains the package, including the core. */
-export async function compileBinary(target: TargetName, directory: string, file: string): Promise<void> {
-  const command = [
-    process.execPath,
-    "build",
-    "--compile",
-    `--target=${RUNTIMES[target]}`,
-    // Identifiers are not minified, because error messages and inspected values show class names.
-    "--minify-syntax",
-    "--minify-whitespace",
-    // Without bytecode, parsing takes two thirds of the startup time.
-    ...["--bytecode", "--format=esm"],
-    // Don't load .env or bunfig.toml: a server must not pick up settings from the directory it happens to start in.
-    "--no-compile-autoload-dotenv",
-    "--no-compile-autoload-bunfig",
-    ...ENTRIES,
-    "--outfile",
-    file,
-  ];
-  const { code, output } = await run(command, { cwd: directory });
-  if (code !== 0) throw new Error(`the executable cannot be built for ${target}:\n${tail(output, 30)}`);
 }
 
 if (import.meta.main) {

@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { YAML } from "bun";
 import { root } from "../../scripts/paths.ts";
-import { compileBinary } from "../../scripts/release/binary.ts";
+import { compileBinary } from "../../scripts/release/executable.ts";
 import type { TargetName } from "../../scripts/release/prebuild.ts";
 import { directoryProgram } from "../../scripts/tools/redis.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { compileBinary } from "../../scripts/release/binary.ts";
+import { compileBinary } from "../../scripts/release/executable.ts";
 import type { TargetName } from "../../scripts/release/prebuild.ts";
 import { Store } from "../../src/index.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";

@@ -7,13 +7,21 @@ import { prebundle, prebundledFiles } from "../../scripts/release/prebundle.ts";
 import { hostTarget, packagedName } from "../../src/native/platform.ts";
 
 const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { files: string[] };
-const included = files.filter(file => !file.startsWith("!"));
+
+/** The files and directories of the repository that the package includes. */
+const PACKAGED_SOURCES: readonly string[] = [
+  ...["package.json", "README.md", "LICENSE"],
+  ...files.filter(file => !/^(!|prebuilds)/.test(file)).map(file => file.split("/*")[0]!),
+];
+
+/** Copies what a git install has: the package's files, without anything that is built. */
+export function copySources(folder: string): void {
+  for (const part of new Set(PACKAGED_SOURCES)) cpSync(join(root, part), join(folder, part), { recursive: true });
+}
 
 /** Copies the package's files to a folder, with the core that was built here as the only one. */
 export function copyPackage(folder: string): void {
-  for (const part of ["package.json", "README.md", "LICENSE", ...included.map(file => file.split("/*")[0]!)]) {
-    if (!part.startsWith("prebuilds/")) cpSync(join(root, part), join(folder, part), { recursive: true });
-  }
+  copySources(folder);
   const library = join(folder, "prebuilds", packagedName(hostTarget()), "libplasmid.so");
   mkdirSync(join(library, ".."), { recursive: true });
   copyFileSync(builtLibrary("release"), library);

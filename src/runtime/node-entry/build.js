@@ -1,0 +1,31 @@
+// The repository has no bundle for Node.js, so a checkout or a git install builds it on first use.
+
+const SCRIPT = "scripts/node/bundle.ts";
+const BUNDLE = "prebuilds/node/plasmid.cjs";
+const TIMEOUT_MS = 300_000;
+
+/** Builds the bundle if it is missing, or stale in a checkout. Returns an error message if that is not possible. */
+export function updateBundle() {
+  // Not imports, from which dependency tracers would conclude that an application needs all these files.
+  const fs = process.getBuiltinModule("node:fs");
+  const { join } = process.getBuiltinModule("node:path");
+  const root = join(import.meta.dirname ?? "/", "..", "..", "..");
+  // A bundler has moved this code out of the package.
+  if (!fs.existsSync(join(root, SCRIPT))) return undefined;
+
+  const modifiedAt = file => fs.statSync(join(root, file), { throwIfNoEntry: false })?.mtimeMs;
+  const builtAt = modifiedAt(BUNDLE);
+  if (builtAt !== undefined) {
+    // Only the sources of a checkout change. In an installed copy, modification times are arbitrary.
+    if (!fs.existsSync(join(root, ".git"))) return undefined;
+    const sources = fs.readdirSync(join(root, "src"), { recursive: true }).map(file => join("src", file));
+    if (![SCRIPT, ...sources].some(file => modifiedAt(file) > builtAt)) return undefined;
+  }
+
+  const { spawnSync } = process.getBuiltinModule("node:child_process");
+  const { status, error, stderr } = spawnSync("bun", [SCRIPT], { cwd: root, timeout: TIMEOUT_MS });
+  if (status === 0) return undefined;
+  const state = builtAt === undefined ? "is not built" : "is older than its sources";
+  const cause = error?.code === "ENOENT" ? "" : ` Bun failed to build it:\n${error ?? stderr}\n`;
+  return `This copy of plasmid-store is from git, and its code for Node.js ${state}.${cause} Install the package from npm, or build that code with: npx -y bun@1.4.5 "${join(root, SCRIPT)}"`;
+}
