@@ -53,7 +53,18 @@ export async function bundleForNode(directory: string, sources: readonly string[
   });
   // Comments name the modules by their paths from the working directory.
   const code = (await outputs[0]!.text()).replace(/^\/\/ .*?(?=src\/)/gm, "// ");
-  return `"use strict"; const $directory = __dirname, $file = __filename; ${LOWERING_HELPERS}\n${lower(code)}`;
+  return `"use strict"; const $directory = __dirname, $file = __filename; ${LOWERING_HELPERS}\n${lower(tuned(code))}`;
+}
+
+/** Removes two costs of the bundler's output. */
+function tuned(code: string): string {
+  return (
+    code
+      // This wrapper only adds a default export, but makes every other one a getter that V8 cannot inline.
+      .replace(/__toESM\((require\("node:[\w/]+"\))(, 1)?\)/g, "$1")
+      // V8 retains the source, with two bytes for every character if one of them needs that.
+      .replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
+  );
 }
 
 export async function buildNodeBundle(directory: string): Promise<void> {
