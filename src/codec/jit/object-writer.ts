@@ -1,3 +1,4 @@
+import { ownKeyCount } from "../../runtime/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
@@ -85,13 +86,13 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
       profile.miss();
       return ${NOT_WRITTEN};
     }
-    if (Reflect.ownKeys(object).length !== ${keys.length} || !Object.isExtensible(object)) return ${NOT_WRITTEN};
+    if (ownKeyCount(object) !== ${keys.length} || !Object.isExtensible(object)) return ${NOT_WRITTEN};
     if (bytes !== size && (size = ordinarySize(object, keys)) === ${BUILTIN}) return ${NOT_WRITTEN};
     let value;
     ${encodedKeys.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
     return encoder.endMap(keys, p);
   };`;
-  return makeCode({ mark: c.REFERENCE_MARK, profile, ordinarySize }, body);
+  return makeCode({ mark: c.REFERENCE_MARK, profile, ordinarySize, ownKeyCount }, body);
 }
 
 /** Writes the values of a plain object at `p`, without its keys. */
