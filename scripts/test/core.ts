@@ -7,6 +7,7 @@ import { type Environment, quick, shellLine } from "./environment.ts";
 import { countOf, withJUnitReport } from "./junit.ts";
 import type { Failure, Outcome } from "./report.ts";
 import { ALL_CORES, machine } from "./slots.ts";
+import { runInTime } from "./time-limit.ts";
 import { recordTimes } from "./times.ts";
 
 /** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
@@ -48,24 +49,25 @@ export function selecting(files: readonly string[]): string[] {
  * @param tree ctest arguments that locate the build directory
  * @param selection the arguments that select tests
  */
-export async function runCTest(
+export function runCTest(
   build: () => Promise<unknown>,
   tree: readonly string[],
   selection: readonly string[],
   env: Environment,
 ): Promise<Outcome> {
+  return runInTime(ALL_CORES, () => build().then(() => ctest(tree, selection, env)));
+}
+
+async function ctest(tree: readonly string[], selection: readonly string[], env: Environment): Promise<Outcome> {
+  const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(ALL_CORES)];
+  // Raise the output limit: ctest keeps only the start of a long output, but a failed check prints at the end.
   const {
     code,
     output,
     cases = [],
-  } = await machine.run(ALL_CORES, async () => {
-    await build();
-    const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(ALL_CORES)];
-    // Raise the output limit: ctest keeps only the start of a long output, but a failed check prints at the end.
-    return withJUnitReport(file =>
-      run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
-    );
-  });
+  } = await withJUnitReport(file =>
+    run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
+  );
   // Record only the variant that `check` runs.
   if (env === quick) {
     const passed = cases.filter(({ status }) => status === "passed");

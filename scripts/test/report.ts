@@ -15,6 +15,8 @@ export interface Outcome {
   deferred?: number;
   /** Tests that do not apply to the step's platform. */
   excluded?: number;
+  /** Files or groups of tests that did not start within the time limit. */
+  unsampled?: number;
   failures: Failure[];
   /** A note that is printed even on success, such as which tests did not run and why. */
   note?: string;
@@ -26,13 +28,14 @@ export const done: Outcome = { passed: 1, failures: [] };
 export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
 
 export function sumOf(outcomes: readonly Outcome[]): Outcome {
-  const sum = (count: "passed" | "skipped" | "deferred" | "excluded"): number =>
+  const sum = (count: "passed" | "skipped" | "deferred" | "excluded" | "unsampled"): number =>
     outcomes.reduce((total, outcome) => total + (outcome[count] ?? 0), 0);
   return {
     passed: sum("passed"),
     skipped: sum("skipped"),
     deferred: sum("deferred"),
     excluded: sum("excluded"),
+    unsampled: sum("unsampled"),
     failures: outcomes.flatMap(({ failures }) => failures),
     note: outcomes.flatMap(({ note }) => note || []).join("\n"),
   };
@@ -90,11 +93,12 @@ export class Report {
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
 /** Formats an outcome's counts, such as `3 passed, 1 FAILED`. */
-export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0 }: Outcome): string {
+export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0, unsampled = 0 }: Outcome): string {
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
   if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
   if (skipped > 0) parts.push(`${skipped} lacking a program or other prerequisite`);
   if (excluded > 0) parts.push(`${excluded} not for this platform`);
+  if (unsampled > 0) parts.push(`${unsampled} files or groups beyond the time limit`);
   return parts.join(", ");
 }

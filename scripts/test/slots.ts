@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import { availableParallelism, cpus } from "node:os";
 
 /** How often a full `Slots` checks for an idle core. */
@@ -13,6 +14,7 @@ export class Slots {
   readonly #waiting: { load: number; start: () => void }[] = [];
   readonly #running = new Set<{ load: number }>();
   #timer: Timer | undefined;
+  #isShuffled = false;
 
   /** `wasIdle` returns whether the running jobs have left CPU time unused since its last call. */
   constructor(capacity: number, wasIdle: () => boolean = () => false) {
@@ -20,11 +22,17 @@ export class Slots {
     this.#wasIdle = wasIdle;
   }
 
+  /** From now on, admits jobs in random order. */
+  shuffle(): void {
+    this.#isShuffled = true;
+  }
+
   /** Runs `work` when there is room for it. A job with more load than the capacity runs alone. */
   async run<T>(load: number, work: () => Promise<T>): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const job = { load, start: resolve };
-    this.#waiting.push(job);
+    const { length } = this.#waiting;
+    this.#waiting.splice(this.#isShuffled ? randomInt(length + 1) : length, 0, job);
     this.#admit();
     await promise;
     try {

@@ -8,7 +8,7 @@ import { childCode } from "./child-code.ts";
 import { type Environment, LONG_GROUP, seeded, shellLine } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
-import { machine } from "./slots.ts";
+import { runInTime } from "./time-limit.ts";
 import { readTimes, recordTimes, type Time } from "./times.ts";
 
 /** The spec files below a directory. */
@@ -62,7 +62,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec), () => runOne(spec)))));
+  return sumOf(await Promise.all(ordered.map(spec => runInTime(loadOf(spec), () => runOne(spec)))));
 }
 
 /** For a file that has never run here. The slow ones start servers, workers or other programs. */

@@ -18,6 +18,8 @@ interface Stage {
   name: string;
   about: string;
   programs: readonly Program[];
+  /** Whether it repeats what `verify` tests, with more cases or in another configuration. A time limit samples it. */
+  isRepetition?: true;
   run: (report: Report) => Promise<unknown>;
 }
 
@@ -72,12 +74,14 @@ const isScaled = (spec: string): boolean => /\/support\/long(-only)?\.ts"/.test(
 export const STAGES: readonly Stage[] = [
   {
     name: "stepper",
+    isRepetition: true,
     about: "kills a process after every instruction of every operation",
     programs: [],
     run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
   },
   {
     name: "core",
+    isRepetition: true,
     about: "the C tests with all repetitions and with sanitizers; the store's specs with the checked library",
     programs: [],
     run: core,
@@ -85,6 +89,7 @@ export const STAGES: readonly Stage[] = [
   specStage("models", "model checks of the store's protocol and of memory order", ["spin", "relacy"]),
   {
     name: "long",
+    isRepetition: true,
     about: "the specs of verify that have more repetitions or larger sizes",
     programs: [...FEATURE_PROGRAMS, "zig"],
     run: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
@@ -92,12 +97,14 @@ export const STAGES: readonly Stage[] = [
   specStage("operations", "large jobs of a cluster, during restarts, drains and failures", ["redis-server"]),
   {
     name: "bun",
+    isRepetition: true,
     about: `the specs of verify on Bun ${NEWER_BUN}`,
     programs: FEATURE_PROGRAMS,
     run: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
   },
   {
     name: "node",
+    isRepetition: true,
     about: `the library's specs on Node.js ${NODE_VERSIONS.join(" and ")}`,
     programs: ["redis-server"],
     run: report => nodeSteps(report, NODE_VERSIONS),

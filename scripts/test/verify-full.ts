@@ -1,20 +1,38 @@
-/** `bun run verify:full [stage…]`: the tests that are too slow for `verify`. Without arguments, all stages run. */
+/**
+ * `bun run verify:full [--minutes=N] [stage…]`: the tests that are too slow for `verify`. Without a stage, all of them
+ * run. With a time limit, the stages that repeat tests come last, and run a random sample until the time is over.
+ */
+import type { Report } from "./report.ts";
 import { STAGES } from "./stages.ts";
 import { runCommand } from "./steps.ts";
+import { limitTime } from "./time-limit.ts";
 
-const requested = process.argv.slice(2);
+const LIMIT = /^--minutes=(-?\d+)$/;
+
+const words = process.argv.slice(2);
+const minutes = words.flatMap(word => LIMIT.exec(word)?.[1] ?? []).at(-1);
+const requested = words.filter(word => !LIMIT.test(word));
 const unknown = requested.filter(name => !STAGES.some(stage => stage.name === name));
 if (unknown.length > 0) {
   const isHelp = unknown.includes("--help");
   const list = STAGES.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join("\n");
-  if (isHelp) console.log(`bun run verify:full [stage…]\n\n${list}`);
+  if (isHelp) console.log(`bun run verify:full [--minutes=N] [stage…]\n\n${list}`);
   else console.error(`There is no stage ${unknown.join(" or ")}. The stages are:\n${list}`);
   process.exit(isHelp ? 0 : 2);
 }
 
 const stages = STAGES.filter(({ name }) => requested.length === 0 || requested.includes(name));
+// In random order, because the first job starts before the others are queued.
+const sampled = stages.filter(stage => stage.isRepetition && minutes !== undefined).sort(() => Math.random() - 0.5);
+
+async function runStages(report: Report): Promise<void> {
+  await Promise.all(stages.filter(stage => !sampled.includes(stage)).map(stage => stage.run(report)));
+  if (minutes !== undefined) limitTime(60 * Number(minutes));
+  await Promise.all(sampled.map(stage => stage.run(report)));
+}
+
 await runCommand(
   "full",
   stages.flatMap(stage => stage.programs),
-  report => Promise.all(stages.map(stage => stage.run(report))),
+  runStages,
 );
