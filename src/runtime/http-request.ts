@@ -14,10 +14,10 @@ export interface SocketRequest {
 /** The parts of `Response` that callers use. Node.js takes 20 ms to load that class. */
 export type SocketResponse = Pick<Response, "ok" | "status" | "text">;
 
-/** Sends a request with node:http, which is imported on demand because few programs need it. */
+/** Sends a request with node:http, which is loaded on demand because few programs need it. */
 export async function httpRequest(path: string, init: SocketRequest): Promise<SocketResponse> {
   const { method, unix, signal, headers, body, isBackground } = init;
-  const http = await import("node:http");
+  const http = process.getBuiltinModule("node:http");
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = http.request({ method, socketPath: unix, path, signal, headers, agent: false }, resolve);
     if (isBackground) request.on("socket", socket => socket.unref());

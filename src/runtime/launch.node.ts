@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { currentDirectory } from "./current-directory.ts";
 import type { Launch } from "./launch.ts";
 
@@ -19,19 +19,30 @@ function sharedFlags(words: readonly string[]): string[] {
   });
 }
 
+/**
+ * A worker imports the test file that defines its tasks, and node:test runs tests in any process. These flags make it
+ * skip them, and report nothing.
+ */
+const NO_TESTS = ["--test-skip-pattern=^", "--test-reporter=dot", "--test-reporter-destination=/dev/null"];
+
 const cwdAtImport = currentDirectory();
 
-/** `file` is the script of Bun's workers, which shows the copy of this package. */
 export function launchOf(file: string, args: readonly string[], _kind?: "bundle" | "executable"): Launch {
-  const script = join(file, "..", "..", "..", "runtime", "node-entry", "worker.js");
-  const NODE_OPTIONS = process.env.NODE_OPTIONS?.replace(/(^|\s)--inspect\S*/g, "");
+  const script = file.replace(/\/tasks\/worker\/main\.ts$/, "/runtime/node-entry/worker.js");
+  const options = process.env.NODE_OPTIONS?.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/g) ?? undefined;
+  const isTest = (Reflect.get(process, "moduleLoadList") as string[] | undefined)?.includes("NativeModule test");
   const cwd = currentDirectory();
   return {
-    command: [process.execPath, ...sharedFlags(process.execArgv), script, ...args],
+    command: [process.execPath, ...sharedFlags(process.execArgv), ...(isTest ? NO_TESTS : []), script, ...args],
     // Paths in flags are relative to the directory in which this process started.
-    cwd: cwdAtImport !== undefined && process.getBuiltinModule("node:fs").existsSync(cwdAtImport) ? cwdAtImport : cwd,
-    // The variable would make `node --watch` expect the imports of the worker on its channel.
-    env: { ...process.env, NODE_OPTIONS, WATCH_REPORT_DEPENDENCIES: undefined },
+    cwd: cwdAtImport !== undefined && existsSync(cwdAtImport) ? cwdAtImport : cwd,
+    env: {
+      ...process.env,
+      NODE_OPTIONS: options && sharedFlags(options).join(" "),
+      // With these, a worker would report to `node --watch` on its channel, and to `node --test` on its stdout.
+      WATCH_REPORT_DEPENDENCIES: undefined,
+      NODE_TEST_CONTEXT: undefined,
+    },
     inherited: { preloads: [], cwd },
   };
 }

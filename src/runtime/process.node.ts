@@ -30,6 +30,11 @@ export function resolveFrom(specifier: string, directory: string): string {
   return createRequire(`${directory}/`).resolve(specifier);
 }
 
+/** A path is parsed as a URL, in which `#`, `?` and `%` are special. */
+export function specifierOf(path: string): string {
+  return process.getBuiltinModule("node:url").pathToFileURL(path).href;
+}
+
 const neverNotified = new Int32Array(new SharedArrayBuffer(4));
 
 export function sleepSync(ms: number): void {

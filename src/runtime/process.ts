@@ -38,6 +38,11 @@ export function resolveFrom(specifier: string, directory: string): string {
   return Bun.resolveSync(specifier, directory);
 }
 
+/** Returns what to pass to `import()` for a file. */
+export function specifierOf(path: string): string {
+  return path;
+}
+
 export function sleepSync(ms: number): void {
   Bun.sleepSync(ms);
 }

@@ -1,25 +1,43 @@
+import { setTimeout } from "node:timers";
 import type { DescriptorReader, SpawnOptions, Subprocess } from "./subprocess.ts";
+
+/** The channel outlives its process if native code there has forked. */
+const CHANNEL_END_TIMEOUT_MS = 1000;
 
 const ignore = (): void => undefined;
 
 export function spawnWithIpc([file, ...args]: string[], options: SpawnOptions): Subprocess {
-  const { descriptors, ipc, onExit, ...rest } = options;
+  const { stderr, descriptors, ipc, onExit, ...rest } = options;
+  // In a thread, `closeSync` warns about a descriptor that the core has opened. The spawn makes this one blocking again.
+  const socket = new (process.getBuiltinModule("node:net").Socket)({ fd: stderr, readable: false, writable: false });
+  using _stderr = { [Symbol.dispose]: () => void socket.destroy() };
   const child = process
     .getBuiltinModule("node:child_process")
-    .spawn(file!, args, { ...rest, detached: true, stdio: ["ignore", "inherit", ...descriptors, "ipc"] });
+    .spawn(file!, args, { ...rest, detached: true, stdio: ["ignore", "inherit", stderr, ...descriptors, "ipc"] });
   // A message to a process that has died is an error event. The exit is reported anyway.
   child.on("error", ignore).on("message", ipc);
-  if (child.pid === undefined) {
-    const code = process.getBuiltinModule("node:util").getSystemErrorName(child.exitCode ?? -1);
-    throw Object.assign(new Error(`${code}: cannot start ${file}`), { code });
-  }
-  const { promise: exited, resolve } = Promise.withResolvers<void>();
-  const subprocess = Object.assign(child, { exited }) as unknown as Subprocess;
-  child.on("exit", () => {
-    resolve();
+  // Node.js reveals the cause only later.
+  if (child.pid === undefined)
+    throw new Error(`cannot start ${file}: it is gone, or a limit on processes or open files is reached`);
+  const exited = new Promise<void>(resolve =>
+    child.on("exit", () => {
+      // The last messages may still be unread.
+      if (child.connected) child.on("disconnect", resolve);
+      else resolve();
+      setTimeout(resolve, CHANNEL_END_TIMEOUT_MS).unref();
+    }),
+  ).then(() => {
+    child.off("message", ipc);
     onExit(subprocess);
   });
+  const subprocess = Object.assign(child, { exited }) as unknown as Subprocess;
   return subprocess;
+}
+
+export function parentChannel(): ((message: object) => unknown) | undefined {
+  const send = process.send?.bind(process);
+  // Without a callback, a failure would be an uncaught error.
+  return send && (message => send(message, ignore));
 }
 
 export function readToEnd(fd: number, onData: (part: Uint8Array) => void, onClose: () => void): DescriptorReader {

@@ -15,16 +15,24 @@ export interface SpawnOptions {
   readonly cwd?: string;
   readonly argv0?: string;
   readonly env: Record<string, string | undefined>;
-  /** The child's descriptors from 2 on. It has no input, and shares this process's output. */
+  /** The socket for the child's stderr, which the call closes. The child has no input, and shares this process's stdout. */
+  readonly stderr: number;
+  /** The child's descriptors from 3 on. */
   readonly descriptors: readonly number[];
   ipc(message: object): void;
   onExit(child: Subprocess): void;
 }
 
 /** In a process group of its own, the child does not get the terminal's Ctrl-C, and can be killed with its subprocesses. */
-export function spawnWithIpc(command: string[], { descriptors, ...options }: SpawnOptions): Subprocess {
-  const stdio = ["ignore", "inherit", ...descriptors] as ["ignore", "inherit", number];
+export function spawnWithIpc(command: string[], { stderr, descriptors, ...options }: SpawnOptions): Subprocess {
+  using _stderr = { [Symbol.dispose]: () => closeSync(stderr) };
+  const stdio = ["ignore", "inherit", stderr, ...descriptors] as ["ignore", "inherit", number];
   return Bun.spawn(command, { ...options, detached: true, stdio, serialization: "json" });
+}
+
+/** In a child, returns a function that sends to the parent. It drops messages once the channel is closed. */
+export function parentChannel(): ((message: object) => unknown) | undefined {
+  return process.send?.bind(process);
 }
 
 export interface DescriptorReader {

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
@@ -181,12 +181,12 @@ export class Child {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
     this.#inherited = { ...inherited, protocol: TASK_PROTOCOL, ...(program.sharesPackage && { sharesPackage: true }) };
     this.#stderr = new StderrRelay(forwardsLines);
-    using _sink = { [Symbol.dispose]: () => closeSync(this.#stderr.sink) };
     this.#child = spawnWithIpc(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
-      descriptors: [this.#stderr.sink, ...(file === undefined ? [] : [file])],
+      stderr: this.#stderr.sink,
+      descriptors: file === undefined ? [] : [file],
       ipc: message => {
         if (this.#startTimer !== undefined && "ready" in message) {
           this.#startTimer.cancel();

@@ -25,7 +25,7 @@ export function flushRelays(): void {
  * of a subprocess cannot be read synchronously.
  */
 export class StderrRelay {
-  /** The child's stderr. The caller closes it after the spawn. */
+  /** The child's stderr. The spawn closes it. */
   readonly sink: number;
   readonly #source: number;
   readonly #isServer: boolean;

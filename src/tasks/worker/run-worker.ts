@@ -2,6 +2,7 @@
 import { findEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { parentChannel } from "../../runtime/subprocess.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
@@ -42,7 +43,7 @@ let replayed: Promise<void> | undefined;
 
 /** Turns this process into a worker of its parent. In a bundle, it takes no calls until `replay` has resolved. */
 export function runWorker(replay?: () => Promise<void>): void {
-  channel = process.send?.bind(process);
+  channel = parentChannel();
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
   process.on("message", receive);
