@@ -223,7 +223,7 @@ const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType
 /**
  * Defines an actor class. Actor processes import the module, so define it at the top level.
  *
- * @param meta the module's `import.meta`
+ * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the name of the class; must be unique in the module
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
@@ -236,13 +236,17 @@ const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType
  * });
  * ```
  */
-export function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C> {
+export function actor<C extends ActorType>(
+  meta: ImportMeta | { readonly filename: string },
+  name: string,
+  type: C,
+): Actor<C> {
   const module = pathOf(meta);
   if (module === undefined || typeof name !== "string" || name === "" || typeof type !== "function") {
     throw new InvalidArgumentError(
       "an actor needs its module, a name and a class",
       {},
-      'write actor(import.meta, "Name", class { … })',
+      'write actor(import.meta, "Name", class { … }), or pass module in CommonJS',
     );
   }
   return actors.add(meta, name, type, identity => new Actor<ActorType>(module, identity, type)) as unknown as Actor<C>;

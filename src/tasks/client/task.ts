@@ -6,7 +6,14 @@ import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { Definitions, type Identity, localPathOf, pathOf, withoutFingerprints } from "../protocol/definitions.ts";
+import {
+  Definitions,
+  type Identity,
+  localPathOf,
+  type ModuleMeta,
+  pathOf,
+  withoutFingerprints,
+} from "../protocol/definitions.ts";
 import { MAX_RESULTS } from "../protocol/messages.ts";
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
@@ -279,21 +286,22 @@ const definedThisTurn = new Map<string, unknown>();
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
  * also opens a pool, guard that with `if (import.meta.main)`.
  *
- * @param meta the module's `import.meta`
+ * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the task's name; must be unique in the module unless the task has the `code` option
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
 export function task<A extends unknown[], R, N extends number | undefined = undefined>(
-  meta: ImportMeta,
+  meta: ImportMeta | { readonly filename: string },
   name: string,
   run: (...args: A) => R,
   options?: TaskOptions & { returns?: N & LengthOf<Awaited<R>> },
 ): Task<A, R, N>;
-export function task(meta: ImportMeta, name: string, run: (...args: never[]) => unknown, options: TaskOptions = {}) {
+export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => unknown, options: TaskOptions = {}) {
   const usage = 'write task(import.meta, "name", function)';
   const module = pathOf(meta);
-  if (module === undefined) throw new InvalidArgumentError("the first argument must be import.meta", {}, usage);
+  if (module === undefined)
+    throw new InvalidArgumentError("the first argument must be import.meta, or module in CommonJS", {}, usage);
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
   checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);

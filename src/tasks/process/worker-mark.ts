@@ -32,7 +32,8 @@ export const childMark: string = [process.pid, ...hostCommands, ownCommand].join
 export function checkNotWorker(store: string): void {
   if (isWorker) {
     const what = "a worker imported a module that opens a pool";
-    throw new InvalidArgumentError(what, { store }, "open it only `if (import.meta.main)`");
+    const advice = "open it only `if (import.meta.main)`, or in CommonJS `if (require.main === module)`";
+    throw new InvalidArgumentError(what, { store }, advice);
   }
   if (hostCommands.includes(ownCommand)) {
     const what = "a worker of this program started the same program again, which would repeat without end";

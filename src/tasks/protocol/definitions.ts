@@ -32,9 +32,13 @@ const DEFINING_COPIES = Symbol.for("plasmid.definingCopies");
 const definingCopies: Map<string, string> = Reflect.get(globalThis, DEFINING_COPIES) ?? new Map();
 Reflect.set(globalThis, DEFINING_COPIES, definingCopies);
 
-/** Returns the file of the module whose `import.meta` this is. Runtimes and bundlers set different fields. */
-export function pathOf(meta: Partial<ImportMeta> | undefined): string | undefined {
-  const path = meta?.path ?? meta?.filename;
+/** A module's `import.meta`, or the `module` of CommonJS. */
+export type ModuleMeta = Partial<ImportMeta> & { readonly exports?: unknown };
+
+/** Returns the file of a module. Runtimes and bundlers set different fields. */
+export function pathOf(meta: ModuleMeta | undefined): string | undefined {
+  // The `path` of a CommonJS module is its directory.
+  const path = meta?.exports === undefined ? (meta?.path ?? meta?.filename) : meta.filename;
   if (typeof path === "string") return path;
   const url = meta?.url;
   if (typeof url !== "string" || !url.startsWith("file:")) return undefined;
@@ -72,7 +76,7 @@ export class Definitions<T> {
   loadCount = 0;
 
   /** Registers the value that `create` returns. `code` is its function or class. */
-  add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
+  add(meta: ModuleMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
     const { definitions, countsBySite } = this.#groupOf(meta, name);
     definingCopies.set(pathOf(meta)!, PACKAGE_ROOT);
     const text = hash(Function.prototype.toString.call(code));
@@ -118,9 +122,11 @@ export class Definitions<T> {
     return `has several definitions of "${name}", and this process cannot find the one that was called. Give each its own name, and define it at the top of its module. The modules of a bundle count as one`;
   }
 
-  #groupOf(meta: ImportMeta, name: string): DefinitionGroup<T> {
-    // Identify the module evaluation by its `import.meta`. In a bundle from another node, that is the prototype.
-    const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
+  #groupOf(meta: ModuleMeta, name: string): DefinitionGroup<T> {
+    // Identify the module evaluation by its `import.meta` or `module`. In a bundle from another node, that is the
+    // prototype. Literals such as `{ filename }` all count as one evaluation.
+    const isOriginal = "exports" in meta || ("url" in meta && !Object.hasOwn(meta, "path"));
+    const evaluation: unknown = isOriginal ? meta : Object.getPrototypeOf(meta);
     const byName = this.#modules.getOrInsert(pathOf(meta)!, new Map());
     const known = byName.get(name);
     if (known !== undefined && known.evaluation === evaluation) return known;
