@@ -10,6 +10,7 @@ import { runSpecs } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
 import { bundleForNode, variantForNode } from "./bundle.ts";
 import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
+import { OTHER_SPECS } from "./exceptions/tasks.ts";
 import { installNode } from "./install.ts";
 
 /** Programs, and code for the preload or for browsers. */
@@ -49,7 +50,8 @@ async function nodeEnvironment(directory: string): Promise<Environment> {
 
 /** The specs that run on Node.js. */
 export function nodeSpecs(): string[] {
-  return specsOf("verify").filter(spec => DIRECTORIES.includes(spec.split("/")[1]!) && FILES[spec] === undefined);
+  const applies = (spec: string) => DIRECTORIES.includes(spec.split("/")[1]!) && FILES[spec] === undefined;
+  return [...specsOf("verify").filter(applies), ...OTHER_SPECS];
 }
 
 export async function nodeSteps(report: Report, versions: readonly string[], specs = nodeSpecs()): Promise<void> {

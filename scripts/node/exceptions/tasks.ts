@@ -3,6 +3,33 @@ import type { ExceptedFiles, ExceptedTests } from "../../test/exceptions.ts";
 
 export const DIRECTORIES: readonly string[] = ["tasks"];
 
-export const FILES: ExceptedFiles = {};
+/** In these specs of other directories, the test's process is a client of a cluster's servers. */
+export const OTHER_SPECS: readonly string[] = ["spec/cluster/follow-anywhere.spec.ts", "spec/cluster/objects.spec.ts"];
 
-export const TESTS: ExceptedTests = {};
+const STATE_MACHINE = "it tests a pure state machine, which uses nothing of the runtime";
+const BUN_BUNDLE = "it runs the output of Bun.build";
+
+export const FILES: ExceptedFiles = {
+  "spec/tasks/code-version.spec.ts": "only the server computes the versions of modules",
+  "spec/tasks/environment.spec.ts": "it tests Bun's flags; spec/node/tasks.spec.ts tests those of Node.js",
+  "spec/tasks/holding.spec.ts": STATE_MACHINE,
+  "spec/tasks/hot.spec.ts": "it tests bun --hot",
+  "spec/tasks/operators.spec.ts": "it tests the server's routes and the CLI",
+  "spec/tasks/plan.spec.ts": STATE_MACHINE,
+  "spec/tasks/sharing.spec.ts": STATE_MACHINE,
+  "spec/tasks/simulation.spec.ts": STATE_MACHINE,
+};
+
+export const TESTS: ExceptedTests = {
+  "spec/tasks/actor-deployment.spec.ts": [
+    ["a client on Node.js does not compare its own release with that of an actor", "is shown as outdated"],
+  ],
+  "spec/tasks/namesakes.spec.ts": [[BUN_BUNDLE, "in a bundle", "of a minified bundle"]],
+  "spec/tasks/server.spec.ts": [["it tests the server with Bun.connect", "an invalid message closes"]],
+  "spec/tasks/start.spec.ts": [["it replaces Bun.spawn", "spawns its worker before", "workers that it has spawned"]],
+  "spec/tasks/worker-program.spec.ts": [
+    [BUN_BUNDLE, "a bundle that contains the package"],
+    ["it tests bun --hot", "each reload"],
+    ["it runs a copy of the TypeScript sources", "a directory with any name", "its own copy of the package"],
+  ],
+};

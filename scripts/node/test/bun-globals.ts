@@ -2,6 +2,7 @@
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inspect, isDeepStrictEqual } from "node:util";
+import { installFetch } from "./bun-fetch.ts";
 import { spawn, spawnSync } from "./bun-spawn.ts";
 import { installWorker } from "./bun-worker.ts";
 
@@ -67,5 +68,7 @@ export function installBunGlobals(): void {
   Object.defineProperty(console, Symbol.asyncIterator, {
     value: () => process.getBuiltinModule("readline").createInterface(process.stdin)[Symbol.asyncIterator](),
   });
+  Object.assign(console, { write: (...parts: string[]) => void process.stdout.write(parts.join("")) });
+  installFetch();
   installWorker();
 }

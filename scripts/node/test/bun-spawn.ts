@@ -25,7 +25,9 @@ function commandOf(words: readonly string[]): [string, string[]] {
   const at = words.indexOf(process.execPath);
   const first = at < 0 ? "" : (words[at + 1] ?? "");
   if (first === "-e") adapted.splice(at + 1, 2, "--input-type=module", "-e", transform(words[at + 2]!), "--");
-  else if (first.includes("/src/cli/") || first === "build") adapted[at] = PLASMID_TEST_BUN!;
+  else if (first === "build") adapted[at] = PLASMID_TEST_BUN!;
+  // A server's workers run modules whose text is part of a transformed spec.
+  else if (first.includes("/src/cli/")) adapted.splice(at, 1, PLASMID_TEST_BUN!, "--define=$Bun:Bun");
   return [adapted[0]!, adapted.slice(1)];
 }
 
