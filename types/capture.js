@@ -2,3 +2,4 @@
 import { loadSource } from "./needs-bun.js";
 
 loadSource("../src/capture/index.ts");
+

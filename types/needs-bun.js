@@ -10,24 +10,13 @@ const needsBun = `The preload plasmid-store/capture needs Bun 1.4.5 or newer, bu
 
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 
-export function fail(message) {
+function fail(message) {
   throw Object.assign(new Error(message), { name: "PlatformError", code: "ERR_PLASMID_PLATFORM" });
 }
 
 export function loadSource(source) {
   if (typeof Bun !== "object") fail(source.includes("/capture/") ? needsBun : needsRuntime);
   // If this code was bundled, the sources are no longer next to it.
-  if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
+  if (!import.meta.url.endsWith("/types/needs-bun.js")) fail(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);
-}
-
-export function loadDriver(source) {
-  return typeof Bun === "object" ? loadSource(source).default : failingDriver(() => loadSource(source));
-}
-
-// The build of Nitro and Nuxt may run on an old Node.js. It creates the drivers that its configuration names, so there
-// the error has to wait until such a driver is used.
-export function failingDriver(use) {
-  const methods = { hasItem: use, getItem: use, setItem: use, removeItem: use, getKeys: use, clear: use };
-  return options => (options?.driver === undefined ? use() : { name: "plasmid", ...methods });
 }

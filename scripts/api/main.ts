@@ -5,10 +5,11 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CommandResult } from "../command.ts";
 import { root } from "../paths.ts";
+import { applicationFiles } from "../release/prebundle.ts";
 import { addonFunctions } from "./addon-functions.ts";
 import { commandLinePage } from "./command-line.ts";
 import { configurationPage } from "./configuration.ts";
-import { declarationsOf, loaderOf, nodeEntryOf, substituteOf } from "./declarations.ts";
+import { declarationsOf, loaderOf, nodeEntryOf, substituteOf, tracedOf } from "./declarations.ts";
 import { errorsPage } from "./errors.ts";
 import { readApi } from "./model.ts";
 import { referenceOf } from "./reference.ts";
@@ -28,6 +29,8 @@ async function generate(): Promise<Map<string, string>> {
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };
   const loader = "types/needs-bun.js";
   const files = new Map([[loader, await format(loader, loaderOf(engines.bun.replace(">=", "")))]]);
+  const traced = "types/node/traced.cjs";
+  files.set(traced, await format(traced, tracedOf(applicationFiles(root))));
   for (const entry of api.entries) {
     const reexported = entry.foreign.filter(({ reexported }) => reexported);
     const isPublic = new Set([...entry.exported, ...reexported].map(({ name }) => name));

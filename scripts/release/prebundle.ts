@@ -42,6 +42,11 @@ function entryFiles(directory: string): string[] {
   return [...subpaths, ...INTERNAL_ENTRIES];
 }
 
+/** The files and directories that an application on Bun may load from the tarball. */
+export function applicationFiles(directory: string): string[] {
+  return [HOME, ...INTERNAL_FILES, ...entryFiles(directory).filter(entry => !isOfProgram(entry))];
+}
+
 const sourceOf = (entry: string) => entry.replace(/\.js$/, ".ts");
 
 /** The source files of the tarball's entry points. */

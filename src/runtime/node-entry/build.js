@@ -1,16 +1,15 @@
 // The repository has no bundle for Node.js, so a checkout or a git install builds it on first use.
 
 const SCRIPT = "scripts/node/bundle.ts";
-const BUNDLE = "prebuilds/node/plasmid.cjs";
+export const BUNDLE = "prebuilds/node/plasmid.cjs";
 const TIMEOUT_MS = 300_000;
 
 /** Builds the bundle if it is missing, or stale in a checkout. Returns an error message if that is not possible. */
-export function updateBundle() {
+export function updateBundle(root) {
   // Not imports, from which dependency tracers would conclude that an application needs all these files.
   const fs = process.getBuiltinModule("node:fs");
   const { join } = process.getBuiltinModule("node:path");
-  const root = join(import.meta.dirname ?? "/", "..", "..", "..");
-  // A bundler has moved this code out of the package.
+  // A dependency tracer has left it out.
   if (!fs.existsSync(join(root, SCRIPT))) return undefined;
 
   const modifiedAt = file => fs.statSync(join(root, file), { throwIfNoEntry: false })?.mtimeMs;
