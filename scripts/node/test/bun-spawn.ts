@@ -19,12 +19,17 @@ interface Options {
 /** Without these, a child could not load TypeScript. */
 const { NODE_OPTIONS, NODE_COMPILE_CACHE, PLASMID_TEST_NODE_CODE, PLASMID_TEST_BUN } = process.env;
 
+/** Node.js exits if nothing can settle a top-level await. The package's own waits must prevent that themselves. */
+const keptAlive = (code: string): string =>
+  code.replaceAll("await new Promise(() => {})", "await new Promise(() => setInterval(() => {}, 1e9))");
+
 /** Adapts a command in which `process.execPath` is meant to be Bun. The CLI and the bundler do run on Bun. */
 function commandOf(words: readonly string[]): [string, string[]] {
   const adapted = [...words];
   const at = words.indexOf(process.execPath);
   const first = at < 0 ? "" : (words[at + 1] ?? "");
-  if (first === "-e") adapted.splice(at + 1, 2, "--input-type=module", "-e", transform(words[at + 2]!), "--");
+  if (first === "-e") adapted.splice(at + 1, 2, "--input-type=module", "-e", transform(keptAlive(words[at + 2]!)), "--");
+  else if (first === "test") adapted.splice(at + 1, 0, `${import.meta.dirname}/run.ts`);
   else if (first === "build") adapted[at] = PLASMID_TEST_BUN!;
   // A server's workers run modules whose text is part of a transformed spec.
   else if (first.includes("/src/cli/")) adapted.splice(at, 1, PLASMID_TEST_BUN!, "--define=$Bun:Bun");

@@ -1,6 +1,6 @@
 /** `bun:test` for Node.js, on Jest's `expect`. It only collects the tests, which run.ts runs. */
 import { createRequire } from "node:module";
-import { format, inspect } from "node:util";
+import { format, inspect, types } from "node:util";
 
 const require = createRequire(import.meta.url);
 const { expect: jestExpect } = require("expect") as typeof import("expect");
@@ -55,6 +55,8 @@ export const test = withModifiers((name, work, isSkipped, timeoutMs) => {
   current.items.push({ name, work, isSkipped, timeoutMs });
 });
 
+export const it = test;
+
 export const describe = withModifiers((name, declareTests, isSkipped) => {
   const outer = current;
   current = newGroup(name, isSkipped);
@@ -89,6 +91,16 @@ for (const [name, passes] of Object.entries(MATCHERS)) {
   });
   jestExpect.extend({ [name]: matcher });
 }
+
+// Jest compares typed arrays one element at a time, which takes seconds for a megabyte. Equal bytes are enough.
+jestExpect.addEqualityTesters([
+  (a: unknown, b: unknown) => {
+    if (!types.isTypedArray(a) || !types.isTypedArray(b) || a.length < 1000) return undefined;
+    const bytesOf = (view: ArrayBufferView) => new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+    const isSameType = Object.getPrototypeOf(a) === Object.getPrototypeOf(b);
+    return (isSameType && b.length > 0 && Buffer.compare(bytesOf(a), bytesOf(b)) === 0) || undefined;
+  },
+]);
 
 function unreachable(why = "unreachable"): never {
   throw new Error(why);

@@ -1,7 +1,7 @@
 /** The web's `Worker` for Node.js, as far as specs use it: its code is a Blob. */
 import { resolveObjectURL } from "node:buffer";
 import { parentPort, Worker as Thread, type Transferable } from "node:worker_threads";
-import { transform } from "./transform.ts";
+import { transformedFile } from "./transform.ts";
 
 class Worker extends EventTarget {
   onmessage: ((event: { data: unknown }) => void) | undefined;
@@ -14,11 +14,7 @@ class Worker extends EventTarget {
     this.#started = resolveObjectURL(url)!
       .text()
       .then(text => {
-        // A data URL cannot import by path, or be the base of a `require`.
-        const code = transform(text)
-          .replace(/(import\(|from )"\//g, '$1"file:///')
-          .replace("createRequire(import.meta.url)", "createRequire(process.cwd() + '/')");
-        this.#thread = new Thread(new URL(`data:text/javascript,${encodeURIComponent(code)}`))
+        this.#thread = new Thread(transformedFile(text), { execArgv: [] })
           .on("message", data => {
             this.onmessage?.({ data });
             this.dispatchEvent(new MessageEvent("message", { data }));
@@ -30,8 +26,10 @@ class Worker extends EventTarget {
   }
 
   postMessage(message: unknown, transfer?: Transferable[]): void {
-    if (this.#thread === undefined) void this.#started.then(thread => thread.postMessage(message, transfer));
-    else this.#thread.postMessage(message, transfer);
+    if (this.#thread !== undefined) return void this.#thread.postMessage(message, transfer);
+    // Detach the buffers now.
+    const moved = structuredClone({ message, transfer }, { transfer: transfer as ArrayBuffer[] });
+    void this.#started.then(thread => thread.postMessage(moved.message, moved.transfer));
   }
 
   terminate(): void {

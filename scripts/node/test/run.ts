@@ -16,6 +16,7 @@ const { setTimeout, clearTimeout } = globalThis;
 const exit = process.exit.bind(process);
 
 const cases: string[] = [];
+let passCount = 0;
 let hasFailed = false;
 
 function print(text: string): void {
@@ -64,6 +65,7 @@ async function runTest({ name, work, isSkipped, timeoutMs }: Test, groups: reado
   if (isSkipped) return print(`(skip) ${names.join(" > ")}`);
   const hasPassed = await attempt([...groups.flatMap(({ hooks }) => hooks.beforeEach), work], timeoutMs);
   const hasEnded = await attempt(groups.toReversed().flatMap(({ hooks }) => hooks.afterEach));
+  if (hasPassed && hasEnded) passCount++;
   print(`(${hasPassed && hasEnded ? "pass" : "fail"}) ${names.join(" > ")}`);
   // As in Bun, the event loop turns between tests.
   await new Promise(resolve => setTimeout(resolve));
@@ -79,4 +81,5 @@ async function runGroup(groups: readonly Group[]): Promise<void> {
 if (await attempt([() => import(resolve(positionals[1]!))])) await runGroup([file]);
 const report = values["reporter-outfile"];
 if (report !== undefined) writeFileSync(report, `<testsuite name="">${cases.join("")}</testsuite>`);
+print(` ${passCount} pass`);
 exit(hasFailed ? 1 : 0);

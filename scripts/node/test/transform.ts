@@ -1,6 +1,6 @@
 /** Turns the TypeScript of specs and of their child processes into JavaScript for Node.js. Runs on Node.js. */
 import { hash } from "node:crypto";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createRequire, stripTypeScriptTypes } from "node:module";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
@@ -12,17 +12,18 @@ const VERSION = ["./transform.ts", "../lower.ts"].map(file => readFileSync(new U
 
 /** Like Bun, this gives every module a `require`, and accepts JSON imports without an attribute. */
 export function transform(text: string): string {
-  const cached = join(CACHE, hash("sha1", VERSION + text));
-  try {
-    return readFileSync(cached, "utf8");
-  } catch {
-    const code = uncached(text);
-    const temporary = `${cached}.${process.pid}.${threadId}`;
-    mkdirSync(CACHE, { recursive: true });
-    writeFileSync(temporary, code);
-    renameSync(temporary, cached);
-    return code;
-  }
+  return readFileSync(transformedFile(text), "utf8");
+}
+
+/** Returns the path of a module with the result of `transform`. */
+export function transformedFile(text: string): string {
+  const cached = join(CACHE, `${hash("sha1", VERSION + text)}.mjs`);
+  if (existsSync(cached)) return cached;
+  const temporary = `${cached}.${process.pid}.${threadId}`;
+  mkdirSync(CACHE, { recursive: true });
+  writeFileSync(temporary, uncached(text));
+  renameSync(temporary, cached);
+  return cached;
 }
 
 function uncached(text: string): string {
@@ -41,10 +42,15 @@ function uncached(text: string): string {
 function stripTypes(text: string): string {
   // Node.js 24 lacks `accessor`, which only an older target replaces.
   const target = /^\s+accessor \w/m.test(text) ? "ES2024" : "ESNext";
+  // Specs count warnings, and this function is experimental.
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
   try {
     if (target === "ESNext") return stripTypeScriptTypes(text);
   } catch {
     // It has enums or parameter properties.
+  } finally {
+    process.emitWarning = emitWarning;
   }
   const ts = require("typescript-5.9") as typeof import("typescript-5.9");
   const compilerOptions = { target: ts.ScriptTarget[target], module: ts.ModuleKind.ESNext, verbatimModuleSyntax: true };
