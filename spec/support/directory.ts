@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { RedisClient } from "bun";
 import { directoryProgram } from "../../scripts/tools/redis.ts";
 
 /** Skips tests where no server can run. */
@@ -59,13 +59,12 @@ export class DirectoryServer implements AsyncDisposable {
   /** The file of the socket exists a moment before the server listens on it. */
   async #isUp(): Promise<boolean> {
     if (!existsSync(this.socket)) return false;
-    return await Bun.connect({ unix: this.socket, socket: { data() {} } }).then(
-      socket => {
-        socket.end();
-        return true;
-      },
-      () => false,
+    const socket = connect(this.socket);
+    const isUp = await new Promise<boolean>(resolve =>
+      socket.on("connect", () => resolve(true)).on("error", () => resolve(false)),
     );
+    socket.destroy();
+    return isUp;
   }
 
   async kill(): Promise<void> {
@@ -83,7 +82,7 @@ export class DirectoryServer implements AsyncDisposable {
 
   /** Runs a command on a connection of its own. */
   async command(name: string, ...args: string[]): Promise<unknown> {
-    const client = new RedisClient(this.url, { autoReconnect: false, enableOfflineQueue: false });
+    const client = new Bun.RedisClient(this.url, { autoReconnect: false, enableOfflineQueue: false });
     try {
       await client.connect();
       return await client.send(name, args);

@@ -1,5 +1,5 @@
 /** The globals of Bun that specs use, for Node.js. The package itself must not see them, so `Bun` is named `$Bun`. */
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inspect, isDeepStrictEqual } from "node:util";
 import { installFetch } from "./bun-fetch.ts";
@@ -20,6 +20,7 @@ function file(path: string) {
     json: async (): Promise<unknown> => JSON.parse(await text()),
     arrayBuffer: async () => (await bytes()).buffer,
     exists: async () => existsSync(path),
+    delete: async () => rmSync(path),
     get size() {
       return statSync(path).size;
     },
