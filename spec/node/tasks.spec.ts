@@ -47,11 +47,16 @@ const app = new AppFolder({
     await using pool = await Pool.connect("main");
     console.log(JSON.stringify([...(await use(pool)), await pool.run(sent, 2)]));`,
   "a.env": "APP_KEPT=1\nAPP_DELETED=1",
-  "preload.cjs": "globalThis.preloads = [...(globalThis.preloads ?? []), 'required'];",
+  "preload.cjs": `
+    globalThis.preloads = ["required"];
+    require.extensions[".ts"] = (module, path) =>
+      module._compile(require("node:fs").readFileSync(path, "utf8").replace("#uncompiled", "true"), path);`,
+  "hooked.ts": 'exports.isHooked = require("plasmid-store/tasks").task(module, "isHooked", () => #uncompiled);',
   "pre load.mjs": "globalThis.preloads.push('imported');",
   "sub/.keep": "",
   "probe.mjs": `
     import { url } from "node:inspector";
+    import { createRequire } from "node:module";
     import { Pool, task } from "plasmid-store/tasks";
     const observe = () => ({
       env: Object.keys(process.env).filter(name => name.startsWith("APP_")),
@@ -61,12 +66,17 @@ const app = new AppFolder({
       hasGc: typeof gc === "function",
       isInspected: url() !== undefined,
     });
-    const probe = task(import.meta, "probe", observe);
+    const probe = task(import.meta, "probe", async () => {
+      Promise.reject(new Error("ignored"));
+      await new Promise(setImmediate);
+      return observe();
+    });
     export async function compare() {
       delete process.env.APP_DELETED;
       process.chdir("sub");
       await using pool = await ${OPEN};
-      console.log(JSON.stringify([observe(), await pool.run(probe)]));
+      const { isHooked } = createRequire(import.meta.url)("./hooked.ts");
+      console.log(JSON.stringify([observe(), await pool.run(probe), await pool.run(isHooked)]));
     }`,
   "thread.mjs": `
     import { isMainThread, Worker } from "node:worker_threads";
@@ -111,14 +121,14 @@ test("tasks and actors can be in CommonJS, in TypeScript, in the main script, an
   expect([JSON.parse(stdout), stderr]).toEqual([[...COMMON_RESULTS, "odd", [2, 1], 1], ""]);
 }, 60_000);
 
-test("workers get the flags, variables and directory of their host, but not its code or inspector", async () => {
+test("workers get the flags, hooks, variables and directory of their host, but not its code or inspector", async () => {
   const flags = ["--env-file", "a.env", "-r", "./preload.cjs", "--expose-gc", "--input-type", "module"];
   const code = 'await (await import("./probe.mjs")).compare()';
-  const NODE_OPTIONS = '--inspect=127.0.0.1:0 --import "./pre load.mjs"';
+  const NODE_OPTIONS = '--inspect=127.0.0.1:0 --import "./pre load.mjs" --unhandled-rejections=none';
   const { stdout } = await run([...flags, "-e", code, "--", "first", "--second"], { NODE_OPTIONS });
-  const [host, worker] = JSON.parse(stdout);
+  const [host, worker, isHooked] = JSON.parse(stdout);
   expect(host).toMatchObject({ env: ["APP_KEPT"], preloads: ["required", "imported"], hasGc: true, isInspected: true });
-  expect(worker).toEqual({ ...host, isInspected: false });
+  expect([worker, isHooked]).toEqual([{ ...host, isInspected: false }, true]);
 }, 60_000);
 
 test("a thread can open a pool", async () => {

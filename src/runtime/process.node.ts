@@ -1,4 +1,4 @@
-import { createRequire } from "node:module";
+import { createRequire, findPackageJSON } from "node:module";
 import { Performance, performance } from "node:perf_hooks";
 import type { Obstacle } from "./process.ts";
 
@@ -26,13 +26,24 @@ export function mainFile(): string {
   return process.argv[1] ?? "";
 }
 
+export function runtimeFlags(): string {
+  return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+}
+
 export function resolveFrom(specifier: string, directory: string): string {
   return createRequire(`${directory}/`).resolve(specifier);
 }
 
-/** A path is parsed as a URL, in which `#`, `?` and `%` are special. */
-export function specifierOf(path: string): string {
-  return process.getBuiltinModule("node:url").pathToFileURL(path).href;
+export async function importFile(path: string): Promise<unknown> {
+  // In a URL, `#`, `?` and `%` are special.
+  const url = process.getBuiltinModule("node:url").pathToFileURL(path);
+  const load = createRequire(url);
+  // Compilers such as ts-node/register hook only `require`.
+  const isHooked = Object.hasOwn(load.extensions, /\.(c?ts|[jt]sx)$/.exec(path)?.[0] ?? "");
+  // Outside of a package, this may return the path that it was given.
+  const manifest = isHooked ? findPackageJSON(url) : undefined;
+  const isModule = manifest?.endsWith("/package.json") && load(manifest).type === "module";
+  return isHooked && !isModule ? load(path) : await import(url.href);
 }
 
 const neverNotified = new Int32Array(new SharedArrayBuffer(4));

@@ -33,14 +33,20 @@ export function mainFile(): string {
   return Bun.main;
 }
 
+/** The flags of the runtime itself, separated by spaces. */
+export function runtimeFlags(): string {
+  return process.execArgv.join(" ");
+}
+
 /** Resolves a module specifier from a directory. @throws if there is no such module */
 export function resolveFrom(specifier: string, directory: string): string {
   return Bun.resolveSync(specifier, directory);
 }
 
-/** Returns what to pass to `import()` for a file. */
-export function specifierOf(path: string): string {
-  return path;
+/** Evaluates the module in a file. */
+export function importFile(path: string): Promise<unknown> {
+  // bun-ignore TS100064: only the call knows the module.
+  return import(path);
 }
 
 export function sleepSync(ms: number): void {

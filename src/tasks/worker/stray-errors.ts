@@ -1,3 +1,4 @@
+import { runtimeFlags } from "../../runtime/process.ts";
 import { currentJob } from "../client/context.ts";
 import type { Runner } from "./runner.ts";
 
@@ -12,7 +13,7 @@ export function catchStrayErrors(runner: Runner): void {
     // Before 1.5, Bun does not restore the context of a rejection, so its task is unknown.
     if (!runner.survives(error, currentJob())) process.exit(1);
   });
-  if (/--unhandled-rejections[= ](warn|none)/.test(process.execArgv.join(" "))) return;
+  if (/--unhandled-rejections[= ](warn|none)/.test(runtimeFlags())) return;
   process.on("unhandledRejection", error => {
     if (process.listenerCount("unhandledRejection") === 1) process.emit("uncaughtException", error as Error);
   });
