@@ -21,7 +21,11 @@ export function ownKeyCount(object: object): number {
 /** Up to this length, listing all keys is faster than `inspect`. */
 const MAX_LISTED = 32;
 
-const OMIT_ELEMENTS = { showHidden: true, maxArrayLength: 0, depth: 0, customInspect: false, breakLength: Infinity };
+const OMIT_ELEMENTS = {
+  // Overrides what the application may have set in `inspect.defaultOptions`.
+  ...{ colors: false, getters: false, numericSeparator: false, sorted: false },
+  ...{ showHidden: true, maxArrayLength: 0, depth: 0, customInspect: false, compact: true, breakLength: Infinity },
+};
 
 // Named properties would follow these.
 const END_OF_ARRAY = /\[ \.\.\. \d+ more items, \[length\]: \d+ \]$/;
@@ -34,7 +38,7 @@ function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp):
   if (addon.countNames !== undefined) return addon.countNames(array) === names;
   // Indexes are listed first, and symbols last.
   if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
-  return end.test(inspect(array, { ...OMIT_ELEMENTS, compact: true }));
+  return end.test(inspect(array, OMIT_ELEMENTS));
 }
 
 const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);
@@ -48,3 +52,15 @@ export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
 }
 
 export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = isOrdinaryTypedArray;
+
+/** V8 aborts the process if an array needs more than 2^27 slots, which includes its room to grow. */
+export const MAX_ARRAY_LENGTH: number = 100_000_000;
+
+/** V8's identity hashes have 21 bits, so adding millions of keys takes quadratic time. */
+export const MAX_WEAK_KEYS: number = 1 << 20;
+
+export function isPool(buffer: ArrayBuffer, bytes: number): boolean {
+  const { isMarkedAsUntransferable } = process.getBuiltinModule("node:worker_threads");
+  // A pool has some extra bytes for alignment.
+  return bytes >= Buffer.poolSize && bytes <= Buffer.poolSize + 64 && isMarkedAsUntransferable(buffer);
+}

@@ -39,3 +39,14 @@ export function isOrdinaryAfterBufferRead(array: ArrayBufferView): boolean {
 export function ownKeyCount(object: object): number {
   return Reflect.ownKeys(object).length;
 }
+
+/** The most elements that the decoder puts into one array. JavaScriptCore throws at its own limit. */
+export const MAX_ARRAY_LENGTH: number = Number.POSITIVE_INFINITY;
+
+/** The number of keys above which a WeakSet gets slow. */
+export const MAX_WEAK_KEYS: number = Number.POSITIVE_INFINITY;
+
+/** Whether the runtime cuts unrelated Buffers out of this buffer. */
+export function isPool(_buffer: ArrayBuffer, _bytes: number): boolean {
+  return false;
+}

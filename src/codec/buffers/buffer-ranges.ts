@@ -13,16 +13,20 @@ export class BufferRanges {
   /** Offset of each range in the concatenated copy. */
   private readonly offsets: number[] = [];
 
-  /** `views` holds the byte range of each view, in any order. */
+  /**
+   * `views` holds the byte range of each view, in any order. With `isExact`, no other byte of the buffer is written: all
+   * gaps are omitted, and padding is zero.
+   */
   constructor(
     private readonly buffer: ArrayBuffer,
-    views: readonly (readonly [start: number, end: number])[],
+    private readonly views: readonly (readonly [start: number, end: number])[],
+    private readonly isExact: boolean,
   ) {
     const { starts, ends, offsets } = this;
     for (const [start, end] of views.toSorted((a, b) => a[0] - b[0])) {
       const from = start - (start % ALIGNMENT);
       const last = ends.length - 1;
-      if (last >= 0 && from - ends[last]! < MIN_GAP) {
+      if (last >= 0 && from - ends[last]! < (isExact ? ALIGNMENT : MIN_GAP)) {
         ends[last] = Math.max(ends[last]!, end);
       } else {
         starts.push(from);
@@ -63,7 +67,11 @@ export class BufferRanges {
     return this.offsets[low]! + start - this.starts[low]!;
   }
 
-  *parts(): Generator<Uint8Array, void> {
+  parts(): Iterable<Uint8Array> {
+    return this.isExact ? [this.copy()] : this.ranges();
+  }
+
+  private *ranges(): Generator<Uint8Array, void> {
     for (let i = 0; i < this.starts.length; i++) {
       yield new Uint8Array(this.buffer, this.starts[i]!, this.ends[i]! - this.starts[i]!);
     }
@@ -72,8 +80,13 @@ export class BufferRanges {
   /** Concatenates the ranges into a new buffer. */
   copy(): Uint8Array {
     const copy = new Uint8Array(this.bytes);
+    if (this.isExact) {
+      for (const [start, end] of this.views)
+        copy.set(new Uint8Array(this.buffer, start, end - start), this.offsetOf(start));
+      return copy;
+    }
     let at = 0;
-    for (const part of this.parts()) {
+    for (const part of this.ranges()) {
       copy.set(part, at);
       at += part.length;
     }

@@ -1,3 +1,4 @@
+import { isPool } from "../../runtime/object-size.ts";
 import { lengthOfAnyBuffer } from "./buffer-fields.ts";
 import { ALIGNMENT, BufferRanges } from "./buffer-ranges.ts";
 
@@ -52,16 +53,18 @@ export class UsedRanges {
 
   /**
    * Widens each extent to cover all views of its buffer, and drops the gaps between the views. Dropping gaps needs a
-   * copy, so an extent of `threshold` bytes or more does that only if the gaps are over half of it.
+   * copy, so an extent of `threshold` bytes or more does that only if the gaps are over half of it. The gaps in a pool
+   * are always dropped, because they hold the data of unrelated Buffers.
    */
   settle(threshold: number): void {
     for (const [buffer, extent] of this.extents ?? []) {
       if (extent.others.length === 0) continue;
-      const ranges = new BufferRanges(buffer, [[extent.start, extent.end], ...extent.others]);
+      const isExact = isPool(buffer, lengthOfAnyBuffer(buffer));
+      const ranges = new BufferRanges(buffer, [[extent.start, extent.end], ...extent.others], isExact);
       extent.start = ranges.start;
       extent.end = ranges.end;
       const span = extent.end - extent.start;
-      if (ranges.hasGaps && (span < threshold || 2 * ranges.bytes < span)) extent.ranges = ranges;
+      if (isExact || (ranges.hasGaps && (span < threshold || 2 * ranges.bytes < span))) extent.ranges = ranges;
     }
   }
 

@@ -1,3 +1,5 @@
+import { MAX_WEAK_KEYS } from "../../runtime/object-size.ts";
+import { EncodeError } from "../wire/errors.ts";
 import { type Layout, PendingList } from "./pending-list.ts";
 
 /** Up to this many objects, the memo scans an array instead of hashing. */
@@ -9,6 +11,9 @@ const MAX_PENDING = 16;
 /** Lists of up to this many objects are emptied and reused, which saves growing them again. */
 const MAX_RETAINED = 1 << 16;
 
+const TOO_MANY =
+  "the value has more objects than a Map of this runtime can track; split it, or encode it with { identity: false }";
+
 /**
  * Numbers objects from 0 in insertion order, and detects repeats.
  *
@@ -17,7 +22,7 @@ const MAX_RETAINED = 1 << 16;
  * 1. The first few objects are only scanned.
  * 2. Then a WeakSet answers whether an object is new. It is 40% cheaper than any table that also holds the numbers, and
  *    the number of a rare repeat is found by a scan.
- * 3. If there are many repeats, a Map replaces it.
+ * 3. If there are many repeats, or too many objects for a WeakSet, a Map replaces it.
  *
  * Long lists without repeats stay `pending` unless many similar objects follow.
  */
@@ -130,7 +135,11 @@ export class Memo {
 
   private store(object: object, number: number): void {
     if (this.table !== null) {
-      this.table.set(object, number);
+      try {
+        this.table.set(object, number);
+      } catch (cause) {
+        throw new EncodeError(TOO_MANY, "$", { cause });
+      }
       return;
     }
     const index = this.stored++;
@@ -138,6 +147,7 @@ export class Memo {
     this.numbers[index] = number;
     if (this.seen !== null) this.seen.add(object);
     else if (index === MAX_LINEAR_SCAN) this.startStage2();
+    if (index === MAX_WEAK_KEYS) this.useTable();
   }
 
   private startStage2(): void {

@@ -3,6 +3,7 @@ import type { PayloadReader } from "../extension.ts";
 import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
+import { MAX_STRING_LENGTH, TOO_LONG } from "../wire/text.ts";
 
 /** Writes a BigInt, always as an extension, because a MessagePack integer would decode as a number. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {
@@ -41,6 +42,7 @@ function readConstant(decoder: DecodeContext, size: number): undefined {
 export function readWideText(decoder: DecodeContext, size: number): string {
   const start = decoder.p;
   if (size % 2 === 1) decoder.fail(`a UTF-16 string has an odd size of ${size} bytes`, start);
+  if (size / 2 > MAX_STRING_LENGTH) decoder.fail(TOO_LONG, start);
   const end = start + size;
   decoder.p = end;
   let text = "";
@@ -51,7 +53,7 @@ export function readWideText(decoder: DecodeContext, size: number): string {
   return text;
 }
 
-const PIECE_BYTES = 1 << 30;
+const PIECE_BYTES = 1 << 28;
 
 export const scalarReaders: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReader>([
   [c.EXT_CONSTANT, readConstant],

@@ -57,7 +57,9 @@ export const sparseArray: Composite<unknown[]> = {
   create([mark, length]) {
     if (mark !== null || !(length === MAX_LENGTH || isIndex(length)) || length <= DENSE_LENGTH) return null;
     const array: unknown[] = [];
-    array.length = length;
+    // Setting `length` would make V8 allocate up to 256 MiB of empty slots.
+    array[length - 1] = undefined;
+    Reflect.deleteProperty(array, length - 1);
     return array;
   },
 

@@ -1,7 +1,8 @@
+import { MAX_ARRAY_LENGTH } from "../../runtime/object-size.ts";
 import * as c from "./constants.ts";
 import { DecodeError } from "./errors.ts";
 import { locate, type PathContext } from "./locate.ts";
-import { latin1Slice, readText } from "./text.ts";
+import { latin1Slice, readText, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
@@ -111,6 +112,8 @@ export abstract class Input {
   claim(count: number): void {
     this.budget -= count;
     if (this.budget < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
+    if (count > MAX_ARRAY_LENGTH)
+      this.fail(`${count} elements exceed this runtime's limit for a container`, this.p - 1);
   }
 
   /** @internal Undoes an advance `claim` just before a nested container claims the same elements again. */
@@ -245,7 +248,7 @@ export abstract class Input {
       const text = this.readWindowed(p, end);
       if (text !== null) return text;
     }
-    return readText(this.bytes, p, end) ?? this.fail("invalid UTF-8", p);
+    return readText(this.bytes, p, end) ?? this.fail(textProblem(size), p);
   }
 
   /**

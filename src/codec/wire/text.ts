@@ -1,3 +1,5 @@
+import { constants } from "node:buffer";
+
 /**
  * Writes as much of a string as fits at `offset`, and returns the byte count. This Buffer method also accepts a plain
  * Uint8Array. It is the fastest UTF-8 encoder available; passing a length would cost 5%.
@@ -19,8 +21,14 @@ const CACHED_BYTES = 16;
 /** Up to this size a loop checks for ASCII; longer strings go straight to the native decoder. */
 const SCANNED_BYTES = 48;
 const SLOTS = 2048;
-/** `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string. */
-const MAX_SLICED_BYTES = 0x7fffffff;
+
+export const MAX_STRING_LENGTH: number = constants.MAX_STRING_LENGTH;
+export const TOO_LONG = `a string of more than ${MAX_STRING_LENGTH} characters, which is this runtime's limit`;
+
+/** Explains why `readText` returned null for this many bytes. */
+export function textProblem(size: number): string {
+  return size > MAX_STRING_LENGTH ? `invalid UTF-8, or ${TOO_LONG}` : "invalid UTF-8";
+}
 
 /** Direct-mapped cache of short ASCII strings. Comparing ten bytes is five times faster than allocating a string. */
 const recent: string[] = new Array(SLOTS).fill("");
@@ -68,7 +76,8 @@ export function isAsciiAt(text: string, bytes: Uint8Array, p: number): boolean {
 }
 
 function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
-  if (end - start > MAX_SLICED_BYTES) return readStrictly(bytes, start, end);
+  // `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string.
+  if (end - start > MAX_STRING_LENGTH) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
   // U+FFFD may replace invalid UTF-8 or be part of the original string. Strict decoding distinguishes the two.
   return text.includes("\uFFFD") ? readStrictly(bytes, start, end) : text;
