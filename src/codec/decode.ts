@@ -1,3 +1,4 @@
+import { isUint8Array } from "node:util/types";
 import { checkOptions } from "../base/arguments.ts";
 import { DECODER_OPTION_NAMES, Decoder, type DecoderOptions } from "./decoder.ts";
 
@@ -23,7 +24,8 @@ let cachedDecoder: Decoder | null = null;
  * @example `console.log(decode(encode(new Map([["a", 1n]])))); // Map(1) { "a" => 1n }`
  */
 export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("decode() needs a Uint8Array; wrap other buffers in one");
+  if (!(bytes instanceof Uint8Array || isUint8Array(bytes)))
+    throw new TypeError("decode() needs a Uint8Array; wrap other buffers in one");
   if (options !== undefined && options !== null) {
     checkOptions(options, "{ buffers }", OPTION_NAMES);
     return new Decoder(options, true).decode(bytes, options.buffers, options.references);

@@ -1,3 +1,4 @@
+import { isMap, isSet } from "node:util/types";
 import { inspect } from "../runtime/values.ts";
 import { customOf } from "./classes/serializers.ts";
 import { nativeAncestor } from "./classes/unsupported-reasons.ts";
@@ -108,8 +109,8 @@ class Copier {
 
 function emptyContainerLike(value: object): object | undefined {
   if (Array.isArray(value)) return [];
-  if (value instanceof Map) return new Map();
-  if (value instanceof Set) return new Set();
+  if (value instanceof Map || isMap(value)) return new Map();
+  if (value instanceof Set || isSet(value)) return new Set();
   return nativeAncestor(value) === null ? {} : undefined;
 }
 

@@ -1,5 +1,6 @@
 // The operations of a Set, for a SharedSet and any other set. Unlike a Set's own, they compare arrays by their elements.
 
+import { isMap, isSet } from "node:util/types";
 import { identityOf, isArrayKey, type Key, type ScalarKey } from "./keys.ts";
 
 /** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
@@ -64,7 +65,7 @@ function membershipOf(other: SetLike<unknown>): (member: Key) => boolean {
 }
 
 function comparesByReference(other: SetLike<unknown>): boolean {
-  return other instanceof Set || other instanceof Map;
+  return other instanceof Set || other instanceof Map || isSet(other) || isMap(other);
 }
 
 /** Returns the size of the argument of a set operation. @throws TypeError, as a Set does, if it is not like a set */

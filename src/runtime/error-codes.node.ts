@@ -1,9 +1,21 @@
 const { toString: sourceOf } = Function.prototype;
 
-/** Node.js exports none of these classes. It marks all of them with a symbol, except AbortError. */
+/** Base classes that Node.js does not mark with a symbol, and a part of their source. */
+const UNMARKED: ReadonlyMap<unknown, string> = new Map([
+  ["AbortError", "codes.ERR_INVALID"],
+  ["SystemError", "kIsNodeError"],
+]);
+
+/** Node.js exports none of these classes. Most hide behind a `constructor` getter, which returns a standard class. */
 export function isPrototypeOfErrorCode(prototype: object, isStandard: (parent: object) => boolean): boolean {
-  if (!isStandard(Object.getPrototypeOf(prototype) as object)) return false;
+  const parent = Object.getPrototypeOf(prototype) as object | null;
+  if (parent === null) return false;
+  const { get, value: type } = Object.getOwnPropertyDescriptor(prototype, "constructor") ?? {};
+  if (!isStandard(parent))
+    return (get !== undefined || type?.name === "NodeError") && isPrototypeOfErrorCode(parent, isStandard);
   if (Object.getOwnPropertySymbols(prototype).some(key => key.description === "kIsNodeError")) return true;
-  const type: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
-  return typeof type === "function" && type.name === "AbortError" && sourceOf.call(type).includes("codes.ERR_INVALID");
+  const part = typeof type === "function" ? UNMARKED.get(type.name) : undefined;
+  return part !== undefined && sourceOf.call(type).includes(part);
 }
+
+export const ORIGIN: ReadonlySet<string | symbol> = new Set();

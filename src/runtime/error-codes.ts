@@ -10,3 +10,12 @@ export function isPrototypeOfErrorCode(prototype: object, isStandard: (parent: o
   const toText = own("toString");
   return typeof own("code") === "string" && typeof toText === "function" && isNative(toText);
 }
+
+/** Properties in which the engine records where an error was created. They are not encoded. */
+export const ORIGIN: ReadonlySet<string | symbol> = new Set([
+  "line",
+  "column",
+  "sourceURL",
+  "originalLine",
+  "originalColumn",
+]);

@@ -1,23 +1,20 @@
 // Node.js implements many of its classes and functions in JavaScript, so their source does not show that they are
-// built in. They are recognized as the exports of its modules, which stay the same when a polyfill replaces a global.
+// built in. Neither does a global's value, which a polyfill may have replaced.
 
 const { toString: sourceOf } = Function.prototype;
 
 const MODULE_EXPORTS: Readonly<Record<string, string>> = {
-  buffer: "Blob Buffer File atob btoa",
-  fs: "Dirent",
   assert: "AssertionError",
-  url: "URL URLSearchParams URLPattern",
-  util: "TextDecoder TextEncoder",
+  buffer: "Blob Buffer File atob btoa",
+  crypto: "KeyObject X509Certificate",
+  fs: "Dirent",
   timers: "clearImmediate clearInterval clearTimeout setImmediate setInterval setTimeout",
-  worker_threads: "BroadcastChannel",
-  "stream/web":
-    "CompressionStream DecompressionStream ReadableStream TextDecoderStream TextEncoderStream TransformStream WritableStream",
+  url: "URL URLSearchParams",
+  util: "MIMEParams MIMEType",
 };
 
 /** No module exports these, so a polyfill that has replaced the global passes for them. */
-const GLOBALS =
-  "AbortController AbortSignal Crypto CryptoKey CustomEvent DOMException Event EventTarget FormData Headers MessageEvent Performance Request Response SubtleCrypto WebSocket fetch queueMicrotask structuredClone";
+const GLOBALS = "Crypto Navigator Performance SubtleCrypto fetch queueMicrotask structuredClone";
 
 /** Finds the built-in function of each name, on first use. */
 const finders = new Map<unknown, () => unknown>([
@@ -26,11 +23,31 @@ const finders = new Map<unknown, () => unknown>([
     names.split(" ").map(name => [name, () => Reflect.get(process.getBuiltinModule(module)!, name)] as const),
   ),
   ["now", () => process.getBuiltinModule("node:perf_hooks").Performance.prototype.now],
+  ["DOMException", thrownDomException],
 ]);
+
+function thrownDomException(): unknown {
+  try {
+    return process.getBuiltinModule("node:buffer").atob("!");
+  } catch (error) {
+    return (error as Error).constructor;
+  }
+}
+
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+const ownValue = (object: object, key: PropertyKey): unknown => Object.getOwnPropertyDescriptor(object, key)?.value;
+
+/** Recognizes classes such as URL and Headers. Unlike their polyfills, they have both a tag and an inspect method. */
+function isWebClass(type: object, name: unknown): boolean {
+  if (typeof name !== "string" || !(name in globalThis)) return false;
+  const prototype = Object(ownValue(type, "prototype")) as object;
+  return ownValue(prototype, Symbol.toStringTag) === name && Object.hasOwn(prototype, INSPECT);
+}
 
 export function isNative(callable: object): boolean {
   if (/\{\s*\[native code\]\s*\}\s*$/.test(sourceOf.call(callable).slice(-40))) return true;
-  const find = finders.get(Object.getOwnPropertyDescriptor(callable, "name")?.value);
+  const name = ownValue(callable, "name");
   // Fake timers also replace the exports of node:timers, but have the property `clock`.
-  return find?.() === callable && !Object.hasOwn(callable, "clock");
+  return isWebClass(callable, name) || (finders.get(name)?.() === callable && !Object.hasOwn(callable, "clock"));
 }

@@ -1,3 +1,4 @@
+import { Blob as NodeBlob } from "node:buffer";
 import * as types from "node:util/types";
 
 const TESTS = Object.entries({
@@ -25,4 +26,20 @@ export function nativeClassOf(object: object): string | null {
 
 export function wrongReceiverTest(_method: unknown): (value: object) => boolean {
   return () => false;
+}
+
+/** It loads the HTTP client, which takes longer than loading this package. */
+export const isHeadersLazy: boolean = true;
+
+/** Slices and Blobs of files also have an own `constructor`. */
+export function isBlobState(blob: Blob, key: string | symbol): boolean {
+  if (typeof key === "string") return key === "constructor" && blob.constructor === NodeBlob;
+  return (
+    Symbol.keyFor(key) === undefined && /^(kHandle|kLength|kType|kNotCloneable|state)$/.test(key.description ?? "")
+  );
+}
+
+/** Node.js 26 keeps the nanoseconds for `mtimeInstant` and the like under unique symbols. */
+export function isStatsDetail(key: symbol): boolean {
+  return /^partial(A|M|C|Birth)timeNs$/.test(key.description ?? "");
 }

@@ -51,3 +51,16 @@ export function wrongReceiverTest(method: unknown): (value: object) => boolean {
   } catch {}
   return () => false;
 }
+
+/** Whether reading the global `Headers` is so slow that the codec waits until it needs the class. */
+export const isHeadersLazy: boolean = false;
+
+/** Whether an own property of a Blob is the runtime's, and not the application's. */
+export function isBlobState(_blob: Blob, _key: string | symbol): boolean {
+  return false;
+}
+
+/** Whether a key holds a detail of `fs.Stats` that no other process could restore. */
+export function isStatsDetail(_key: symbol): boolean {
+  return false;
+}

@@ -3,8 +3,9 @@
 /**
  * Whether a class is defined under node_modules. Calls the constructor, and aborts it when it looks up
  * `new.target.prototype`: JavaScriptCore does that inside the constructor's frame, before its first statement.
+ * A runtime that cannot tell returns undefined.
  */
-export function isFromPackage(type: object): boolean {
+export function isFromPackage(type: object): boolean | undefined {
   const abort = new Error();
   let stack = "";
   const target = new Proxy(class {}, {

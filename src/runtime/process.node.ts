@@ -30,8 +30,19 @@ export function runtimeFlags(): string {
   return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
 }
 
+/** Of a package with two builds, this picks the one for `import`, unless the application has required the other. */
 export function resolveFrom(specifier: string, directory: string): string {
-  return createRequire(`${directory}/`).resolve(specifier);
+  const { cache, resolve } = createRequire(`${directory}/`);
+  const attempt = (options?: object) => {
+    try {
+      return resolve(specifier, options);
+    } catch {
+      return undefined;
+    }
+  };
+  const required = attempt();
+  if (required !== undefined && required in cache) return required;
+  return attempt({ conditions: new Set(["node", "import", "module-sync"]) }) ?? resolve(specifier);
 }
 
 export async function importFile(path: string): Promise<unknown> {

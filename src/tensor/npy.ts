@@ -1,3 +1,4 @@
+import { isArrayBuffer, isUint8Array } from "node:util/types";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { arrayOf, DTYPES, type DType } from "./dtype.ts";
 import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } from "./layout.ts";
@@ -35,8 +36,8 @@ const dtypes = new Map(DTYPES.map(dtype => [codeOf(dtype), dtype]));
  * ```
  */
 export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
-  const bytes = file instanceof ArrayBuffer ? new Uint8Array(file) : file;
-  if (!(bytes instanceof Uint8Array)) {
+  const bytes = isArrayBuffer(file) ? new Uint8Array(file) : file;
+  if (!isUint8Array(bytes)) {
     throw new InvalidArgumentError("fromNpy() needs the bytes of a file", {}, "Pass await readFile(path).");
   }
   const layout = npyLayout(bytes, bytes.length);

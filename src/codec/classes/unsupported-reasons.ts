@@ -1,3 +1,4 @@
+import * as types from "node:util/types";
 import { isNative } from "../../runtime/is-native.ts";
 import { isFromPackage } from "../../runtime/package-class.ts";
 import type { Callable } from "./callable.ts";
@@ -45,7 +46,7 @@ const PLAIN_ERROR = "copy it to a plain Error, as encode() does with { plainErro
 
 /** Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports. */
 export function objectReason(value: object, isKnown: boolean): string {
-  if (value instanceof Promise) return "promises are not data; await it first";
+  if (value instanceof Promise || types.isPromise(value)) return "promises are not data; await it first";
   if (value instanceof WeakMap || value instanceof WeakSet || value instanceof WeakRef) {
     return "its contents can't be listed; use a Map, a Set or the target object instead";
   }
@@ -58,8 +59,8 @@ export function objectReason(value: object, isKnown: boolean): string {
   }
   const type = constructorOf(value);
   if (type === undefined) return NO_CLASS;
-  if (type.name === "Table" && "schema" in value && isFromPackage(type)) return ARROW_TABLE;
-  const isError = value instanceof Error;
+  if (type.name === "Table" && "schema" in value && isFromPackage(type) !== false) return ARROW_TABLE;
+  const isError = value instanceof Error || types.isNativeError(value);
   if (isError && isNative(type)) {
     return `its class ${type.name} is not available to decoders; ${PLAIN_ERROR}`;
   }
@@ -147,6 +148,8 @@ export function isObjectPrototype(prototype: object): boolean {
 
 /** Returns the `constructor` property of a prototype itself, not an inherited one. */
 export function ownConstructor(prototype: object): (Callable & { prototype?: unknown }) | undefined {
-  const ctor = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value as unknown;
+  const descriptor = Object.getOwnPropertyDescriptor(prototype, "constructor");
+  // `node --frozen-intrinsics` replaces the property with a getter, and attaches the value to that.
+  const ctor: unknown = descriptor?.value ?? (descriptor?.get as { value?: unknown } | undefined)?.value;
   return typeof ctor === "function" ? (ctor as Callable) : undefined;
 }

@@ -55,7 +55,9 @@ const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.
  */
 function isSloppy(fn: Function): boolean {
   try {
-    return callerOf?.call(fn) === null;
+    // In Node.js 24, it is an own property of such functions.
+    const own = Object.getOwnPropertyDescriptor(fn, "caller");
+    return (own?.configurable === false ? own.value : callerOf?.call(fn)) === null;
   } catch {
     return false;
   }

@@ -88,7 +88,7 @@ function missingReason(fn: Function, missing: readonly string[]): string {
   const names = missing.map(name => (name === "this" ? "this: this" : name)).join(", ");
   const plural = missing.length > 1 ? "are" : "is";
   const name = fn.name === "" || !isVariableName(fn.name) ? "fn" : fn.name;
-  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules${sourceOf(fn).isClass ? PACKAGE_CLASS : ""}`;
+  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules on Bun${sourceOf(fn).isClass ? PACKAGE_CLASS : ""}`;
 }
 
 /** Rejects source text unless the caller enabled the `code` option. */

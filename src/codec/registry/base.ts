@@ -4,7 +4,7 @@ import type { Composite, Leaf } from "../extension.ts";
 import { nullObject } from "../types/collections.ts";
 import { instance } from "../types/instance.ts";
 import { opaqueType } from "../types/opaque.ts";
-import { equivalentType, typeByPrototype } from "./by-prototype.ts";
+import { addTypesFor, equivalentType, typeByPrototype } from "./by-prototype.ts";
 
 /** Returns an object's extension type, ignoring subclasses and own properties; null for arrays and plain objects. */
 export function baseTypeOf(value: object): Leaf | Composite | null {
@@ -23,6 +23,7 @@ export function baseTypeOf(value: object): Leaf | Composite | null {
 
 /** Returns the nearest prototype in the chain that is Array's or has an extension type, or null. */
 export function basePrototypeOf(prototype: object): object | null {
+  addTypesFor(prototype);
   for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     if (at === Array.prototype || typeByPrototype.has(at)) return at;
   }

@@ -1,3 +1,4 @@
+import { isHeadersLazy } from "../../runtime/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -34,17 +35,27 @@ export const objectTypes = [
   temporal,
 ] as unknown as readonly (Leaf | Composite)[];
 
-export const typeByPrototype: Map<object, Leaf | Composite> = new Map(
-  objectTypes.flatMap(type => type.prototypes.map(prototype => [prototype, type] as const)),
-);
+export const typeByPrototype: Map<object, Leaf | Composite> = new Map();
 
 /** The types with internal slots, by the names of their built-in classes. */
-const typeByName = new Map<string, Leaf | Composite>();
-for (const type of objectTypes) {
-  if (type.isInstance === undefined) continue;
-  for (const prototype of type.prototypes) typeByName.set(ownConstructor(prototype)?.name ?? "", type);
+const typeByName = new Map<string, Leaf | Composite>([["File", blob as unknown as Composite]]);
+
+function addType(type: Leaf | Composite): void {
+  for (const prototype of type.prototypes) {
+    typeByPrototype.set(prototype, type);
+    if (type.isInstance !== undefined) typeByName.set(ownConstructor(prototype)?.name ?? "", type);
+  }
 }
-typeByName.set("File", blob as unknown as Composite);
+
+let lacksHeaders = isHeadersLazy;
+for (const type of objectTypes) if (type !== (headers as unknown) || !lacksHeaders) addType(type);
+
+/** Adds the type of Headers to the tables, if that was put off and this prototype may need it. */
+export function addTypesFor(prototype: object): void {
+  if (!lacksHeaders || !("append" in prototype && "forEach" in prototype && "Headers" in globalThis)) return;
+  lacksHeaders = false;
+  addType(headers as unknown as Composite);
+}
 
 const equivalents = new WeakMap<object, Leaf | Composite | null>();
 
@@ -66,6 +77,7 @@ function findEquivalent(prototype: object): Leaf | Composite | undefined {
   if (isCodedPrototype(prototype)) return error as unknown as Composite;
   const ctor = ownConstructor(prototype);
   if (ctor === undefined) return undefined;
+  addTypesFor(prototype);
   const type = typeByName.get(ctor.name);
   if (type !== undefined && ctor.prototype === prototype && isEngineClass(ctor, ctor.name)) return type;
   if (replacesDate(ctor)) return date as unknown as Leaf;

@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
 import { isNative } from "../../runtime/is-native.ts";
+import { isStatsDetail } from "../../runtime/native-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isEngineClass } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
@@ -179,7 +180,7 @@ function isOmitted(value: object, key: string | symbol, code: boolean): boolean 
   if (key === "toJSON" && ArrayBuffer.isView(value) && typeof descriptor.value === "function") {
     if (isNative(descriptor.value as Callable)) return true;
   }
-  if (descriptor.enumerable === true) return false;
+  if (descriptor.enumerable === true) return typeof key === "symbol" && isStatsDetail(key);
   if (typeof key === "symbol" && symbolReason(key) !== null) return true;
   const member = descriptor.value as unknown;
   if (typeof member === "symbol") return symbolReason(member) !== null;
@@ -247,7 +248,7 @@ function mayDefine(array: readonly unknown[], key: string, value: unknown): bool
   return String(Number(key) >>> 0) !== key || key === "4294967295" || Object.hasOwn(array, key);
 }
 
-function integrityLevelOf(value: object): number {
+export function integrityLevelOf(value: object): number {
   if (Object.isExtensible(value)) return EXTENSIBLE;
   // V8 overlooks the writable length of an empty array.
   if (Object.isFrozen(value) && (!Array.isArray(value) || hasFixedLength(value))) return FROZEN;

@@ -1,3 +1,4 @@
+import { isBlobState } from "../../runtime/native-class.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
@@ -29,7 +30,7 @@ export const blob: Composite<Blob> = {
   pairs: false,
   step: () => "",
   partsToCreate: 4,
-  owns: (value, key) => isPolyfill(EngineBlob, value) || (typeof key === "symbol" && isInternalKey(key)),
+  owns: (value, key) => isPolyfill(EngineBlob, value) || isBlobState(value as Blob, key),
 
   parts(value, encoder) {
     const blobs = encoder.attachment;
@@ -48,14 +49,6 @@ export const blob: Composite<Blob> = {
 
   fill: (_, parts) => parts.length === 4,
 };
-
-let internalKeys: readonly symbol[] | undefined;
-
-/** Node.js keeps the state of a Blob in properties. */
-function isInternalKey(key: symbol): boolean {
-  internalKeys ??= Object.getOwnPropertySymbols(new EngineFile([], ""));
-  return internalKeys.includes(key);
-}
 
 /** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */
 function describeBlob(value: Blob): readonly [type: string, name: string | null, lastModified: number | null] {

@@ -1,4 +1,4 @@
-import { isPrototypeOfErrorCode } from "../../runtime/error-codes.ts";
+import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/error-codes.ts";
 import { isNative } from "../../runtime/is-native.ts";
 import {
   accepts,
@@ -36,8 +36,6 @@ const isError = Error.isError as (value: unknown) => boolean;
 const HIDDEN = ["message", "cause", "errors", "error", "suppressed"];
 /** Properties that Node's coded errors (`ERR_*`) inherit. The decoder restores them as own properties. */
 const INHERITED = ["code", "name"];
-/** Properties in which JavaScriptCore records where an error was created. They are not encoded. */
-const ORIGIN: ReadonlySet<string | symbol> = new Set(["line", "column", "sourceURL", "originalLine", "originalColumn"]);
 /** Errors that the decoder created. It deletes their `ORIGIN` properties, so any they have are the application's. */
 const decoded = new WeakSet<object>();
 
@@ -121,8 +119,8 @@ export function isLegacyError(value: object): boolean {
 
 /** Whether `plainErrors` applies, so that an error of an unregistered class is written as a built-in error. */
 export function isPlainError(value: object, { plainErrors }: TypeOptions): boolean {
-  if (!plainErrors || !(value instanceof EngineError) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
-    return false;
+  if (!plainErrors || !(value instanceof EngineError || isError(value))) return false;
+  if (isStandardPrototype(Object.getPrototypeOf(value) as object | null)) return false;
   const ctor = constructorOf(value);
   if (ctor === undefined || nameOf(ctor) !== undefined) return false;
   // Bun's module loading errors lack Error's internal slots, but have getters for the same properties.
@@ -141,7 +139,12 @@ function inheritedParts(value: Error & { readonly code?: unknown }, kind: string
 
 /** Whether this is the prototype of errors with a Node error code, such as ERR_INVALID_ARG_TYPE. Each code has its own. */
 export function isCodedPrototype(prototype: object): boolean {
-  return !kindOfPrototype.has(prototype) && isPrototypeOfErrorCode(prototype, parent => kindOfPrototype.has(parent));
+  return !kindOfPrototype.has(prototype) && isPrototypeOfErrorCode(prototype, isStandardPrototype);
+}
+
+/** Under Jest, the errors of Node.js are from another realm. */
+function isStandardPrototype(prototype: object | null): boolean {
+  return prototype !== null && (kindOfPrototype.has(prototype) || kindOfOtherContext(prototype) !== undefined);
 }
 
 const EngineDOMException = domExceptionClass();
@@ -174,7 +177,7 @@ export const domException: Composite<DOMException> = {
     const foreign = isPolyfill(EngineDOMException, value);
     const name = foreign ? String(value.name) : domName.call(value);
     const message = foreign ? String(value.message) : domMessage.call(value);
-    const stack: unknown = encoder.errorStacks ? Object.getOwnPropertyDescriptor(value, "stack")?.value : undefined;
+    const stack: unknown = encoder.errorStacks && Object.hasOwn(value, "stack") ? value.stack : undefined;
     return stack === undefined ? [name, message] : [name, message, stack];
   },
 

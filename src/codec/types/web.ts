@@ -1,4 +1,4 @@
-import { wrongReceiverTest } from "../../runtime/native-class.ts";
+import { isHeadersLazy, wrongReceiverTest } from "../../runtime/native-class.ts";
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
@@ -72,11 +72,37 @@ interface Pairs {
 
 type PairsClass<T> = { readonly name: string; readonly prototype: T; new (): T };
 
+/** A built-in class, with the methods that it had when it was found. */
+function findPairs<T extends Pairs>(name: string) {
+  const type = engineClass<PairsClass<T>>(name);
+  const { forEach, has } = type.prototype;
+  const method = Reflect.get(type.prototype, INSPECT) ?? Reflect.get(type.prototype, "getSetCookie");
+  return { type, forEach, has, isWrongClass: wrongReceiverTest(method) };
+}
+
+type FoundPairs<T extends Pairs> = ReturnType<typeof findPairs<T>>;
+
+const paramsClass = findPairs<URLSearchParams>("URLSearchParams");
+
 export const searchParams: Composite<URLSearchParams> = {
-  ...pairsType(c.EXT_SEARCH_PARAMS, engineClass<PairsClass<URLSearchParams>>("URLSearchParams")),
+  ...pairsType(c.EXT_SEARCH_PARAMS, () => paramsClass),
+  prototypes: [paramsClass.type.prototype],
   refine: (value, encoder) => (encoder.stateOf(UrlLinks).ownerOf(value) === undefined ? undefined : linkedParams),
 };
-export const headers = pairsType(c.EXT_HEADERS, engineClass<PairsClass<Headers>>("Headers"));
+
+let headersClass = isHeadersLazy ? undefined : findPairs<Headers>("Headers");
+
+function findHeaders(): FoundPairs<Headers> {
+  headersClass ??= findPairs("Headers");
+  return headersClass;
+}
+
+export const headers: Composite<Headers> = {
+  ...pairsType(c.EXT_HEADERS, findHeaders),
+  get prototypes() {
+    return [findHeaders().type.prototype];
+  },
+};
 
 /** The `searchParams` of a URL in the same message. The decoder gets them from that URL, so they stay linked. */
 const linkedParams: Composite = {
@@ -87,23 +113,19 @@ const linkedParams: Composite = {
 /** Estimated time per pair of headers, since Bun compares each new name with all earlier ones. */
 const MS_PER_NAME_PAIR = 10e-6;
 
-function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composite<T> {
-  const { forEach, has } = type.prototype;
-  const isWrongClass = wrongReceiverTest(
-    Reflect.get(type.prototype, INSPECT) ?? Reflect.get(type.prototype, "getSetCookie"),
-  );
+function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): Omit<Composite<T>, "prototypes"> {
   return {
     kind: "composite",
     code,
-    prototypes: [type.prototype],
-    isInstance: value => !isWrongClass(value) && accepts(() => has.call(value as T, "a"), value),
+    isInstance: value => !found().isWrongClass(value) && accepts(() => found().has.call(value as T, "a"), value),
     isBare: isEmptyAndExtensible,
     pairs: false,
     step: entryStep,
     partsToCreate: 0,
-    owns: value => isPolyfill(type, value),
+    owns: value => isPolyfill(found().type, value),
 
     parts(value) {
+      const { type, forEach } = found();
       const parts: string[] = [];
       const add = (entry: string, name: string) => void parts.push(name, entry);
       if (!isPolyfill(type, value)) {
@@ -119,7 +141,7 @@ function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composit
       return parts;
     },
 
-    create: () => new (currentClass(type, "append"))(),
+    create: () => new (currentClass(found().type, "append"))(),
 
     fill(object, parts, decoder) {
       if (parts.length % 2 === 1) return false;

@@ -4,7 +4,7 @@ import type { TypeOptions } from "../../codec/context.ts";
 import { isReference } from "../../codec/graph/unsupported-value.ts";
 import { baseTypeOf } from "../../codec/registry/base.ts";
 import { typeOf } from "../../codec/registry/select.ts";
-import { withExtras } from "../../codec/registry/with-extras.ts";
+import { FROZEN, integrityLevelOf, withExtras } from "../../codec/registry/with-extras.ts";
 import { nullObject } from "../../codec/types/collections.ts";
 import { instance } from "../../codec/types/instance.ts";
 import * as f from "../format.ts";
@@ -31,7 +31,7 @@ export function kindOf(object: object, prototype: object | null): Kind | null {
 
 /** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */
 export function isOnlyFrozen(object: object, keys: number): boolean {
-  if (!Object.isFrozen(object) || Reflect.ownKeys(object).length !== keys) return false;
+  if (integrityLevelOf(object) !== FROZEN || Reflect.ownKeys(object).length !== keys) return false;
   return codecTypeOf(object, Object.getPrototypeOf(object)) === withExtras;
 }
 
