@@ -9,6 +9,17 @@ import { expectSame } from "./same.ts";
 
 const buffer = () => new ArrayBuffer(8);
 
+const temporal: Readonly<Record<string, () => object>> = {
+  Instant: () => Temporal.Instant.from("2020-01-01T00:00Z"),
+  ZonedDateTime: () => Temporal.ZonedDateTime.from("2024-10-27T02:30+01:00[Europe/Paris]"),
+  PlainDate: () => Temporal.PlainDate.from("2020-01-01"),
+  PlainTime: () => Temporal.PlainTime.from("10:00"),
+  PlainDateTime: () => Temporal.PlainDateTime.from("2020-01-01T10:00"),
+  PlainYearMonth: () => Temporal.PlainYearMonth.from("2020-01"),
+  PlainMonthDay: () => Temporal.PlainMonthDay.from("01-01"),
+  Duration: () => Temporal.Duration.from({ hours: 1 }),
+};
+
 /** Creates one object of each built-in class that the codec supports. */
 const builtins: Readonly<Record<string, () => object>> = {
   Map: () => new Map([[1, 2]]),
@@ -53,14 +64,7 @@ const builtins: Readonly<Record<string, () => object>> = {
   URLSearchParams: () => new URLSearchParams("a=b"),
   Headers: () => new Headers({ a: "b" }),
   Blob: () => new Blob(["a"]),
-  Instant: () => Temporal.Instant.from("2020-01-01T00:00Z"),
-  ZonedDateTime: () => Temporal.ZonedDateTime.from("2024-10-27T02:30+01:00[Europe/Paris]"),
-  PlainDate: () => Temporal.PlainDate.from("2020-01-01"),
-  PlainTime: () => Temporal.PlainTime.from("10:00"),
-  PlainDateTime: () => Temporal.PlainDateTime.from("2020-01-01T10:00"),
-  PlainYearMonth: () => Temporal.PlainYearMonth.from("2020-01"),
-  PlainMonthDay: () => Temporal.PlainMonthDay.from("01-01"),
-  Duration: () => Temporal.Duration.from({ hours: 1 }),
+  ...("Temporal" in globalThis ? temporal : {}),
 };
 
 /** Creates objects that the codec does not support, and must refuse with any prototype. */
@@ -363,7 +367,7 @@ describe("Node.js errors with a code", () => {
           thrown.message,
           thrown.stack,
         ]);
-        expect([back instanceof Error, Object.keys(back)]).toEqual([true, []]);
+        expect([back instanceof Error, Object.keys(back)]).toEqual([true, Object.keys(thrown)]);
         if (thrown instanceof TypeError) expect(back).toBeInstanceOf(TypeError);
       }
       const more = Object.assign(thrown, { path: "/a" });

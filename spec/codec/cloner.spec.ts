@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, test } from "bun:test";
+import { openAsBlob } from "node:fs";
 import { Cloner } from "../../src/codec/cloner.ts";
 import { capture, decode, encode, encodeAsync, register, unregister } from "../../src/codec/index.ts";
 import fc from "../support/fast-check.ts";
@@ -7,6 +8,7 @@ import { expectSame } from "./same.ts";
 import { samples } from "./samples.ts";
 import { anything } from "./values.ts";
 
+const file = await openAsBlob(import.meta.path);
 const cloner = new Cloner({});
 const clone = (value: unknown) => cloner.clone(value, bytes => new Uint8Array(bytes));
 
@@ -45,7 +47,7 @@ describe("a clone", () => {
 describe("encodeAsync captures a value with Blobs at the call", () => {
   test.each([
     ["a Blob", () => new Blob(["text"])],
-    ["a file", () => Bun.file(import.meta.path)],
+    ["a file", () => file],
   ])("%s", async (_, blobOf) => {
     const value = { blob: blobOf(), id: 1, list: [1], small: new Uint8Array(8), large: new Uint8Array(100_000) };
     const encoding = encodeAsync(value);

@@ -336,7 +336,8 @@ describe("functions", () => {
     const bytes = encode(fn, { code: true });
     expect(bytes.length).toBeLessThan(250);
     expect((decode(bytes, { code: true }) as typeof fn)("a", "b")).toEqual([2, "a/b", "/"]);
-    const builtins = [Math.max, Map, parseInt, inspect, platform, console.Console, AsyncLocalStorage, Database];
+    const builtins = [Math.max, Map, parseInt, inspect, platform, console.Console, AsyncLocalStorage] as unknown[];
+    if (process.versions.bun !== undefined) builtins.push(Database);
     expect(sent(builtins)).toEqual(builtins);
   });
 

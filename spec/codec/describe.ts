@@ -154,7 +154,7 @@ class Describer {
     const around: Record<string, Description> = {};
     const maker = classBeside(value);
     if (maker !== null) around.class = this.object(maker);
-    const lock = Object.isExtensible(value) ? 0 : Object.isFrozen(value) ? 3 : Object.isSealed(value) ? 2 : 1;
+    const lock = Object.isExtensible(value) ? 0 : isFrozen(value) ? 3 : Object.isSealed(value) ? 2 : 1;
     if (lock > 0) around.lock = lock;
     const extra: Description[] = [];
     // The message has only the result of a reduce method, whatever properties the object has.
@@ -187,9 +187,21 @@ const CODE_TYPES = [
 /** Type, name, time of change, bytes. Those of a Blob in memory are there at once. */
 function blobParts(value: Blob): unknown[] {
   const isFile = value instanceof File;
-  const bytes = Bun.peek(value.bytes());
+  const bytes = bytesInNode(value) ?? Bun.peek(value.bytes());
   if (!(bytes instanceof Uint8Array)) throw new Error("the bytes of a Blob in memory take time to read");
   return [value.type, isFile ? value.name : null, isFile ? value.lastModified : null, bytes];
+}
+
+/** Node.js can't peek at a promise, but its handle of a Blob in memory calls back at once. */
+function bytesInNode(value: Blob): Uint8Array | undefined {
+  const key = Object.getOwnPropertySymbols(value).find(key => key.description === "kHandle");
+  if (key === undefined) return undefined;
+  let bytes = new Uint8Array();
+  const reader = Reflect.get(value, key).getReader();
+  reader.pull((_status: number, buffer?: ArrayBuffer) => {
+    if (buffer !== undefined) bytes = new Uint8Array(buffer);
+  });
+  return bytes;
 }
 
 const OPAQUE_CLASS = Symbol.for("plasmid.class");
@@ -239,6 +251,11 @@ function isFixed(value: object, key: string | symbol, lock: number): boolean {
   const { writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
   if (!enumerable) return Array.isArray(value) && key === "length" && !writable;
   return !writable || (!configurable && lock !== 2);
+}
+
+/** V8 overlooks the writable length of an empty array. */
+function isFrozen(value: object): boolean {
+  return Object.isFrozen(value) && Object.getOwnPropertyDescriptor(value, "length")?.writable !== true;
 }
 
 function isHidden(value: object, key: string): boolean {

@@ -85,7 +85,7 @@ test("errors of the runtime keep their classes and codes", async () => {
     .text()
     .catch(error => error);
   expect(sent(missing)).toMatchObject({ code: "ENOENT", path: "/no/such/file", message: missing.message });
-  const unresolved = await Bun.resolve("./no-such-module", import.meta.dir).catch(error => error);
+  const unresolved = await import(`${import.meta.dir}/no-such-module.js`).catch(error => error);
   expect(sent(unresolved)).toMatchObject({ code: unresolved.code, message: unresolved.message });
   const foreign = sent(runInNewContext("new (class Far extends RangeError { status = 1 })('far')"));
   expect([foreign instanceof RangeError, foreign.message, foreign.status]).toEqual([true, "far", 1]);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
@@ -200,7 +201,7 @@ describe("read-only memory", () => {
     const file = join(process.env.TMPDIR ?? "/tmp", `plasmid-mapped-${process.pid}`);
     const child = Bun.spawn([process.execPath, "-e", program, file], { stderr: "inherit" });
     expect(await child.exited).toBe(0);
-    await Bun.file(file).delete();
+    rmSync(file);
   });
 });
 

@@ -12,6 +12,8 @@ function tree(depth: number): unknown {
   return { kind: WORDS[depth], offset: -9 - 7 * depth, children: depth === 0 ? [] : list(2, () => tree(depth - 1)) };
 }
 
+const parsed = (i: number) => ("Temporal" in globalThis ? new Temporal.Instant(BigInt(i)) : new RegExp(`${i}`));
+
 const SAMPLES: Record<string, () => unknown> = {
   "shaped tree": () => tree(3),
   "more shapes than slots": () => list(3, () => list(30, i => ({ [`a long key ${i}`]: -i, nested: { i } }))),
@@ -25,8 +27,7 @@ const SAMPLES: Record<string, () => unknown> = {
   "shaped objects with extras": () => list(20, position => Object.freeze({ position, flags: "7" })),
   "repeated strings": () =>
     list(12, i => [WORDS[i % 4], new Map([[WORDS[(i + 1) % 4], WORDS[0]]]), { "first word": WORDS[(i + 2) % 4] }]),
-  "strings between parsed parts": () =>
-    list(12, i => [WORDS[i % 3], new Temporal.Instant(BigInt(i + 1)), `only here ${i >> 1}`]),
+  "strings between parsed parts": () => list(12, i => [WORDS[i % 3], parsed(i + 1), `only here ${i >> 1}`]),
   "dictionary of strings": () => list(100, i => (i % 10 === 9 ? null : WORDS[i % 3])),
   coordinates: () => list(100, i => [i * 300, i / 4]),
   "integers with outliers": () => list(200, i => (i % 50 === 7 ? 1e9 + i : 128 + (i % 100))),

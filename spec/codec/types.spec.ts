@@ -321,7 +321,7 @@ describe("extra properties and attributes of objects", () => {
       run(`{ const shared = new ArrayBuffer(10000); ${values} }`),
     );
     const back = decode(encode(foreign)) as { stack?: string }[];
-    expect(back.map(one => Object.getPrototypeOf(one))).toEqual(own.map(Object.getPrototypeOf));
+    for (const [i, one] of own.entries()) expect(Object.getPrototypeOf(back[i])).toBe(Object.getPrototypeOf(one));
     for (const list of [back, own]) delete list[4].stack;
     expect(back).toStrictEqual(own);
     expect(() => encode(runInNewContext("new (class A {})"))).toThrow("its class is not registered");

@@ -27,12 +27,13 @@ const withBlobs = await encodeAsync([
 /** The directory of the vectors of one message format. */
 const directoryOf = (format: number) => new URL(`./vectors/v${format}/`, import.meta.url);
 
-/** All that were kept, or those of one format. */
+/** All that were kept, or those of one format. Omits those that need Temporal, if the runtime lacks it. */
 export function keptVectors(format?: number): Vector[] {
   if (format === undefined) return [...keptVectors(1), ...keptVectors(2)];
   const directory = directoryOf(format);
   const files = readdirSync(directory).filter(file => file.endsWith(".json"));
-  return files.sort().map(file => JSON.parse(readFileSync(new URL(file, directory), "utf8")) as Vector);
+  const texts = files.sort().map(file => readFileSync(new URL(file, directory), "utf8"));
+  return texts.filter(text => "Temporal" in globalThis || !text.includes('"Temporal"')).map(text => JSON.parse(text));
 }
 
 /** Vectors of today: each sample, and all of them twice; stacks of errors, which tell where they were made, left out. */

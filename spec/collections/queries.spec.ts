@@ -67,7 +67,7 @@ describe("array keys", () => {
           ]);
         }
         expect(new Set(all.map(identityOf)).size).toBe(expected.length);
-        expect(set).toEqual(SharedSet.from(all.toReversed(), { sorted }));
+        expect(Bun.deepEquals(set, SharedSet.from(all.toReversed(), { sorted }))).toBe(true);
       }),
       runs,
     );

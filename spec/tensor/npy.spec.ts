@@ -67,7 +67,7 @@ print(json.dumps(out))`,
       new Tensor(Float16Array.of(1.5), []),
       new Tensor(new Int16Array(0), [0, 3]),
     ];
-    const files = tensors.map(tensor => toNpy(tensor).toBase64());
+    const files = tensors.map(tensor => Buffer.from(toNpy(tensor)).toString("base64"));
     const seen = ask<unknown[][]>(
       `
 arrays = [np.load(io.BytesIO(base64.b64decode(text))) for text in given]

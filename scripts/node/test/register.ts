@@ -28,7 +28,8 @@ const found = (path: string) => ({ url: pathToFileURL(path).href, shortCircuit: 
 
 registerHooks({
   resolve(specifier, context, next) {
-    if (/^bun:(test|ffi)$/.test(specifier)) return found(join(import.meta.dirname, `bun-${specifier.slice(4)}.ts`));
+    if (/^bun:(test|ffi|jsc|sqlite)$/.test(specifier))
+      return found(join(import.meta.dirname, `bun-${specifier.slice(4)}.ts`));
     if (specifier.endsWith("/prebuilds/node/plasmid.cjs")) return found(bundle);
     const resolved = next(specifier, context);
     const isJson = resolved.url.endsWith(".json") && context.conditions.includes("import");

@@ -15,6 +15,9 @@ globals.Date = function FakeDate(...args: unknown[]) {
 } as unknown as Class;
 globals.Date.prototype = EngineDate.prototype;
 
+/** As Bun and Node.js print it. */
+const OWN_CONSTRUCTOR = /\s*constructor:.*\n| \{ constructor: .*? \}|\s/g;
+
 const { decode, encode } = await import("../../../src/codec/index.ts");
 
 for (const classes of [globals, engine]) {
@@ -33,7 +36,7 @@ for (const classes of [globals, engine]) {
   };
   for (const [name, value] of Object.entries(values)) {
     const back = decode(encode(decode(encode([value])))) as [object];
-    const [expected, found] = [value, back[0]].map(one => Bun.inspect(one).replaceAll(/\s*constructor:.*\n/g, ""));
+    const [expected, found] = [value, back[0]].map(one => Bun.inspect(one).replaceAll(OWN_CONSTRUCTOR, ""));
     if (found !== expected) console.log(name, found);
   }
 }
