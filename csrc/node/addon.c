@@ -40,6 +40,12 @@ static napi_value create_memory_file(napi_env env, napi_callback_info info) {
 	return pm_from_i32(env, pm_file_in_memory(ARGUMENT(ptr, 0)));
 }
 
+static napi_value close_file(napi_env env, napi_callback_info info) {
+	PM_ARGUMENTS(1);
+	pm_fd_close(ARGUMENT(i32, 0));
+	return NULL;
+}
+
 static napi_value map_file(napi_env env, napi_callback_info info) {
 	PM_ARGUMENTS(2);
 	return pm_from_ptr(env, pm_memory_map(ARGUMENT(i32, 0), 0, ARGUMENT(u64, 1), PM_ACCESS_WRITE, PM_SHARED));
@@ -93,6 +99,7 @@ PLASMID_API napi_value napi_register_module_v1(napi_env env, napi_value exports)
 	pm_export_function(env, exports, "addressOf", address_of);
 	pm_export_function(env, exports, "readU32", read_u32);
 	pm_export_function(env, exports, "createMemoryFile", create_memory_file);
+	pm_export_function(env, exports, "closeFile", close_file);
 	pm_export_function(env, exports, "mapFile", map_file);
 	pm_export_function(env, exports, "makeCallback", make_callback);
 	pm_export_function(env, exports, "weakRef", weak_ref);

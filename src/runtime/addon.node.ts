@@ -26,6 +26,8 @@ export interface Addon {
   readU32(at: Pointer, offset: number): number;
   /** Returns -1 if the system refuses. */
   createMemoryFile(name: Uint8Array): number;
+  /** Deno closes only the descriptors that it has opened itself. */
+  closeFile(descriptor: number): void;
   /** Returns null if the file cannot be mapped. */
   mapFile(descriptor: number, bytes: number): Pointer | null;
   /** Calls a function as the event loop would, and so in an empty async context. */

@@ -22,7 +22,7 @@ const finders = new Map<unknown, () => unknown>([
   ...Object.entries(MODULE_EXPORTS).flatMap(([module, names]) =>
     names.split(" ").map(name => [name, () => Reflect.get(process.getBuiltinModule(module)!, name)] as const),
   ),
-  ["now", () => process.getBuiltinModule("node:perf_hooks").Performance.prototype.now],
+  ["now", () => Object.getPrototypeOf(process.getBuiltinModule("node:perf_hooks").performance).now],
   ["DOMException", thrownDomException],
 ]);
 

@@ -63,7 +63,8 @@ export function sleepSync(ms: number): void {
   Atomics.wait(neverNotified, 0, 0, ms);
 }
 
-const { now } = Performance.prototype;
+// Deno does not export the class.
+const { now } = Object.getPrototypeOf(performance) as typeof performance;
 
 export function uptimeMs(): number {
   return now.call(performance);

@@ -1,4 +1,3 @@
-import { closeSync } from "node:fs";
 import { clearInterval, setInterval } from "node:timers";
 import { addon } from "./addon.node.ts";
 import type { SocketEvents, WatchedSocket } from "./wake.ts";
@@ -26,7 +25,7 @@ function poll(fd: number, woken: () => void): WatchedSocket {
     unref: () => timer.unref(),
     terminate() {
       clearInterval(timer);
-      closeSync(fd);
+      addon.closeFile(fd);
     },
   };
 }
