@@ -1,20 +1,45 @@
 import { createRequire, findPackageJSON } from "node:module";
-import { Performance, performance } from "node:perf_hooks";
+import { performance } from "node:perf_hooks";
 import type { Obstacle } from "./process.ts";
 
 export function nativeCoreObstacle(): Obstacle | undefined {
-  if (process.versions.electron === undefined) return undefined;
+  if (process.versions.electron !== undefined) {
+    return {
+      what: "plasmid-store cannot run in Electron, which forbids buffers in shared memory",
+      advice: "Use it in a separate Node.js or Bun process.",
+    };
+  }
+  if (!areAddonsDisabled()) return undefined;
   return {
-    what: "plasmid-store cannot run in Electron, which forbids buffers in shared memory",
-    advice: "Use it in a separate Node.js or Bun process.",
+    what: "the core of plasmid-store is a native addon, and this process may not load addons",
+    advice:
+      "Remove --no-addons. With --permission, add --allow-addons --allow-fs-read=/dev/shm --allow-fs-write=/dev/shm.",
   };
 }
 
-/** Views of an in-process store are separate buffers over the memory of WebAssembly, which only Bun can create. */
+/** Node.js checks this before it checks the arguments. */
+function areAddonsDisabled(): boolean {
+  try {
+    (process.dlopen as () => void)();
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ERR_DLOPEN_DISABLED";
+  }
+  return false;
+}
+
+/** Views of an in-process store are separate buffers over the memory of WebAssembly, which JavaScript cannot create. */
 export function memoryCoreObstacle(): Obstacle | undefined {
+  const { platform, arch, versions } = process;
+  if (versions.electron !== undefined) return nativeCoreObstacle();
+  if (platform === "linux" && (arch === "x64" || arch === "arm64")) {
+    return {
+      what: "PLASMID_BACKEND is memory, but Node.js has no in-process stores",
+      advice: "Unset it. To keep the stores of tests apart, set PLASMID_DIRECTORY to a new directory in /dev/shm.",
+    };
+  }
   return {
-    what: "on Node.js, stores need Linux on x64 or arm64, and cannot be in-process",
-    advice: "Run it on Linux or in a Linux container, without PLASMID_BACKEND. Or run it with Bun.",
+    what: `on Node.js, stores need Linux on x64 or arm64, but this is ${platform} on ${arch}`,
+    advice: "Run it in a Linux container or in WSL. Or run it with Bun, which has in-process stores there.",
   };
 }
 

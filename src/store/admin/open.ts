@@ -2,6 +2,7 @@ import { warnNotAdopted, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
+import { symbols } from "../../native/symbols.ts";
 import { checkStoreName } from "../name.ts";
 import { gcModeOf, type OpenOptions, openSettings } from "../options.ts";
 import {
@@ -25,6 +26,8 @@ export function openSegment(name: string, options: OpenOptions): Segment {
   checkStoreName(name);
   const directory = directoryOf(options);
   const settings = openSettings(options);
+  // If the core cannot be loaded, nothing below may warn or fail about something else first.
+  symbols();
   if (isInProcess()) {
     warnInProcess();
     checkInProcess(name, settings);

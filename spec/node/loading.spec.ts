@@ -1,0 +1,91 @@
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { dirname, join } from "node:path";
+import { run } from "../../scripts/command.ts";
+import { installNode } from "../../scripts/node/install.ts";
+import { root } from "../../scripts/paths.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { linkForNode } from "../support/package.ts";
+import { temporaryFolder } from "../support/program.ts";
+
+const node = await installNode();
+const project = temporaryFolder("loading");
+const shared = new SharedDirectory(`plasmid-loading-${process.pid}`);
+
+beforeAll(() => linkForNode(project.path), 60_000);
+afterAll(() => {
+  project[Symbol.dispose]();
+  shared[Symbol.dispose]();
+}, 60_000);
+
+/** Runs a CommonJS program, and returns all that it has printed. */
+async function outputOf(program: string, flags: string[] = [], env: Record<string, string> = {}): Promise<string> {
+  const options = { cwd: project.path, env: { ...shared.env, ...env } };
+  return (await run([node, ...flags, "--eval", program], options)).output;
+}
+
+const OPEN = `const { Store, PlatformError } = require("plasmid-store");
+  const { encode, decode } = require("plasmid-store/codec");
+  try {
+    using store = Store.open("a", { capacity: "1MiB", lifetime: "last-close" });
+    console.log(store.peek(store.put("opened")));
+  } catch (error) {
+    console.log(error instanceof PlatformError, decode(encode("the codec works:")), error.message);
+  }`;
+
+const pretend = (name: string, value: string) => `Object.defineProperty(process, "${name}", { value: "${value}" });`;
+
+// The package's dependencies are linked from the checkout.
+const PERMISSION = ["--permission", ...[project.path, root].map(path => `--allow-fs-read=${path}`)];
+
+test.each([
+  ["in Electron", 'process.versions.electron = "40.0.0";', [], {}, /Electron.* separate Node\.js/],
+  ["on macOS", pretend("platform", "darwin"), [], {}, /need Linux .* darwin on \w+\. .* container/],
+  ["on another processor", pretend("arch", "riscv64"), [], {}, /need Linux .* linux on riscv64/],
+  ["with PLASMID_BACKEND=memory", "", [], { PLASMID_BACKEND: "memory" }, /no in-process stores.*PLASMID_DIRECTORY/],
+  ["with --no-addons", "", ["--no-addons"], {}, /Remove --no-addons/],
+  ["with --permission", "", PERMISSION, {}, /add --allow-addons/],
+])(
+  "%s, opening a store throws a PlatformError with advice, and warns of nothing",
+  async (_, setUp, flags, env, advice) => {
+    const output = await outputOf(setUp + OPEN, flags, env);
+    expect(output).toMatch(/^true the codec works: .*\n$/);
+    expect(output).toMatch(advice);
+  },
+);
+
+test("with the permissions that the error names, a store opens", async () => {
+  const named = (await outputOf(OPEN, PERMISSION)).match(/--allow-[\w=/-]+/g)!;
+  const flags = named.map(flag => flag.replace("/dev/shm", dirname(shared.path)));
+  expect(await outputOf(OPEN, [...PERMISSION, ...flags, "--disable-warning=SecurityWarning"])).toBe("opened\n");
+});
+
+test("the capture preload says that it needs Bun, and what to use instead", async () => {
+  const output = await outputOf("", ["--import", "plasmid-store/capture"]);
+  expect(output).toMatch(/plasmid-store\/capture needs Bun .* but this is Node\.js 24.* capture\(fn/);
+});
+
+test("without V8's functions, the addon warns once, and releases objects when the event loop turns", async () => {
+  await Bun.write(
+    join(project.path, "fallback.mjs"),
+    `import { setImmediate } from "node:timers/promises";
+    import { Store } from "plasmid-store";
+    const { dlopen } = process;
+    process.dlopen = (module, ...rest) => {
+      dlopen(module, ...rest);
+      delete module.exports.promptBuffer;
+      delete module.exports.countNames;
+    };
+    process.on("warning", ({ message }) => console.log(message));
+    using store = Store.open("fallback", { capacity: "16MiB", lifetime: "last-close" });
+    let sum = 0;
+    for (let i = 0; i < 64; i++) {
+      using ref = store.put(new Float64Array(1 << 17).fill(i));
+      sum += store.lease(ref).use(array => array.at(-1));
+      await setImmediate();
+    }
+    const kept = [3, 100].map(length => store.peek(store.put(Object.assign(Array(length).fill(0), { name: length }))).name);
+    console.log(sum, ...kept);`,
+  );
+  const output = await outputOf('import("./fallback.mjs")', ["--no-warnings"]);
+  expect(output).toMatch(/^[^\n]*lacks the V8 functions[^\n]*\n2016 3 100\n$/);
+});
