@@ -3,6 +3,7 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 #include "platform/parallel.h"
+#include "platform/prefetch.h"
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -70,6 +71,19 @@ void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 
 #endif
 
+#define LINE 64u
+#define LINES_AHEAD 32u
+
+/* Ordinary stores to lines that are fetched in advance. Some Xeons have more of those in flight than of other stores. */
+static void copy_prefetched(uint8_t *to, const uint8_t *from, uint64_t bytes) {
+	for (; bytes > LINES_AHEAD * LINE; bytes -= LINE, to += LINE, from += LINE) {
+		pm_prefetch_read(from + LINES_AHEAD * LINE);
+		pm_prefetch_write(to + LINES_AHEAD * LINE);
+		memcpy(to, from, LINE);
+	}
+	memcpy(to, from, bytes);
+}
+
 /* ---- choosing a method ----------------------------------------------------------------------------- */
 
 #define SIZE_CLASSES 6u /* one per doubling of the size; the last has no upper limit */
@@ -82,6 +96,7 @@ void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 
 typedef enum copy_method {
 	PARALLEL_NONTEMPORAL,
+	PARALLEL_PREFETCHED,
 	PARALLEL_MEMCPY,
 	MEMCPY,
 	METHODS
@@ -106,6 +121,8 @@ static void copy_slice(void *context, uint64_t to, uint64_t bytes, bool is_calle
 	(void)is_caller;
 	if (job->method == PARALLEL_NONTEMPORAL)
 		pm_copy_nontemporal((uint8_t *)(uintptr_t)to, from, bytes);
+	else if (job->method == PARALLEL_PREFETCHED)
+		copy_prefetched((uint8_t *)(uintptr_t)to, from, bytes);
 	else
 		memcpy((void *)(uintptr_t)to, from, bytes);
 }

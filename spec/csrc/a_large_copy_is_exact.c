@@ -32,8 +32,10 @@ int main(void) {
 	static const uint32_t lengths[] = {0, 1, 63, 64, 127, 128, 129, 191, 1000, 2048, MOST - 1, MOST};
 	for (uint32_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++)
 		for (uint32_t at = 64; at < 130; at += at % 5 + 1)
-			for (uint32_t off = 0; off < 66; off += off % 3 + 1)
+			for (uint32_t off = 0; off < 66; off += off % 3 + 1) {
 				must_copy(pm_copy_nontemporal, at, off, lengths[i]);
+				must_copy(copy_prefetched, at, off, lengths[i]);
+			}
 #if defined(__x86_64__)
 	uint32_t line = (uint32_t)(-(uintptr_t)to & 63);
 	for (uint32_t steps = 0; steps <= MOST / STEP; steps++)

@@ -101,8 +101,8 @@ int main(void) {
 	uint8_t *to = malloc(70 * MIB);
 	for (uint32_t i = 0; i < 70 * MIB / sizeof *from; i++)
 		from[i] = i * 2654435761u;
-	copies_are_exact((uint8_t *)from, to, MIB + 77, 12);
-	copies_are_exact((uint8_t *)from, to, 69 * MIB + 1, 6);
+	copies_are_exact((uint8_t *)from, to, MIB + 77, 15);
+	copies_are_exact((uint8_t *)from, to, 69 * MIB + 1, 7);
 	for (uint32_t count = 0; count < 3000; count += 37)
 		checksums_merge_in_any_order((uint8_t *)from, count);
 	free(from);
