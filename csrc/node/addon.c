@@ -107,5 +107,8 @@ PLASMID_API napi_value napi_register_module_v1(napi_env env, napi_value exports)
 	pm_export_buffers(env, exports);
 	pm_export_names(env, exports);
 	pm_export_watcher(env, exports);
+	/* V8 has just needed about 8 MB to parse the bundle, which glibc would not return to the system. */
+	if (malloc_trim)
+		malloc_trim(0);
 	return exports;
 }

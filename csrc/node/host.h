@@ -56,6 +56,9 @@ PM_IMPORT int napi_fatal_exception(napi_env, napi_value);
 PM_IMPORT int napi_add_async_cleanup_hook(napi_env, void (*hook)(void *handle, void *data), void *data, void **handle);
 PM_IMPORT int napi_remove_async_cleanup_hook(void *handle);
 
+/* Only glibc has this. */
+PM_IMPORT int malloc_trim(size_t pad);
+
 /* V8 has no stable ABI, but the name of a C++ function contains its signature. Each use is tested when the addon is
  * loaded, and has a fallback. A v8::Local is a napi_value. */
 PM_IMPORT void *v8_current_isolate(void) __asm__("_ZN2v87Isolate10GetCurrentEv");
