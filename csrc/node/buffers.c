@@ -1,7 +1,7 @@
 /* buffers.c - see buffers.h.
  *
  * Node-API runs the finalizer of a buffer in a later turn of the event loop, even if the buffer was detached. A
- * synchronous loop would therefore fill the store. V8 itself calls a deleter as soon as the memory is released, so this
+ * synchronous loop would therefore fill the store. V8 itself drops a backing store as soon as it is released, so this
  * file also calls V8's C++ functions. */
 #include "node/buffers.h"
 
@@ -43,21 +43,26 @@ PM_IMPORT unique_ptr v8_new_backing_store(void *bytes, size_t length, void (*del
 PM_IMPORT napi_value v8_new_array_buffer(void *isolate, shared_ptr *backing_store) __asm__(
 		"_ZN2v811ArrayBuffer3NewEPNS_7IsolateESt10shared_ptrINS_12BackingStoreEE");
 PM_IMPORT void v8_destroy_backing_store(void *backing_store) __asm__("_ZN2v812BackingStoreD1Ev");
+/* V8 does not count the bytes of a buffer with this deleter. Otherwise every 64 MiB start a full collection. */
+PM_IMPORT void v8_empty_deleter(void *, size_t, void *) __asm__("_ZN2v812BackingStore12EmptyDeleterEPvmS1_");
 PM_IMPORT void cxx_delete(void *memory) __asm__("_ZdlPv");
 
 /* The memory of the buffers of handles, which have the address 0. Nothing writes to it, but util.inspect reads it. */
 static uint8_t zeros[1u << 16];
 
-static void deallocate(void *bytes, size_t length, void *data) {
-	(void)length;
-	const owner *self = data;
+static void deallocate(const owner *self) {
 	if (self->deallocate != NULL)
-		self->deallocate(bytes, self->context);
+		self->deallocate(self->bytes, self->context);
+}
+
+static void counted_deleter(void *bytes, size_t length, void *data) {
+	(void)bytes, (void)length, (void)data;
 }
 
 static void dispose(owner *self) {
 	v8_destroy_backing_store(self->backing_store);
 	cxx_delete(self->backing_store);
+	deallocate(self);
 }
 
 static void destroy(owner *self) {
@@ -73,8 +78,9 @@ static owner *new_owner(void *bytes, void *context, deallocator *function) {
 	return self;
 }
 
-static napi_value wrap_in_v8(owner *self, size_t length) {
-	self->backing_store = v8_new_backing_store(self->bytes, length, deallocate, self).pointer;
+static napi_value wrap_in_v8(owner *self, size_t length, bool is_counted) {
+	void (*deleter)(void *, size_t, void *) = is_counted || !v8_empty_deleter ? counted_deleter : v8_empty_deleter;
+	self->backing_store = v8_new_backing_store(self->bytes, length, deleter, NULL).pointer;
 	shared_ptr argument = {self->backing_store, self};
 	napi_value buffer = v8_new_array_buffer(v8_current_isolate(), &argument);
 	/* The caller destroys an argument. Unless V8 has moved it, V8 has a copy, so this is not the last use. */
@@ -84,20 +90,22 @@ static napi_value wrap_in_v8(owner *self, size_t length) {
 }
 
 static void finalize(napi_env env, void *bytes, void *data) {
-	(void)env;
-	deallocate(bytes, 0, data);
+	(void)env, (void)bytes;
+	deallocate(data);
 	free(data);
 }
 
-/* The arguments of both functions: address, length, context, and the address of a deallocator or 0. */
+/* The first arguments of both functions: address, length, context, and the address of a deallocator or 0. */
 static owner *owner_of(napi_env env, const napi_value *args) {
 	return new_owner(pm_to_ptr(env, args[0]), pm_to_ptr(env, args[2]), (deallocator *)pm_to_ptr(env, args[3]));
 }
 
 static napi_value prompt_buffer(napi_env env, napi_callback_info info) {
-	PM_ARGUMENTS(4);
+	PM_ARGUMENTS(5);
 	owner *self = owner_of(env, args);
-	return self == NULL ? pm_throw_no_memory(env) : wrap_in_v8(self, (size_t)pm_to_f64(env, args[1]));
+	if (self == NULL)
+		return pm_throw_no_memory(env);
+	return wrap_in_v8(self, (size_t)pm_to_f64(env, args[1]), pm_to_i32(env, args[4]));
 }
 
 static napi_value deferred_buffer(napi_env env, napi_callback_info info) {
@@ -126,7 +134,7 @@ static bool v8_buffers_work(napi_env env) {
 	if (self == NULL)
 		return false;
 	calls = 0;
-	napi_value buffer = wrap_in_v8(self, 8);
+	napi_value buffer = wrap_in_v8(self, 8, false);
 	void *bytes = NULL;
 	size_t length = 0;
 	napi_get_arraybuffer_info(env, buffer, &bytes, &length);

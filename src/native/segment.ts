@@ -232,8 +232,10 @@ export class Segment {
   }
 
   /** Returns a buffer over `bytes` (not 0) of shared memory. Garbage-collecting it releases the lease `context`. */
-  view(address: number, bytes: number, context: number): ArrayBuffer {
-    return toArrayBuffer(address as Pointer, 0, bytes, context as Pointer, this.core.release);
+  view(address: number, bytes: number, context: number, isScoped = false): ArrayBuffer {
+    // Views that are written to take private memory, which must not pile up if their leases are forgotten.
+    const isUncounted = isScoped && this.privatized[0] === 0;
+    return toArrayBuffer(address as Pointer, 0, bytes, context as Pointer, this.core.release, isUncounted);
   }
 
   /**

@@ -9,7 +9,7 @@ const TWO_32 = 4294967296;
  * Returns the buffers from the last `plasmid_lease`; each now owns its lease. Call it before any other core call.
  * Appends each buffer's argument for `plasmid_release` to `contexts` (0 for an empty buffer).
  */
-export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffer[] {
+export function leasedBuffers(segment: Segment, contexts?: number[], isScoped = false): ArrayBuffer[] {
   const count = segment.counts[Exchange.buffers >> 2]!;
   const buffers = new Array<ArrayBuffer>(count);
   if (count === 0) return buffers;
@@ -17,15 +17,21 @@ export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffe
   for (let i = 0, at = 0; i < count; i++, at += BufferRow.size) {
     const bytes = readU64(rows, at + BufferRow.bytes);
     const context = readU64(rows, at + BufferRow.context);
-    buffers[i] = bytes === 0 ? new ArrayBuffer(0) : segment.view(readU64(rows, at + BufferRow.address), bytes, context);
+    const address = readU64(rows, at + BufferRow.address);
+    buffers[i] = bytes === 0 ? new ArrayBuffer(0) : segment.view(address, bytes, context, isScoped);
     contexts?.push(context);
   }
   return buffers;
 }
 
+/** Like `leasedBuffers`, for a caller that releases them itself. */
+export function scopedBuffers(segment: Segment, contexts?: number[]): ArrayBuffer[] {
+  return leasedBuffers(segment, contexts, true);
+}
+
 /** Like `leasedBuffers`, but returns copies. The leases are released by the next call to the core. */
 export function copiedLeases(segment: Segment): ArrayBuffer[] {
-  return leasedBuffers(segment).map(buffer => {
+  return scopedBuffers(segment).map(buffer => {
     const copy = buffer.slice();
     segment.detachAndRelease(buffer);
     return copy;

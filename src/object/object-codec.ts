@@ -13,7 +13,7 @@ import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes } from "./item.ts";
-import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases } from "./lease-rows.ts";
+import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases, scopedBuffers } from "./lease-rows.ts";
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { Unassembled } from "./parts.ts";
@@ -360,6 +360,11 @@ export class ObjectCodec {
     return this.#leased(leasedBuffers, remember);
   }
 
+  /** Like `leased`, for a Lease. */
+  leasedInScope(): ValueWithBuffers {
+    return this.#leased(scopedBuffers);
+  }
+
   /** Decodes the object that was just leased, using copies of its buffers, and releases the leases. */
   leasedCopy(): ValueWithBuffers {
     return this.#leased(copiedLeases);
@@ -371,7 +376,7 @@ export class ObjectCodec {
     const inband = segment.counts[Exchange.inband >> 2]!;
     const token = segment.counts[Exchange.inbandToken >> 2]!;
     const at = u64(segment.counts, Exchange.inbandAt);
-    const buffers = leasedBuffers(segment);
+    const buffers = scopedBuffers(segment);
     const references = leasedReferences(segment, this.#home);
     try {
       const source = at === 0 ? segment.data : new Uint8Array(segment.borrow(at, inband));
@@ -386,7 +391,7 @@ export class ObjectCodec {
   leasedRefs(): ObjectRef[] {
     const segment = this.#segment;
     const token = segment.counts[Exchange.inbandToken >> 2]!;
-    const buffers = leasedBuffers(segment);
+    const buffers = scopedBuffers(segment);
     const references = leasedReferences(segment, this.#home);
     if (token !== 0) segment.core.plasmid_forget(segment.at, token);
     releaseLeases(segment, buffers, references);
@@ -408,7 +413,7 @@ export class ObjectCodec {
     this.busy = true;
     try {
       const source = at === 0 ? segment.data : new Uint8Array(segment.borrow(at, inband));
-      if (token !== 0 && remember === undefined && buffersOf === leasedBuffers && this.#staysInPlace(source)) {
+      if (token !== 0 && remember === undefined && buffersOf !== copiedLeases && this.#staysInPlace(source)) {
         const context = segment.contextOf(token);
         const view = new Uint8Array(segment.view(at, inband, context));
         token = 0;

@@ -1,7 +1,8 @@
 /** The core's library is also a Node-API addon: see csrc/node. */
 import type { Pointer } from "./ffi.ts";
 
-type CreateBuffer = (at: number, bytes: number, context: number, deallocator: number) => ArrayBuffer;
+/** `isCounted` is 1 if the bytes should count towards the next garbage collection, otherwise 0. */
+type CreateBuffer = (at: number, bytes: number, context: number, deallocator: number, isCounted: number) => ArrayBuffer;
 
 /** An opaque value of the addon. */
 export type External = { readonly external: unique symbol };

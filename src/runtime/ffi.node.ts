@@ -11,8 +11,10 @@ export function cc(): never {
   throw new Error("Node.js has no C compiler");
 }
 
-export const toArrayBuffer: ToArrayBuffer = (at, offset, bytes, context, deallocator) =>
-  (addon.promptBuffer ?? addon.deferredBuffer)(at + offset, bytes, context ?? 0, deallocator ?? 0);
+export const toArrayBuffer: ToArrayBuffer = (at, offset, bytes, context, deallocator, isScoped) => {
+  const isCounted = deallocator === undefined || isScoped ? 0 : 1;
+  return (addon.promptBuffer ?? addon.deferredBuffer)(at + offset, bytes, context ?? 0, deallocator ?? 0, isCounted);
+};
 
 /** The addon replaces this with the address of some zeros. */
 export const PLACEHOLDER_AT = 0 as Pointer;

@@ -10,6 +10,8 @@ export type ToArrayBuffer = (
   bytes: number,
   context?: Pointer,
   deallocator?: Pointer,
+  /** A hint that the caller will detach the buffer, so that its size is no reason for a garbage collection. */
+  isScoped?: boolean,
 ) => ArrayBuffer;
 
 // The cast adds the deallocator parameters, which bun-types omits.

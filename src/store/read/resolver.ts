@@ -225,7 +225,8 @@ export class Resolver {
       code = this.#lease(target, mode);
       this.#gc.afterRead();
       if (code >= 0 && mode === ReadMode.COPY) return this.#assemble(this.#codec.leasedCopy(), mode);
-      if (code >= 0 && (isLease || this.#isPrivate)) return this.#assemble(this.#codec.leased(), mode);
+      if (code >= 0 && isLease) return this.#assemble(this.#codec.leasedInScope(), mode);
+      if (code >= 0 && this.#isPrivate) return this.#assemble(this.#codec.leased(), mode);
       if (code >= 0)
         return this.#assemble(
           this.#codec.leased(views => this.#remember(views, ref)),
