@@ -13,16 +13,8 @@ import { inRounds, perSecond } from "../run/rounds.ts";
 import type { Batch } from "../run/slice.ts";
 import { exactly, sampleOf } from "../stats/sample.ts";
 import type { Computed } from "./children/cache-user.ts";
+import { KEY, PAGE } from "./children/cached-page.ts";
 
-const PAGE = {
-  id: 7,
-  title: "Users",
-  users: [
-    { name: "Ada", tags: ["a", "b"] },
-    { name: "Grace", tags: [] },
-  ],
-};
-const KEY = "page/7";
 const options = { directory, ttl: "1h" };
 
 await missing(await hits());

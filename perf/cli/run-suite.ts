@@ -1,7 +1,7 @@
 import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
 import { currentEnvironment } from "../history/environment.ts";
-import { publish, publishBlocker } from "../history/published.ts";
+import { publish, publishBlocker, publishedRun, withNewBenches } from "../history/published.ts";
 import { mergeRuns, type Recording } from "../history/recording.ts";
 import { kindOf, lastRun, saveRun } from "../history/saved-runs.ts";
 import { missingResults, publishedBenches } from "../history/showcase.ts";
@@ -32,7 +32,8 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --published like --full, but only the benchmarks that the documentation shows
   --all       print every row of a whole-suite run, not only the summary
   --keep      save the rows of the selected benchmarks; a whole-suite run always does
-  --readme    update the results and the chart in the documentation from build/perf/run.json, without measuring
+  --readme    update the results and the chart in the documentation from build/perf/run.json, without measuring;
+              with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --json      print JSON lines: the environment, then each row and each failed benchmark
   --list      list the benchmarks; with --quick or --published, those of that run`;
@@ -63,7 +64,7 @@ export const suiteCommand: Command = {
       return 0;
     }
     if (call.options.readme) {
-      const files = publishSavedRun();
+      const files = call.names.length === 0 ? publishSavedRun() : await publishNew(benches, call);
       console.log(call.options.json ? JSON.stringify({ readme: files[0], files }) : files.join("\n"));
       return 0;
     }
@@ -121,8 +122,27 @@ function publishSavedRun(): string[] {
   const recording = lastRun("full");
   const blocker = recording === undefined ? "nothing was measured yet with all repetitions" : publishBlocker(recording);
   if (blocker !== undefined) throw new UsageError(`${blocker}. Run bun perf --published, and then bun perf --readme`);
-  for (const result of missingResults(recording!.rows)) console.error(`missing from the run: ${result}`);
-  return publish(recording!);
+  return publishWithWarnings(recording!);
+}
+
+/** Measures benchmarks that the published run lacks, adds them to it, and returns the paths written. */
+async function publishNew(benches: readonly string[], call: Call): Promise<string[]> {
+  const published = publishedRun();
+  const refused = benches.find(
+    bench => !publishedBenches().includes(bench) || published.rows.some(row => row.bench === bench),
+  );
+  if (refused !== undefined) throw new UsageError(`${refused} is already published, or is not in showcase.ts`);
+  if (isQuick(call)) throw new UsageError("--readme cannot be combined with --quick");
+  const recording = await runSuite(benches, call);
+  if (!call.options.json) show(recording);
+  const blocker = publishBlocker(recording);
+  if (blocker !== undefined) throw new UsageError(blocker);
+  return publishWithWarnings(withNewBenches(published, recording));
+}
+
+function publishWithWarnings(recording: Recording): string[] {
+  for (const result of missingResults(recording.rows)) console.error(`missing from the run: ${result}`);
+  return publish(recording);
 }
 
 /** Whether to run few repetitions, which is the default when running the whole suite. */

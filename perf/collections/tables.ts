@@ -3,8 +3,8 @@ import { Database } from "bun:sqlite";
 import { rmSync, statSync } from "node:fs";
 import { SharedMap } from "../../src/collections/index.ts";
 import type { Store } from "../../src/index.ts";
-import { installed } from "../run/installed.ts";
 import type { DataSet, Row } from "./data.ts";
+import { lmdbOpener } from "./lmdb.ts";
 
 export interface Place {
   store: Store;
@@ -59,12 +59,6 @@ const heapMap: Table = {
       return withField(key => map.get(key), field);
     },
 };
-
-export async function lmdbOpener({ path }: Place) {
-  const { open } = await installed("lmdb", () => import("lmdb"));
-  const sharedStructuresKey = Symbol.for("structures");
-  return () => open<Row, string>({ path: `${path}.lmdb`, sharedStructuresKey, noSync: true, mapSize: 2 ** 30 });
-}
 
 const lmdb: Table = {
   what: "lmdb",

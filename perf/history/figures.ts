@@ -3,7 +3,7 @@ import type { Row } from "../run/row.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
 import type { Sample } from "../stats/sample.ts";
-import type { RecordedRow, Recording } from "./recording.ts";
+import type { Environment, RecordedRow, Recording } from "./recording.ts";
 import { CODEC_JSON, CODEC_SETS, findRow, headlineRows, SECTIONS, type Selection } from "./showcase.ts";
 
 /** Markers around the generated results in a page. */
@@ -15,7 +15,7 @@ const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 const DIRECTIONS = ["encode", "decode"];
 
 /** The competitors whose versions are listed with the results. */
-const WITH_VERSION = ["Redis", "lmdb", "piscina", "bullmq", "msgpackr"];
+const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq", "msgpackr"];
 
 /** Formats the README's table. @throws if the run lacks a headline */
 export function headlinesOf(recording: Recording): string {
@@ -96,13 +96,22 @@ function jsonTable(rows: readonly RecordedRow[]): string {
   return table(["Real JSON documents", "vs. JSON", "Benchmark"], cells);
 }
 
-function environmentText({ at, revision, dirty, machine, bun, compiler, load, versions = {} }: Recording): string {
+function environmentText(recording: Recording): string {
+  const { machine, bun, compiler, load, versions = {}, settings = {} } = recording;
   const peers = WITH_VERSION.flatMap(name => (name in versions ? [`${name} ${versions[name]}`] : []));
   return [
     `- Machine: ${machine}. The load average was ${formatNumber(load[0]!)} at the start.`,
-    `- Plasmid: commit ${revision.slice(0, 10)}${dirty ? " with uncommitted changes" : ""}, measured on ${at.slice(0, 10)}.`,
+    `- Plasmid: ${revisionText(recording)}.`,
+    ...Object.entries(settings).map(
+      ([bench, own]) =>
+        `- \`${bench}\` is from a later run${own.machine === machine ? "" : ` on ${own.machine}`}: ${revisionText(own)}.`,
+    ),
     `- Software: ${[`Bun ${bun}`, compiler, ...peers].join(", ")}.`,
   ].join("\n");
+}
+
+function revisionText({ revision, dirty, at }: Environment): string {
+  return `commit ${revision.slice(0, 10)}${dirty ? " with uncommitted changes" : ""}, measured on ${at.slice(0, 10)}`;
 }
 
 function baselineText(selection: Selection, row: Row): string {

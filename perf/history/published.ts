@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { chartOf } from "./chart.ts";
 import { figuresOf, headlinesOf, withFigures } from "./figures.ts";
-import type { Recording } from "./recording.ts";
+import { pickEnvironment, type Recording } from "./recording.ts";
 import { withCurrentNames } from "./saved-runs.ts";
 import { publishedBenches } from "./showcase.ts";
 
@@ -28,6 +28,17 @@ export function publishBlocker({ partial, earlier = [] }: Recording): string | u
   // Reject merged runs: repeating single benchmarks would allow publishing only their best results.
   if (earlier.length > 0) return "some benchmarks were measured again with --keep, so the rows are from several runs";
   return undefined;
+}
+
+/** Adds a later run of new benchmarks to the published one. They retain their own environment. */
+export function withNewBenches(published: Recording, later: Recording): Recording {
+  const settings = Object.fromEntries(later.rows.map(({ bench }) => [bench, pickEnvironment(later)]));
+  return {
+    ...published,
+    rows: [...published.rows, ...later.rows],
+    settings: { ...published.settings, ...settings },
+    versions: { ...later.versions, ...published.versions },
+  };
 }
 
 /** Saves a run as the published one, and rewrites the pages and the chart. Returns the paths that it wrote. */

@@ -28,7 +28,7 @@ export interface Recording extends Environment {
   failed: string[];
   /** Benchmarks whose rows were carried over from an earlier run. */
   earlier?: string[];
-  /** For each benchmark listed in `earlier`, the environment in which it ran. */
+  /** For each benchmark from another run, the environment in which it ran. */
   settings?: Record<string, Environment>;
   /** Benchmarks that did not complete. Their rows are from an earlier run, if there is one. */
   partial?: string[];
@@ -65,6 +65,6 @@ export function mergeRuns(before: Recording | undefined, after: Recording): Reco
   return { ...environment, rows: [...rows, ...fresh], earlier, settings, ...(partial.length > 0 && { partial }) };
 }
 
-function pickEnvironment({ at, revision, dirty, machine, bun, compiler, load }: Environment): Environment {
+export function pickEnvironment({ at, revision, dirty, machine, bun, compiler, load }: Environment): Environment {
   return { at, revision, dirty, machine, bun, compiler, load };
 }

@@ -101,6 +101,14 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "Send 100 MB to a task and back", bench: "tasks-array", what: "task that returns", peer: "postMessage" },
     { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
   ],
+  "On Node.js": [
+    { label: "SharedMap: read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb" },
+    { label: "Private memory of a process that reads them", bench: "node", what: "private memory of a reader" },
+    { label: "Private memory of an empty process", bench: "node", what: "private memory of an empty" },
+    { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
+    { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
+    { label: "Send 64 MiB to another process", bench: "node", what: "64 MiB", peer: "child_process" },
+  ],
   Cluster: [
     { label: "Get 256 MiB from another node", bench: "cluster-pull", what: "pull of 256 MiB", peer: "raw TCP" },
     {

@@ -5,10 +5,12 @@ const START_MS = 5_000;
 
 /** A temporary Redis server, configured for speed as its documentation recommends: a Unix socket, no persistence. */
 export class RedisServer implements AsyncDisposable {
+  readonly socket: string;
   readonly url: string;
   readonly #child: Bun.Subprocess;
 
   private constructor(socket: string, child: Bun.Subprocess) {
+    this.socket = socket;
     this.url = `redis+unix://${socket}`;
     this.#child = child;
   }

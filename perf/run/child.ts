@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { extname, resolve } from "node:path";
 import { writeTo } from "../../scripts/support/child-input.ts";
 
 export interface ChildOptions {
@@ -6,6 +6,8 @@ export interface ChildOptions {
   ipc?: boolean;
   /** A command prefix, such as `taskset -c 1`. */
   commandPrefix?: readonly string[];
+  /** The runtime that runs the script: this Bun by default. */
+  runtime?: string;
   /** Extra environment variables for the child. */
   env?: Record<string, string>;
   /** How long a response may take: 2 minutes by default. */
@@ -28,10 +30,10 @@ export class Child implements AsyncDisposable {
 
   constructor(name: string, args: readonly string[] = [], options: ChildOptions = {}) {
     const { ipc = false, commandPrefix = [], env = {}, timeoutMs = TIMEOUT_MS, signal } = options;
-    const script = resolve(import.meta.dir, "../benches/children", name.endsWith(".ts") ? name : `${name}.ts`);
+    const script = resolve(import.meta.dir, "../benches/children", extname(name) ? name : `${name}.ts`);
     this.#name = name;
     this.#timeoutMs = timeoutMs;
-    this.#process = Bun.spawn([...commandPrefix, process.execPath, script, ...args], {
+    this.#process = Bun.spawn([...commandPrefix, options.runtime ?? process.execPath, script, ...args], {
       env: { ...process.env, ...env },
       stdio: ["pipe", "pipe", "inherit"],
       ...(ipc && { ipc: () => {} }),

@@ -1,14 +1,10 @@
 /** A child process. Opens a table of products, looks up a million records, and reports its growth in private memory. */
-import { readFileSync } from "node:fs";
 import { do_not_optimize } from "mitata";
 import { DATA_SETS, PRODUCTS, skuOf } from "../../collections/data.ts";
 import { TABLES, type TableName } from "../../collections/tables.ts";
 import { openStore } from "../../run/bench.ts";
 import { respond } from "../../run/child.ts";
-
-function privateMiB(): number {
-  return Number(/^RssAnon:\s+(\d+) kB/m.exec(readFileSync("/proc/self/status", "utf8"))![1]) / 1024;
-}
+import { privateMiB } from "../../run/private-memory.ts";
 
 const [table, name, path] = process.argv.slice(2) as [TableName, string, string];
 using store = openStore(name);

@@ -223,6 +223,13 @@ describe("bun perf", () => {
     expect(await perf("--readme")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
   });
 
+  test("--readme with a name refuses to replace published results", async () => {
+    expect(await perf("peek", "--readme")).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("already published"),
+    });
+  });
+
   test("every file in perf/benches is a bench, and every bench has a unique name", () => {
     const all = allBenches();
     expect(new Set(all).size).toBe(all.length);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
 import { BEGIN, END, figuresOf, withFigures } from "../../../perf/history/figures.ts";
-import { publishBlocker } from "../../../perf/history/published.ts";
+import { publishBlocker, withNewBenches } from "../../../perf/history/published.ts";
 import { environmentOf, mergeRuns, type RecordedRow, type Recording } from "../../../perf/history/recording.ts";
 import { missingResults, publishedBenches } from "../../../perf/history/showcase.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
@@ -55,6 +55,16 @@ describe("the documented results", () => {
     expect(text).not.toContain("wake");
     expect(text).not.toContain("not installed");
     expect(text).not.toContain("## Cluster");
+  });
+
+  test("of a new benchmark are added with their own commit", () => {
+    const rows = [row("node", "private memory of a reader", { unit: "MiB" })];
+    const later = { ...recording, revision: "fedcba9876543210", machine: "another machine", rows };
+    const text = figuresOf(withNewBenches({ ...recording, rows: selected }, later));
+    expect(text).toContain("| 2.00 MiB |  |  | `node` |");
+    expect(text).toContain("| `peers` |");
+    expect(text).toContain("Plasmid: commit 1234567890");
+    expect(text).toContain("`node` is from a later run on another machine: commit fedcba9876");
   });
 
   test("that a run lacks are reported", () => {

@@ -1,0 +1,37 @@
+import { join, relative, resolve } from "node:path";
+import type { BunPlugin } from "bun";
+import { buildNodeBundle } from "../../scripts/node/bundle.ts";
+import { installNode } from "../../scripts/node/install.ts";
+import { root } from "../../scripts/paths.ts";
+import { Child } from "./child.ts";
+
+const CHILDREN = join(root, "perf/benches/children");
+/** Inside the package, so that the scripts can import it by name. */
+const BUILT = join(root, "build/perf/node");
+
+/** Replaces imports of entry points, such as `src/cache/index.ts`, with those that a user would write. */
+const byPackageName: BunPlugin = {
+  name: "package",
+  setup: ({ onResolve }) =>
+    void onResolve({ filter: /\/src\/(\w+\/)?index\.ts$/ }, ({ path, resolveDir }) => ({
+      path: join("plasmid-store", relative(join(root, "src"), resolve(resolveDir, path, ".."))),
+      external: true,
+    })),
+};
+
+/**
+ * Downloads Node.js, builds the package's bundle, and compiles the children named `node-*`, because Node.js needs
+ * memory to load TypeScript. Returns the function that starts one.
+ */
+export async function nodeChildren(): Promise<(name: string, ...args: string[]) => Child> {
+  const runtime = await installNode();
+  await buildNodeBundle(root);
+  await Bun.build({
+    entrypoints: [...new Bun.Glob("node-*.ts").scanSync({ cwd: CHILDREN, absolute: true })],
+    outdir: BUILT,
+    target: "node",
+    packages: "external",
+    plugins: [byPackageName],
+  });
+  return (name, ...args) => new Child(join(BUILT, `${name}.js`), args, { runtime });
+}
