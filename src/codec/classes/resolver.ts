@@ -45,8 +45,10 @@ function loadOwn(name: string, module: string, options: ResolveOptions | undefin
     if (options?.unknown === "keep") return undefined;
     throw new Error(`import ${JSON.stringify(module)} in this application before decoding`, { cause });
   }
-  const value = namespace[name] as Callable;
+  // The entries for Node.js export only the public names, but the module has registered all of them.
+  const registered = findNamed(name, module);
+  if (registered !== undefined) return registered;
   // In a bundled application the module comes from another copy of this package, which has its own registry.
-  if (findNamed(name, module) === undefined) registerModule(module, { [name]: value });
-  return value;
+  registerModule(module, { [name]: namespace[name]! });
+  return namespace[name];
 }
