@@ -109,6 +109,9 @@ function unreachable(why = "unreachable"): never {
 /** Drops Bun's second argument, a label. */
 export const expect = Object.assign((value: unknown) => jestExpect(value), jestExpect, { unreachable });
 
+/** Only the type checker evaluates these. */
+export const expectTypeOf = () => ({ toEqualTypeOf() {} });
+
 export const { spyOn, fn: mock } = mocks;
 
 let clock: import("@sinonjs/fake-timers").Clock | undefined;
