@@ -47,7 +47,7 @@ export function keptAcrossReloads<T>(name: string, create: () => T): T {
 }
 
 /** Whether `bun --hot` reloads this thread. */
-const isHot = process.execArgv.includes("--hot") && isMainThread;
+const isHot = process.execArgv.includes("--hot") && isMainThread();
 
 const hot = isHot
   ? keptAcrossReloads("reloads", (): { copies: number; reloads?: Reloads } => ({ copies: 0 }))

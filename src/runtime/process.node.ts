@@ -43,7 +43,10 @@ export function memoryCoreObstacle(): Obstacle | undefined {
   };
 }
 
-export const isMainThread: boolean = process.getBuiltinModule("node:worker_threads").isMainThread;
+/** Loads the streams of Node.js, which most programs can do without. */
+export function isMainThread(): boolean {
+  return process.getBuiltinModule("node:worker_threads").isMainThread;
+}
 
 export const isExecutable: boolean = false;
 

@@ -23,7 +23,9 @@ export function memoryCoreObstacle(): Obstacle | undefined {
   return undefined;
 }
 
-export const isMainThread: boolean = Bun.isMainThread;
+export function isMainThread(): boolean {
+  return Bun.isMainThread;
+}
 
 /** Whether this process is a compiled executable. */
 export const isExecutable: boolean = Bun.isStandaloneExecutable;

@@ -67,10 +67,10 @@ let warned = false;
 
 /** Warns once that stores are not shared. If the user chose PLASMID_BACKEND=memory, warns only in Workers. */
 export function warnInProcess(): void {
-  if (warned || (process.env.PLASMID_BACKEND === "memory" && isMainThread)) return;
+  if (warned || (process.env.PLASMID_BACKEND === "memory" && isMainThread())) return;
   warned = true;
   process.emitWarning(
-    isMainThread
+    isMainThread()
       ? `there is no shared memory for stores on ${process.platform}: they live in this process, and other processes and Workers do not see them. ` +
           "Run the program on Linux, or in a Linux container, to share them"
       : "stores are local to one thread on this backend, so other threads cannot see those of this Worker. " +

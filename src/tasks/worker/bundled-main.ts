@@ -11,7 +11,7 @@ import { replayEntry } from "./replay.ts";
 
 setWorkerFile(import.meta.path);
 
-if (isWorker && isMainThread) {
+if (isWorker && isMainThread()) {
   const file: string | undefined = isExecutable ? mainFile() : Reflect.get(globalThis, STARTED_BUNDLE);
   if (file !== undefined) {
     // Only one copy of this package can serve the host.
