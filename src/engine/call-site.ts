@@ -16,6 +16,28 @@ const settled = Promise.resolve();
 let turn = 0;
 let isTurnScheduled = false;
 
+/** Stands for all modules that Next.js has bundled. It evaluates them once per layer, under other paths and names. */
+export const NEXT_MODULE = "[Next.js]";
+
+const OF_NEXT = /\/\.next\/|webpack-internal:/;
+
+/** The function of Vite and Vitest that evaluates a module. */
+const OF_VITE = /runInlinedModule\b/;
+
+/** A frame of an application's file: Node.js names its own `node:…`, and ES modules that it loaded by URL. */
+const FILE_FRAME = /(?:at |\()(\/[^()]*?):(\d+:\d+)\)?$/;
+
+/** Finds the innermost frame of a module's top-level code, also if a framework evaluates the module. */
+function moduleFrame(lines: readonly string[]): Frame | undefined {
+  const at = lines.findIndex(line => OF_NEXT.test(line) || OF_VITE.test(line));
+  const inner = at < 0 ? lines : lines.slice(0, at);
+  const native = topLevelFrame(inner);
+  if (native !== undefined || at < 0) return native;
+  if (OF_NEXT.test(lines[at]!)) return { module: NEXT_MODULE, position: lines[at]! };
+  const [, module, position] = inner.map(line => FILE_FRAME.exec(line)).findLast(found => found !== null) ?? [];
+  return module === undefined ? undefined : { module, position: position! };
+}
+
 /**
  * Returns the top-level statement that led to this call, directly or not; null if no module is being evaluated. The
  * search starts below the running function `caller`, because the first frame from each of the package's chunks takes
@@ -24,7 +46,7 @@ let isTurnScheduled = false;
 export function callSite(caller: (...args: never[]) => unknown = callSite): CallSite | null {
   const trace: { stack?: string } = {};
   captureStackTrace(trace, caller);
-  const frame = topLevelFrame((trace.stack ?? "").split("\n"));
+  const frame = moduleFrame((trace.stack ?? "").split("\n"));
   if (frame === undefined) return null;
   if (!isTurnScheduled) {
     isTurnScheduled = true;

@@ -1,6 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { type CallSite, callSite } from "../../engine/call-site.ts";
+import { type CallSite, callSite, NEXT_MODULE } from "../../engine/call-site.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
@@ -83,7 +83,8 @@ export function canReregister(name: string, value: Callable): boolean {
 
 function isReload(name: string, known: Callable, value: Callable, site: CallSite | null): boolean {
   const before = sites.get(name);
-  if (!before || !site || before.module !== site.module || known.name !== value.name) return false;
+  if (!before || !site || before.module !== site.module) return false;
+  if (known.name !== value.name && site.module !== NEXT_MODULE) return false;
   if (before.turn !== site.turn) return true;
   // Two registrations in one tick are a reload only if the same call site passed a class with the same source.
   return before.position === site.position && String(known) === String(value);

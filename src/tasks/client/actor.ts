@@ -6,7 +6,14 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
-import { Definitions, type Identity, localPathOf, pathOf, withoutFingerprints } from "../protocol/definitions.ts";
+import {
+  BUNDLED_META,
+  Definitions,
+  type Identity,
+  localPathOf,
+  pathOf,
+  withoutFingerprints,
+} from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
 import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
@@ -246,7 +253,7 @@ export function actor<C extends ActorType>(
     throw new InvalidArgumentError(
       "an actor needs its module, a name and a class",
       {},
-      'write actor(import.meta, "Name", class { … }), or pass module in CommonJS',
+      `write actor(import.meta, "Name", class { … }), or pass module in CommonJS${module ? "" : `. ${BUNDLED_META}`}`,
     );
   }
   return actors.add(meta, name, type, identity => new Actor<ActorType>(module, identity, type)) as unknown as Actor<C>;

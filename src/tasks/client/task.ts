@@ -7,6 +7,7 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import {
+  BUNDLED_META,
   Definitions,
   type Identity,
   localPathOf,
@@ -282,6 +283,19 @@ const tasks = keptAcrossReloads("tasks", () => new Definitions<Task>());
 /** The task functions defined in the current event loop turn, to detect duplicate names. */
 const definedThisTurn = new Map<string, unknown>();
 
+let reloadListener: (() => void) | undefined;
+let lastReloaded: ModuleMeta | undefined;
+
+/** Calls `listener` whenever a module with tasks is evaluated again, as by a development server. */
+export function whenTasksReload(listener: () => void): void {
+  reloadListener = listener;
+}
+
+function reportReload(meta: ModuleMeta): void {
+  if (meta !== lastReloaded) reloadListener?.();
+  lastReloaded = meta;
+}
+
 /**
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
  * also opens a pool, guard that with `if (import.meta.main)`.
@@ -301,7 +315,11 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   const usage = 'write task(import.meta, "name", function)';
   const module = pathOf(meta);
   if (module === undefined)
-    throw new InvalidArgumentError("the first argument must be import.meta, or module in CommonJS", {}, usage);
+    throw new InvalidArgumentError(
+      "the first argument must be import.meta, or module in CommonJS",
+      {},
+      `${usage}. ${BUNDLED_META}`,
+    );
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
   checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);
@@ -328,8 +346,9 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${module}\n${name}`;
-  // A duplicate name is an error only within one event loop turn, because `bun --hot` redefines tasks later.
-  if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
+  if (tasks.isReload(meta, name)) reportReload(meta);
+  // A duplicate name is an error only within one event loop turn, because a factory may redefine a task later.
+  else if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
     throw new InvalidArgumentError(`two tasks are named "${name}" in ${module}`, {}, "use a unique name for each");
   if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
   definedThisTurn.set(key, run);

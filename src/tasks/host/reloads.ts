@@ -1,5 +1,9 @@
-/** `bun --hot` evaluates all modules again, including this one, without closing the pools that are open. */
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+/**
+ * A hot reload does not close the pools that are open. `bun --hot` evaluates all modules again, including this one. Vite
+ * and Next.js evaluate only those of the application.
+ */
+import { hotReloads, keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { whenTasksReload } from "../client/task.ts";
 
 interface Workers {
   /** Replaces each worker once it has finished its current tasks. */
@@ -13,7 +17,12 @@ const pools = keptAcrossReloads("hosts", () => new Map<Workers, string>());
 const earlier = new WeakSet(pools.keys());
 
 // The application may keep using these pools, whose workers have imported the old code.
-for (const workers of pools.keys()) workers.replaceWorkers();
+function replaceAllWorkers(): void {
+  for (const workers of pools.keys()) workers.replaceWorkers();
+}
+
+if (hotReloads() === undefined) whenTasksReload(replaceAllWorkers);
+else replaceAllWorkers();
 
 /** Registers an open pool until the returned function is called. It supersedes those of earlier loads on its store. */
 export function registerPool(store: string, workers: Workers): () => void {

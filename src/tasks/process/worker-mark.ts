@@ -32,7 +32,8 @@ export const childMark: string = [process.pid, ...hostCommands, ownCommand].join
 export function checkNotWorker(store: string): void {
   if (isWorker) {
     const what = "a worker imported a module that opens a pool";
-    const advice = "open it only `if (import.meta.main)`, or in CommonJS `if (require.main === module)`";
+    const advice =
+      "open it only `if (import.meta.main)`, or in CommonJS `if (require.main === module)`. With a bundler, open it on first use, because the tasks may be in the same output file";
     throw new InvalidArgumentError(what, { store }, advice);
   }
   if (hostCommands.includes(ownCommand)) {

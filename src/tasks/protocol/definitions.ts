@@ -45,6 +45,19 @@ export function pathOf(meta: ModuleMeta | undefined): string | undefined {
   return process.getBuiltinModule("node:url").fileURLToPath(url);
 }
 
+/** What to do if `pathOf` finds no file although the argument is `import.meta`. */
+export const BUNDLED_META =
+  "A bundler may have emptied import.meta: build ES modules (--format=esm), or keep this module out of the bundle";
+
+/**
+ * Identifies one evaluation of a module by its `import.meta` or `module`. In a bundle from another node, that is the
+ * prototype. Literals such as `{ filename }` all count as one evaluation.
+ */
+function evaluationOf(meta: ModuleMeta): unknown {
+  const isOriginal = "exports" in meta || ("url" in meta && !Object.hasOwn(meta, "path"));
+  return isOriginal ? meta : Object.getPrototypeOf(meta);
+}
+
 /** The key by which messages refer to a definition. It changes when another definition with the same name appears. */
 export interface Identity {
   readonly key: string;
@@ -102,6 +115,12 @@ export class Definitions<T> {
     return added.value;
   }
 
+  /** Whether an earlier evaluation of this module has defined the name, and this one has not yet. */
+  isReload(meta: ModuleMeta, name: string): boolean {
+    const known = this.#modules.get(pathOf(meta)!)?.get(name);
+    return known !== undefined && known.evaluation !== evaluationOf(meta);
+  }
+
   /** Returns the definition with this key, or undefined if none or several match. */
   find(module: string, key: string): T | undefined {
     const byName = this.#modules.get(module);
@@ -123,10 +142,7 @@ export class Definitions<T> {
   }
 
   #groupOf(meta: ModuleMeta, name: string): DefinitionGroup<T> {
-    // Identify the module evaluation by its `import.meta` or `module`. In a bundle from another node, that is the
-    // prototype. Literals such as `{ filename }` all count as one evaluation.
-    const isOriginal = "exports" in meta || ("url" in meta && !Object.hasOwn(meta, "path"));
-    const evaluation: unknown = isOriginal ? meta : Object.getPrototypeOf(meta);
+    const evaluation = evaluationOf(meta);
     const byName = this.#modules.getOrInsert(pathOf(meta)!, new Map());
     const known = byName.get(name);
     if (known !== undefined && known.evaluation === evaluation) return known;
