@@ -6,9 +6,9 @@ import { root } from "../scripts/paths.ts";
 import { program } from "../src/cli/program.ts";
 import { temporaryFolder } from "./support/program.ts";
 import { lacksProgram, linkPackages, runExample, writeFile } from "./support/sandbox.ts";
-import { examplesOf, isExempt, manualPages, snippetsOf } from "./support/snippets.ts";
+import { examplesOf, FRAMEWORKS_PAGE, isExempt, manualPages, snippetsOf } from "./support/snippets.ts";
 
-const pages = manualPages();
+const pages = manualPages().filter(page => page !== FRAMEWORKS_PAGE);
 const examples = pages.flatMap(page => examplesOf(page));
 const snippets = pages.flatMap(page => snippetsOf(page));
 

@@ -10,6 +10,7 @@ const STAGE_SPECS = {
   packaging: [
     "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
     "spec/deploy/containers.spec.ts",
+    "spec/frameworks/**",
     "spec/native/compile.spec.ts",
     "spec/python/old-pip.spec.ts",
     "spec/unstorage/nitro.spec.ts",

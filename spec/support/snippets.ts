@@ -8,6 +8,7 @@
  * - A `console` block is a terminal session: `$ command`, followed by expected output, in which `…` matches anything. A
  *   command that ends with `&` keeps running; `kill %1` stops the first of them, and `kill $(jobs -p); wait` all.
  * - A program whose first line mentions the "first machine" or "second machine" runs on that node of a cluster.
+ * - The files on `FRAMEWORKS_PAGE` need their frameworks, so spec/frameworks/ and spec/unstorage/nitro.spec.ts run them.
  * - `sh` blocks hold commands that a test cannot run. They are only parsed.
  */
 import { readFileSync } from "node:fs";
@@ -16,6 +17,8 @@ import { root } from "../../scripts/paths.ts";
 
 const PROGRAMS = ["ts", "python"];
 const DATA = ["", "text", "toml", "json", "yaml", "ini", "http", "dockerfile", "diff", "mermaid", "c", "nginx"];
+
+export const FRAMEWORKS_PAGE = "docs/guides/frameworks.md";
 
 /** A fenced block. */
 export interface Snippet {
@@ -72,7 +75,7 @@ function partsOf(page: string, markdown: string): Part[] {
       else if (heading) parts.push({ heading, isContinued: false, snippets: [] });
       else if (line === "<!-- test: continued -->") parts.at(-1)!.isContinued = true;
     } else if (line.slice(fence.indent).trim() === fence.mark) {
-      const file = /^(?:\/\/|#) ([\w./-]+\.(?:ts|py|toml|json|yaml))(?::|$)/.exec(fence.lines[0] ?? "")?.[1];
+      const file = /^(?:\/\/|#) ([\w./+-]+\.(?:ts|js|py|toml|json|yaml))(?::|$)/.exec(fence.lines[0] ?? "")?.[1];
       const { language, lines } = fence;
       parts.at(-1)!.snippets.push({ place: `${page}:${fence.line}`, language, text: lines.join("\n"), file });
       fence = undefined;
@@ -90,6 +93,13 @@ function read(page: string): string {
 
 export function snippetsOf(page: string, markdown = read(page)): Snippet[] {
   return partsOf(page, markdown).flatMap(part => part.snippets);
+}
+
+/** Returns the files that a section of a page shows, by name. */
+export function filesOf(page: string, heading: string): Record<string, string> {
+  const part = partsOf(page, read(page)).find(part => part.heading === heading);
+  if (part === undefined) throw new Error(`${page} has no section "${heading}"`);
+  return Object.fromEntries(part.snippets.flatMap(({ file, text }) => (file === undefined ? [] : [[file, text]])));
 }
 
 export function examplesOf(page: string, markdown = read(page)): Example[] {

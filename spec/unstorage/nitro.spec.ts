@@ -2,18 +2,20 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cpSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
+import { installNode } from "../../scripts/node/install.ts";
+import { Cache } from "../../src/cache/index.ts";
+import { serve } from "../frameworks/server.ts";
 import { TestFolder } from "../server/serve.ts";
 import { pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { FRAMEWORKS_PAGE, filesOf } from "../support/snippets.ts";
 import { until } from "../support/until.ts";
 
 const folder = temporaryFolder("nitro");
 const project = join(folder.path, "project");
+const node = await installNode();
 
-const CONFIG = `export default {
-  compatibilityDate: "2025-01-01",
-  storage: { cache: { driver: "plasmid-store/unstorage", name: "nitro", capacity: "4MiB" } },
-};`;
+const CONFIG = filesOf(FRAMEWORKS_PAGE, "Nitro and Nuxt")["nitro.config.js"]!;
 
 /** Besides the driver, the routes use parts of the package that it loads on demand: collections, and the parser. */
 const ROUTES = {
@@ -38,33 +40,14 @@ beforeAll(async () => {
   // The lockfile there pins Nitro and all its dependencies.
   cpSync(join(import.meta.dir, "nitro"), project, { recursive: true });
   await succeed([process.execPath, "add", "--ignore-scripts", "--cache-dir", join(folder.path, "cache"), tarball]);
-  await Bun.write(join(project, "nitro.config.ts"), CONFIG);
+  await Bun.write(
+    join(project, "nitro.config.js"),
+    CONFIG.replace("export default {", '$& compatibilityDate: "2025-01-01",'),
+  );
   for (const [name, text] of Object.entries(ROUTES)) await Bun.write(join(project, "routes", `${name}.js`), text);
-}, 240_000);
+}, 600_000);
 
 afterAll(() => folder[Symbol.dispose](), 120_000);
-
-/** Starts a built server on a free port. */
-async function serve(output: string, directory: string) {
-  const child = Bun.spawn([process.execPath, "--no-install", join(output, "server", "index.mjs")], {
-    env: { ...process.env, PLASMID_LIBRARY: undefined, PLASMID_DIRECTORY: directory, HOST: "127.0.0.1", PORT: "0" },
-    stderr: "pipe",
-  });
-  const { value } = await child.stdout.getReader().read();
-  const port = /:(\d+)/.exec(new TextDecoder().decode(value))?.[1];
-  if (port === undefined) throw new Error(await child.stderr.text());
-  return {
-    get: async (path: string) => (await fetch(`http://127.0.0.1:${port}/${path}`)).text(),
-    async stop() {
-      child.kill("SIGKILL");
-      return await child.stderr.text();
-    },
-    async [Symbol.asyncDispose]() {
-      child.kill("SIGKILL");
-      await child.exited;
-    },
-  };
-}
 
 test.each([
   ["bun", "Node.js", "node"],
@@ -81,13 +64,23 @@ test.each([
     // Outside the project, the output has only the files that Nitro traced.
     const output = join(folder.path, `${preset} on ${name}`);
     renameSync(join(project, ".output"), output);
-    await using first = await serve(output, stores.path);
-    await using second = await serve(output, stores.path);
-    const value = await first.get("cached");
+    const bun = [process.execPath, "--no-install"];
+    await using first = await serve([...bun, "server/index.mjs"], output, stores.path);
+    await using second = await serve([...(preset === "bun" ? bun : [node]), "server/index.mjs"], output, stores.path);
+    const value = await first.get("/cached");
     expect(value).toHaveLength(36);
-    await until(async () => (await second.get("keys")).includes("cached"));
-    expect([await second.get("cached"), await second.get("store")]).toEqual([value, "[42]"]);
+    await until(async () => (await second.get("/keys")).includes("cached"));
+    expect([await second.get("/cached"), await second.get("/store")]).toEqual([value, "[42]"]);
     expect([await first.stop(), await second.stop()]).toEqual(["", ""]);
   },
-  240_000,
+  600_000,
 );
+
+test("the development server uses the real driver on Node.js", async () => {
+  using stores = new TestFolder();
+  const dev = [node, "node_modules/.bin/nitro", "dev", "--host", "127.0.0.1", "--port", "$PORT"];
+  await using server = await serve(dev, project, stores.path);
+  expect(await server.get("/cached")).toHaveLength(36);
+  using cache = Cache.open("site", { directory: stores.path });
+  await until(() => [...cache.keys()].some(key => key.includes("cached")));
+}, 600_000);

@@ -1,0 +1,64 @@
+import { freePort } from "../support/directory.ts";
+
+export interface Server extends AsyncDisposable {
+  /** Returns the body of the response. */
+  get(path: string): Promise<string>;
+  /** Kills the server, and returns what it wrote to stderr. */
+  stop(): Promise<string>;
+}
+
+/** The environment of a user's project, whose stores are in `stores`. */
+export function environmentOf(stores: string): Record<string, string> {
+  const quiet = { NEXT_TELEMETRY_DISABLED: "1", DO_NOT_TRACK: "1", NO_COLOR: "1" };
+  return { ...quiet, PLASMID_LIBRARY: "", PLASMID_DIRECTORY: stores, HOST: "127.0.0.1", HOSTNAME: "127.0.0.1" };
+}
+
+/** Starts a server on a free port, which it gets as the variable PORT and in place of the argument "$PORT". */
+export async function serve(command: string[], cwd: string, stores: string): Promise<Server> {
+  const PORT = String(freePort());
+  const child = Bun.spawn(
+    command.map(word => (word === "$PORT" ? PORT : word)),
+    {
+      cwd,
+      env: { ...process.env, NODE_ENV: undefined, ...environmentOf(stores), PORT },
+      stdio: ["ignore", "ignore", "pipe"],
+      // One signal to its process group also kills its children.
+      detached: true,
+    },
+  );
+  const errors = child.stderr.text();
+  const kill = () => {
+    process.off("exit", kill);
+    if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, "SIGKILL");
+  };
+  process.on("exit", kill);
+  const stop = async () => {
+    kill();
+    await child.exited;
+    return await errors;
+  };
+  while (!(await isListening(Number(PORT)))) {
+    if (child.exitCode !== null || child.signalCode !== null) throw new Error(`the server has exited: ${await errors}`);
+    await Bun.sleep(100);
+  }
+  return {
+    async get(path) {
+      // A connection of its own, which any process of a cluster may accept.
+      const request = () => fetch(`http://127.0.0.1:${PORT}${path}`, { keepalive: false });
+      let response = await request();
+      // Nitro's development server listens before it has built the application.
+      for (; response.status === 503; response = await request()) await Bun.sleep(100);
+      const body = await response.text();
+      if (!response.ok) throw new Error(`${path} has the status ${response.status}: ${body}\n${await stop()}`);
+      return body;
+    },
+    stop,
+    [Symbol.asyncDispose]: async () => void (await stop()),
+  };
+}
+
+async function isListening(port: number): Promise<boolean> {
+  const socket = await Bun.connect({ hostname: "127.0.0.1", port, socket: { data() {} } }).catch(() => undefined);
+  socket?.end();
+  return socket !== undefined;
+}
