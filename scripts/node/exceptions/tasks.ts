@@ -14,6 +14,7 @@ export const FILES: ExceptedFiles = {
   "spec/tasks/environment.spec.ts": "it tests Bun's flags; spec/node/tasks.spec.ts tests those of Node.js",
   "spec/tasks/holding.spec.ts": STATE_MACHINE,
   "spec/tasks/hot.spec.ts": "it tests bun --hot",
+  "spec/tasks/memory.spec.ts": "V8 enlarges its young generation under load, by more than what counts as a leak",
   "spec/tasks/operators.spec.ts": "it tests the server's routes and the CLI",
   "spec/tasks/plan.spec.ts": STATE_MACHINE,
   "spec/tasks/sharing.spec.ts": STATE_MACHINE,

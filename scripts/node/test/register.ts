@@ -24,6 +24,9 @@ function stubOf(source: string, names: readonly string[]): string {
   return `const { ${bindings} } = ${loaded}; export { ${names.map(name => `$${name} as ${name}`)} };`;
 }
 
+/** Otherwise every process would check all sources for changes, and might build a bundle that it does not use. */
+const NO_BUILD = `export const BUNDLE = "${relative(root, bundle)}", updateBundle = () => {};`;
+
 const found = (path: string) => ({ url: pathToFileURL(path).href, shortCircuit: true });
 
 registerHooks({
@@ -37,6 +40,8 @@ registerHooks({
   },
   load(url, context, next) {
     const path = url.startsWith("file:") ? fileURLToPath(url) : "";
+    if (path === join(root, "src", "runtime", "node-entry", "build.js"))
+      return { format: "module", source: NO_BUILD, shortCircuit: true };
     if (!path.endsWith(".ts") || path.startsWith(join(root, "scripts", "node")) || !existsSync(path))
       return next(url, context);
     const source = relative(root, path);
