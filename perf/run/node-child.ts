@@ -1,12 +1,13 @@
+import { rmSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import type { BunPlugin } from "bun";
-import { buildNodeBundle } from "../../scripts/node/bundle.ts";
 import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
+import { linkForNode } from "../../spec/support/package.ts";
 import { Child } from "./child.ts";
 
 const CHILDREN = join(root, "perf/benches/children");
-/** Inside the package, so that the scripts can import it by name. */
+/** Inside the checkout, so that the scripts find the peers. */
 const BUILT = join(root, "build/perf/node");
 
 /** Replaces imports of entry points, such as `src/cache/index.ts`, with those that a user would write. */
@@ -20,12 +21,15 @@ const byPackageName: BunPlugin = {
 };
 
 /**
- * Downloads Node.js, builds the package's bundle, and compiles the children named `node-*`, because Node.js needs
+ * Downloads Node.js, installs the package, and compiles the children named `node-*`, because Node.js needs
  * memory to load TypeScript. Returns the function that starts one.
  */
 export async function nodeChildren(): Promise<(name: string, ...args: string[]) => Child> {
   const runtime = await installNode();
-  await buildNodeBundle(root);
+  rmSync(BUILT, { recursive: true, force: true });
+  await linkForNode(BUILT);
+  // Otherwise the name of the package would refer to the checkout.
+  await Bun.write(join(BUILT, "package.json"), '{ "type": "module" }');
   await Bun.build({
     entrypoints: [...new Bun.Glob("node-*.ts").scanSync({ cwd: CHILDREN, absolute: true })],
     outdir: BUILT,

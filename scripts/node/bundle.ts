@@ -1,16 +1,18 @@
 /**
  * Bundles the library for Node.js, which cannot run the TypeScript of a package. In the bundle, `NAME.node.ts` replaces
- * `NAME.ts` of src/runtime. It is one CommonJS file, so that `import` and `require` share it and tools can trace it. A
- * module in it is evaluated on first use.
+ * `NAME.ts` of src/runtime. It is CommonJS, so that `import` and `require` share it. It has the same chunks as the
+ * code for Bun, because V8 needs time and memory even for code that never runs.
  *
  * A git install runs this script, so `files` in package.json must list what it imports.
  */
-import { existsSync, renameSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
 import type { BunPlugin } from "bun";
+import { entriesOf, splitChunks } from "../release/chunks.ts";
+import { IMPORT, META, toCommonJs, type Wrapper } from "../release/commonjs.ts";
 import { LOWERING_HELPERS, lower } from "./lower.ts";
 
-/** Where the bundle belongs. At the same depth as `src/base`, so that it finds the package's root. */
+/** The bundle's entry, beside its chunks. At the same depth as `src/base`, so that it finds the package's root. */
 export const NODE_BUNDLE = "prebuilds/node/plasmid.cjs";
 
 /** Entry points that the package loads by path. */
@@ -30,7 +32,7 @@ export function variantForNode(path: string): string {
   return path.endsWith(".ts") && existsSync(variant) ? variant : path;
 }
 
-const variants: BunPlugin = {
+export const variants: BunPlugin = {
   name: "node",
   setup: ({ onResolve }) =>
     void onResolve({ filter: /\/runtime\/[\w-]+\.ts$/ }, ({ path, resolveDir }) => ({
@@ -38,40 +40,44 @@ const variants: BunPlugin = {
     })),
 };
 
-/** Returns the text of a bundle that exports, for each of these source paths, a function that loads it. */
-export async function bundleForNode(directory: string, sources: readonly string[]): Promise<string> {
-  const entry = join(directory, "node.entry.js");
-  const loaders = sources.map(source => `"${source}": () => require("${variantForNode(join(directory, source))}"),`);
-  const { outputs } = await Bun.build({
-    entrypoints: [entry],
-    files: { [entry]: `module.exports = {\n${loaders.join("\n")}\n};` },
-    target: "node",
-    format: "cjs",
-    packages: "external",
-    define: { "import.meta.dir": "$directory", "import.meta.path": "$file" },
-    plugins: [variants],
-  });
-  // Comments name the modules by their paths from the working directory.
-  const code = (await outputs[0]!.text()).replace(/^\/\/ .*?(?=src\/)/gm, "// ");
-  return `"use strict"; const $directory = __dirname, $file = __filename; ${LOWERING_HELPERS}\n${lower(tuned(code))}`;
+const WRAPPER: Wrapper = {
+  head: `"use strict"; const ${META} = { require, dir: __dirname, path: __filename }, ${IMPORT} = name => name.startsWith("./") ? Promise.resolve(name).then(require) : import(name); ${LOWERING_HELPERS}\n`,
+  tail: exported => `module.exports = ${exported};`,
+};
+
+/** V8 retains the source, with two bytes for every character if one of them needs that. */
+function toAscii(code: string): string {
+  return code.replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** Removes two costs of the bundler's output. */
-function tuned(code: string): string {
-  return (
-    code
-      // This wrapper only adds a default export, but makes every other one a getter that V8 cannot inline.
-      .replace(/__toESM\((require\("node:[\w/]+"\))(, 1)?\)/g, "$1")
-      // V8 retains the source, with two bytes for every character if one of them needs that.
-      .replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
-  );
+/** Returns the text of each file by name. The last is `NODE_BUNDLE`, which exports a loader for each source path. */
+export async function nodeFiles(directory: string): Promise<Map<string, string>> {
+  const entries = await entriesOf(directory, await nodeSources(directory));
+  const { files, chunkOf } = await splitChunks(directory, entries, { plugins: [variants] }, variantForNode);
+  const loaders = chunkOf.entries().map(([source, chunk]) => `  "${source}": () => unaliased(require("${chunk}")),`);
+  const index = [
+    "const unaliased = chunk => Object.fromEntries(Object.entries(chunk).map(([name, value]) => [name.slice(1), value]));",
+    "module.exports = {",
+    ...loaders,
+    "};\n",
+  ];
+  return new Map([
+    ...files.entries().map(([name, text]) => [name, toAscii(toCommonJs(lower(text), WRAPPER))] as const),
+    [basename(NODE_BUNDLE), index.join("\n")],
+  ]);
 }
 
-export async function buildNodeBundle(directory: string): Promise<void> {
-  const file = join(directory, NODE_BUNDLE);
-  // Several processes may build it on first use, while others load it.
-  await Bun.write(`${file}.${process.pid}`, await bundleForNode(directory, await nodeSources(directory)));
-  renameSync(`${file}.${process.pid}`, file);
+export async function buildNodeBundle(directory: string, built?: ReadonlyMap<string, string>): Promise<void> {
+  const files = built ?? (await nodeFiles(directory));
+  const home = join(directory, dirname(NODE_BUNDLE));
+  for (const [name, text] of files) {
+    const file = join(home, name);
+    // Several processes may build it on first use, while others load it.
+    await Bun.write(`${file}.${process.pid}`, text);
+    renameSync(`${file}.${process.pid}`, file);
+  }
+  for (const name of readdirSync(home))
+    if (name.endsWith(".cjs") && !files.has(name)) rmSync(join(home, name), { force: true });
 }
 
 if (import.meta.main) await buildNodeBundle(join(import.meta.dir, "..", ".."));

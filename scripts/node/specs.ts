@@ -8,10 +8,11 @@ import { patternsOf } from "../test/exceptions.ts";
 import type { Report } from "../test/report.ts";
 import { runSpecs } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
-import { bundleForNode, variantForNode } from "./bundle.ts";
+import { variantForNode } from "./bundle.ts";
 import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
 import { OTHER_SPECS } from "./exceptions/tasks.ts";
 import { installNode } from "./install.ts";
+import { bundleForNode } from "./single-file.ts";
 
 /** Programs, and code for the preload or for browsers. */
 const NOT_MODULES =

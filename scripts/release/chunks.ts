@@ -49,8 +49,13 @@ export function aliasModule(names: readonly string[], from: string): string {
   return `export { ${names.map(name => `${name} as $${name}`).join(", ")} } from "${from}";\n`;
 }
 
-/** Builds the chunks, with source maps for their place `home`. */
-export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
+/** Builds the chunks as ES modules. `variantOf` must agree with the plugins of `config`. */
+export async function splitChunks(
+  directory: string,
+  entries: Entries,
+  config: Partial<BuildConfig>,
+  variantOf?: (path: string) => string,
+): Promise<Chunks> {
   const aliases = Object.fromEntries(
     entries
       .entries()
@@ -59,16 +64,21 @@ export async function buildChunks(directory: string, entries: Entries, home = HO
         aliasModule(names, `./${basename(source)}`),
       ]),
   );
-  const config = { files: withMergedChunks(directory, aliases), sourcemap: "linked", minChunkSize: 16_384 } as const;
-  const { outputs, built } = await build(Object.keys(aliases), config);
+  const sources = withMergedChunks(directory, aliases, variantOf);
+  const { outputs, built } = await build(Object.keys(aliases), { files: sources, minChunkSize: 16_384, ...config });
   const files = new Map<string, string>();
-  for (const output of outputs) {
-    // Comments name the modules by their absolute paths.
-    const text = (await output.text()).replaceAll(`\n// ${directory}/`, "\n// ");
-    const isMap = output.kind === "sourcemap";
-    files.set(basename(output.path), isMap ? referringToSources(text, join(directory, home)) : toCommonJs(text));
-  }
+  // Comments name the modules by their absolute paths.
+  for (const output of outputs)
+    files.set(basename(output.path), (await output.text()).replaceAll(`\n// ${directory}/`, "\n// "));
   return { files, chunkOf: new Map(entries.keys().map((source, i) => [source, `./${basename(built[i]!.file)}`])) };
+}
+
+/** Builds the chunks for Bun, with source maps for their place `home`. */
+export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
+  const { files, chunkOf } = await splitChunks(directory, entries, { sourcemap: "linked" });
+  const convert = (name: string, text: string) =>
+    name.endsWith(".map") ? referringToSources(text, join(directory, home)) : toCommonJs(text);
+  return { files: new Map(files.entries().map(([name, text]) => [name, convert(name, text)])), chunkOf };
 }
 
 /** Makes a source map refer to the package's sources instead of containing them. Bun needs the field anyway. */

@@ -12,25 +12,35 @@ interface Edit {
 }
 
 // The names are as long as `import.meta` and `import`, which they replace.
-const META = "$importMeta";
-const IMPORT = "$fetch";
+export const META = "$importMeta";
+export const IMPORT = "$fetch";
 
 const PRAGMA = "// @bun\n";
-const HEAD = `// @bun @bun-cjs\n(function(exports) {exports.run = function(${META}) {"use strict"; const { require, import: ${IMPORT} } = ${META};`;
+
+/** The code around a chunk. `head` declares `META`, `IMPORT` and `require`. */
+export interface Wrapper {
+  readonly head: string;
+  tail(exported: string): string;
+}
+
+const FOR_CHUNK_LOADER: Wrapper = {
+  head: `// @bun @bun-cjs\n(function(exports) {exports.run = function(${META}) {"use strict"; const { require, import: ${IMPORT} } = ${META};`,
+  tail: exported => `return ${exported};}})`,
+};
 
 /** @throws if the chunk has syntax that Bun's bundler is not known to write */
-export function toCommonJs(chunk: string): string {
+export function toCommonJs(chunk: string, { head, tail }: Wrapper = FOR_CHUNK_LOADER): string {
   if (!chunk.startsWith(PRAGMA)) throw new Error(`a chunk does not start with ${PRAGMA}`);
   const program = parse(chunk, { ecmaVersion: "latest", sourceType: "module" });
   const edits = [...statementEdits(program), ...expressionEdits(program, [])].sort((a, b) => a.start - b.start);
   const bodyEnd = program.body.at(-1)?.end ?? PRAGMA.length;
-  let code = HEAD;
+  let code = head;
   let at = PRAGMA.length;
   for (const { start, end, text } of edits) {
     code += chunk.slice(at, start) + text + chunk.slice(start, end).replace(/[^\n]/g, "");
     at = end;
   }
-  return `${code}${chunk.slice(at, bodyEnd)}\nreturn { ${exportsOf(program).join(", ")} };}})${chunk.slice(bodyEnd)}`;
+  return `${code}${chunk.slice(at, bodyEnd)}\n${tail(`{ ${exportsOf(program).join(", ")} }`)}${chunk.slice(bodyEnd)}`;
 }
 
 const nameOf = (node: AnyNode): string => (node.type === "Identifier" ? node.name : (node as { raw: string }).raw);

@@ -22,8 +22,15 @@ function staticImportsOf(file: string, text: string): string[] {
     .map(({ path }) => join(dirname(file), path));
 }
 
-/** Returns the `virtual` modules and the package's sources, by absolute path, with imports added at their ends. */
-export function withMergedChunks(directory: string, virtual: Record<string, string>): Record<string, string> {
+/**
+ * Returns the `virtual` modules and the package's sources, by absolute path, with imports added at their ends.
+ * `variantOf` returns the file that the build uses for an imported one.
+ */
+export function withMergedChunks(
+  directory: string,
+  virtual: Record<string, string>,
+  variantOf = (path: string) => path,
+): Record<string, string> {
   const sources = [...new Bun.Glob("src/**/*.ts").scanSync({ cwd: directory, absolute: true })];
   // The server imports these as text, and sends them to browsers.
   const paths = sources.filter(path => !path.startsWith(join(directory, "src/server/page/client")));
@@ -31,7 +38,7 @@ export function withMergedChunks(directory: string, virtual: Record<string, stri
     ...paths.map(path => [path, readFileSync(path, "utf8")] as const),
     ...Object.entries(virtual),
   ]);
-  const imports = new Map(texts.entries().map(([path, text]) => [path, staticImportsOf(path, text)]));
+  const imports = new Map(texts.entries().map(([path, text]) => [path, staticImportsOf(path, text).map(variantOf)]));
   const rootOf = new Map<string, string>();
   for (const { root, within } of GROUPS) {
     const reached = new Set([join(directory, root)]);

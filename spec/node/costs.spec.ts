@@ -1,7 +1,7 @@
 // Costs that only V8 has, checked without a clock. `bun perf node` measures the rest.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
 import { installNode } from "../../scripts/node/install.ts";
@@ -16,10 +16,14 @@ const node = await installNode();
 beforeAll(() => linkForNode(project.path), 60_000);
 afterAll(() => project[Symbol.dispose]());
 
-test("the bundle takes one byte per character, and calls built-in modules without getters", () => {
-  const text = readFileSync(join(project.path, "node_modules/plasmid-store", NODE_BUNDLE), "utf8");
-  expect(text.match(/.*(?:[\u0080-\uffff]|__toESM\().*/g)).toBeNull();
-});
+test("a process loads only the code that it uses, with one byte per character", async () => {
+  const program = `require("plasmid-store"); console.log(JSON.stringify(Object.keys(require.cache)));`;
+  const { output } = await run([node, "--input-type=commonjs", "-e", program], { cwd: project.path });
+  const chunks = (JSON.parse(output) as string[]).filter(file => file.includes(dirname(NODE_BUNDLE)));
+  const text = chunks.map(file => readFileSync(file, "utf8")).join("\n");
+  expect(["Store", "Pool", "Cache"].filter(name => text.includes(`class ${name} `))).toEqual(["Store"]);
+  expect(text.match(/[\u0080-\uffff]/g)).toBeNull();
+}, 30_000);
 
 test("a view counts towards V8's next collection, but a lease does not", async () => {
   const store = freshStore();

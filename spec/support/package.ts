@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { bundleForNode, NODE_BUNDLE, nodeSources } from "../../scripts/node/bundle.ts";
+import { buildNodeBundle, nodeFiles } from "../../scripts/node/bundle.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { prebundle, prebundledFiles } from "../../scripts/release/prebundle.ts";
 import { hostTarget, packagedName } from "../../src/native/platform.ts";
@@ -28,7 +28,7 @@ export function copyPackage(folder: string): void {
 }
 
 let prebundled: Promise<Map<string, string>> | undefined;
-let forNode: Promise<string> | undefined;
+let forNode: Promise<Map<string, string>> | undefined;
 
 /** Like `copyPackage`, with the tarball's pre-bundled code. That is built once per process. */
 export async function installPackage(folder: string): Promise<void> {
@@ -39,8 +39,8 @@ export async function installPackage(folder: string): Promise<void> {
 }
 
 async function addNodeBundle(folder: string): Promise<void> {
-  forNode ??= nodeSources(root).then(sources => bundleForNode(root, sources));
-  await Bun.write(join(folder, NODE_BUNDLE), await forNode);
+  forNode ??= nodeFiles(root);
+  await buildNodeBundle(folder, await forNode);
 }
 
 /** Lets the programs in a directory import the package on Node.js and on Bun. Cheaper than `installPackage`. */
