@@ -1,7 +1,7 @@
 // Costs that only V8 has, checked without a clock. `bun perf node` measures the rest.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
 import { installNode } from "../../scripts/node/install.ts";
@@ -23,6 +23,15 @@ test("a process loads only the code that it uses, with one byte per character", 
   const text = chunks.map(file => readFileSync(file, "utf8")).join("\n");
   expect(["Store", "Pool", "Cache"].filter(name => text.includes(`class ${name} `))).toEqual(["Store"]);
   expect(text.match(/[\u0080-\uffff]/g)).toBeNull();
+}, 30_000);
+
+test("no subpath loads the HTTP client or the cryptography of Node.js", async () => {
+  const program = `
+    for (const name of ["cache", "channel", "collections", "keyv", "snapshot", "sync", "tasks", "tensor", "unstorage"])
+      require("plasmid-store/" + name);
+    console.log(process.moduleLoadList.filter(name => /undici|^NativeModule crypto$/.test(name)).join());`;
+  writeFileSync(join(project.path, "all.cjs"), program);
+  expect(await run([node, "all.cjs"], { cwd: project.path })).toMatchObject({ code: 0, output: "\n" });
 }, 30_000);
 
 test("a view counts towards V8's next collection, but a lease does not", async () => {

@@ -9,16 +9,19 @@ const MUTATORS: ReadonlyMap<object, readonly string[]> = new Map<object, readonl
   [Map.prototype, ["set", "delete", "clear"]],
   [Set.prototype, ["add", "delete", "clear"]],
   [URLSearchParams.prototype, ["append", "delete", "set", "sort"]],
-  [Headers.prototype, ["append", "delete", "set"]],
   [Date.prototype, Object.getOwnPropertyNames(Date.prototype).filter(name => name.startsWith("set"))],
 ]);
 
+function forbidMethods(value: object, names: readonly string[]): void {
+  for (const name of names) Object.defineProperty(value, name, { value: throwReadOnly });
+}
+
 /** Shadows an object's mutating methods and setters with ones that throw. */
 function forbidChanges(value: object): void {
-  for (const [prototype, names] of MUTATORS) {
-    if (!Object.prototype.isPrototypeOf.call(prototype, value)) continue;
-    for (const name of names) Object.defineProperty(value, name, { value: throwReadOnly });
-  }
+  for (const [prototype, names] of MUTATORS)
+    if (Object.prototype.isPrototypeOf.call(prototype, value)) forbidMethods(value, names);
+  // The first use of `Headers` makes Node.js load its HTTP client.
+  if ("append" in value && value instanceof Headers) forbidMethods(value, ["append", "delete", "set"]);
   if (!(value instanceof URL)) return;
   for (const [name, { get, set }] of Object.entries(Object.getOwnPropertyDescriptors(URL.prototype))) {
     if (set !== undefined) Object.defineProperty(value, name, { get: get!, set: throwReadOnly });

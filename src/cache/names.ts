@@ -1,7 +1,7 @@
-import { createHash } from "node:crypto";
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
+import { sha256Hasher } from "../runtime/hash.ts";
 
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
 const MAX_BYTES_PER_UNIT = 3;
@@ -97,5 +97,5 @@ export function parseEntryName(name: string): EntryName | undefined {
 }
 
 function hashed(name: string): string {
-  return HASHED + createHash("sha256").update(Buffer.from(name, "utf16le")).digest("base64url");
+  return HASHED + sha256Hasher().update(Buffer.from(name, "utf16le")).digest("base64url");
 }

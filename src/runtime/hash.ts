@@ -4,7 +4,7 @@ export type Hashable = string | Uint8Array;
 
 export interface Hasher {
   update(data: Hashable): Hasher;
-  digest(encoding: "hex"): string;
+  digest(encoding: "hex" | "base64url"): string;
 }
 
 export const xxHash32: (data: Hashable, seed?: number) => number = Bun.hash.xxHash32;
