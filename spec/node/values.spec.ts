@@ -108,9 +108,14 @@ describe("on Node.js", () => {
       const globals = { process, Buffer, URL, TextDecoder, TextEncoder, DOMException, Headers, structuredClone };
       const parsingContext = vm.createContext({ ...globals, URLSearchParams, performance, setTimeout, clearTimeout, setImmediate });
       const names = ["module", "require", "__dirname", "__filename"];
-      const module = {};
-      vm.compileFunction(readFileSync(file, "utf8"), names, { parsingContext })(module, createRequire(file), file + "/..", file);
-      const inner = module.exports["src/codec/index.ts"]();
+      const [outer, chunks] = [createRequire(file), {}];
+      function load(name) {
+        if (!name.startsWith("./")) return outer(name);
+        const [path, module] = [outer.resolve(name), {}];
+        if (!chunks[name]) vm.compileFunction(readFileSync(path, "utf8"), names, { parsingContext })(module, load, path + "/..", path);
+        return (chunks[name] ??= module.exports);
+      }
+      const inner = load("./plasmid.cjs")["src/codec/index.ts"]();
       const value = [{ a: [1] }, new Map([[1, new Set([2])]]), new Date(1), Buffer.from("a"), Float64Array.of(1), new Headers({ a: "b" })];
       assert.deepEqual(decode(inner.encode(inner.decode(inner.encode(value)))), value);
       assert.deepEqual(decode(inner.encode(inner.decode(Buffer.from(encode(value))))), value);
