@@ -38,13 +38,14 @@ async function products(): Promise<void> {
     for (const [table, values] of Object.entries(mib))
       values.push(await resultOf<number>("node-reader", table, place.store.name, place.path));
   }
+  const added = (values: number[]) => sampleOf(values.map((value, round) => value - mib.nothing[round]!));
   report({
-    what: "private memory of a reader",
+    what: "private memory that a reader adds",
     unit: "MiB",
-    ...withinBudget(20, sampleOf(mib.sharedMap)),
-    note: `RssAnon of the whole process after 1,000,000 lookups; lmdb: ${formatNumber(sampleOf(mib.lmdb).median)}`,
+    ...withinBudget(20, added(mib.sharedMap)),
+    note: `RssAnon after 1,000,000 lookups, with the library; lmdb: ${formatNumber(added(mib.lmdb).median)}`,
   });
-  report({ what: "private memory of an empty process", unit: "MiB", measured: sampleOf(mib.nothing) });
+  report({ what: "  to an empty process", unit: "MiB", measured: sampleOf(mib.nothing) });
   destroyStore(place.store);
 }
 

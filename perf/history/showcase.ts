@@ -103,8 +103,8 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   ],
   "On Node.js": [
     { label: "SharedMap: read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb" },
-    { label: "Private memory of a process that reads them", bench: "node", what: "private memory of a reader" },
-    { label: "Private memory of an empty process", bench: "node", what: "private memory of an empty" },
+    { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
+    { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
     { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
     { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
     { label: "Send 64 MiB to another process", bench: "node", what: "64 MiB", peer: "child_process" },
