@@ -767,7 +767,7 @@ export interface WorkerRange {
 /**
  * Defines an actor class. Actor processes import the module, so define it at the top level.
  *
- * @param meta the module's `import.meta`
+ * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the name of the class; must be unique in the module
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
@@ -780,7 +780,15 @@ export interface WorkerRange {
  * });
  * ```
  */
-export declare function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C>;
+export declare function actor<C extends ActorType>(
+  meta:
+    | ImportMeta
+    | {
+        readonly filename: string;
+      },
+  name: string,
+  type: C,
+): Actor<C>;
 
 /** Lets task modules finish asynchronous work, such as exporting spans, before their process exits. */
 /**
@@ -818,13 +826,17 @@ export declare function propagateContext<T>(name: string, propagator: ContextPro
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
  * also opens a pool, guard that with `if (import.meta.main)`.
  *
- * @param meta the module's `import.meta`
+ * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the task's name; must be unique in the module unless the task has the `code` option
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
 export declare function task<A extends unknown[], R, N extends number | undefined = undefined>(
-  meta: ImportMeta,
+  meta:
+    | ImportMeta
+    | {
+        readonly filename: string;
+      },
   name: string,
   run: (...args: A) => R,
   options?: TaskOptions & {

@@ -28,7 +28,8 @@ function commandOf(words: readonly string[]): [string, string[]] {
   const adapted = [...words];
   const at = words.indexOf(process.execPath);
   const first = at < 0 ? "" : (words[at + 1] ?? "");
-  if (first === "-e") adapted.splice(at + 1, 2, "--input-type=module", "-e", transform(keptAlive(words[at + 2]!)), "--");
+  if (first === "-e")
+    adapted.splice(at + 1, 2, "--input-type=module", "-e", transform(keptAlive(words[at + 2]!)), "--");
   else if (first === "test") adapted.splice(at + 1, 0, `${import.meta.dirname}/run.ts`);
   else if (first === "build") adapted[at] = PLASMID_TEST_BUN!;
   // A server's workers run modules whose text is part of a transformed spec.
