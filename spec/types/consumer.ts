@@ -89,27 +89,24 @@ export async function useLocks(store: Store, signal: AbortSignal) {
   expectType<RateLimit>()(new RateLimiter(store, "api", { limit: 100, window: "1m" }).take("ann"));
 }
 
-export const lengthOf = task(
-  { path: "/consumer.ts" } as ImportMeta,
-  "lengthOf",
-  async ({ rows }: Features) => rows.length,
-);
+declare const meta: ImportMeta;
+export const lengthOf = task(meta, "lengthOf", async ({ rows }: Features) => rows.length);
 const partsOf = (text: string): [string, number] => [text, text.length];
-export const parts = task({ path: "/consumer.ts" } as ImportMeta, "parts", partsOf, { returns: 2 });
+export const parts = task(meta, "parts", partsOf, { returns: 2 });
 // @ts-expect-error: the function returns two values.
-export const threeParts = task({ path: "/consumer.ts" } as ImportMeta, "threeParts", partsOf, { returns: 3 });
-export const count = task({ path: "/consumer.ts" } as ImportMeta, "count", function* (to: number) {
+export const threeParts = task(meta, "threeParts", partsOf, { returns: 3 });
+export const count = task(meta, "count", function* (to: number) {
   for (let i = 0; i < to; i++) yield i;
 });
-export const ends = task({ path: "/consumer.ts" } as ImportMeta, "ends", (): never => {
+export const ends = task(meta, "ends", (): never => {
   throw new Error("it never returns");
 });
 expectType<ObjectRef<never>>()(ends.submit());
 const manyOf = () => [1, 2, 3];
-export const many = task({ path: "/consumer.ts" } as ImportMeta, "many", manyOf, { returns: 10_000 });
+export const many = task(meta, "many", manyOf, { returns: 10_000 });
 expectType<ObjectRef<number>[]>()(many.submit());
 export const Visits = actor(
-  { path: "/consumer.ts" } as ImportMeta,
+  meta,
   "Visits",
   class {
     readonly pages: string[];

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { copyFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { packageEntries } from "../../scripts/api/emit.ts";
 import { run } from "../../scripts/command.ts";
@@ -19,7 +19,9 @@ beforeAll(async () => {
   const { code, output } = await run(["tar", "-xzf", tarball, "--strip-components=1", "-C", installed]);
   expect([code, output]).toEqual([0, ""]);
   copyModule("@types/bun", root);
-  copyFileSync(join(import.meta.dir, "consumer.ts"), join(project, "consumer.ts"));
+  // With the other extensions, the type parameter of an arrow function needs a comma.
+  const consumer = readFileSync(join(import.meta.dir, "consumer.ts"), "utf8").replace("return <A>(", "return <A,>(");
+  for (const extension of ["ts", "mts", "cts"]) await Bun.write(join(project, `consumer.${extension}`), consumer);
   await Bun.write(join(project, "package.json"), `{ "type": "module" }`);
 }, 60_000);
 
@@ -76,29 +78,34 @@ const slow = ["nodenext, with @types/bun", "bundler, without", "esnext, without"
 
 for (const compiler of ["typescript", "typescript-5.9"]) {
   const { version } = (await Bun.file(join(modules, compiler, "package.json")).json()) as { version: string };
+  const check = (name: string, options: object, files: string[]) =>
+    test.concurrent(name, async () => {
+      const config = join(project, `${compiler}-${name.replace(/\W/g, "-")}.json`);
+      await Bun.write(config, JSON.stringify({ compilerOptions: { ...strictest, ...options }, files }));
+      const tsc = join(modules, compiler, "bin", "tsc");
+      // Version 5.9 would leave a cache in the folder of temporary files.
+      const env = { NODE_DISABLE_COMPILE_CACHE: "1" };
+      const { code, output } = await run([process.execPath, tsc, "-p", config], { cwd: project, env });
+      expect([code, output]).toEqual([0, ""]);
+    }, 240_000);
   describe(`TypeScript ${version} finds no error`, () => {
     for (const [module, options] of Object.entries(moduleOptions)) {
       for (const [environment, globals] of Object.entries(environments)) {
         if (compiler === "typescript-5.9" && !slow.includes(`${module}, ${environment}`)) continue;
-        test.concurrent(`${module}, ${environment}`, async () => {
-          const config = join(project, `${compiler}-${module}-${environment.replace(/\W/g, "-")}.json`);
-          const compilerOptions = { ...strictest, ...options, ...globals };
-          await Bun.write(config, JSON.stringify({ compilerOptions, files: ["consumer.ts"] }));
-          const tsc = join(modules, compiler, "bin", "tsc");
-          // Version 5.9 would leave a cache in the folder of temporary files.
-          const env = { NODE_DISABLE_COMPILE_CACHE: "1" };
-          const { code, output } = await run([process.execPath, tsc, "-p", config], { cwd: project, env });
-          expect([code, output]).toEqual([0, ""]);
-        }, 240_000);
+        check(`${module}, ${environment}`, { ...options, ...globals }, ["consumer.ts"]);
       }
     }
+    // In CommonJS, the compiler turns imports into calls of require.
+    const forNode = { module: "nodenext", types: ["node"], lib: ["es2024"], verbatimModuleSyntax: false };
+    if (compiler === "typescript")
+      check("ESM and CommonJS, with @types/node", forNode, ["consumer.mts", "consumer.cts"]);
   });
 }
 
 test("publint and attw accept the tarball", async () => {
   const publint = await run([process.execPath, join(modules, "publint", "src", "cli.js"), "run", tarball, "--strict"]);
   expect(publint.output).toContain("All good!");
-  // Bun loads ES modules for require(), too.
+  // Bun and Node.js 24 load ES modules for require(), too.
   const attw = join(modules, "@arethetypeswrong", "cli", "dist", "index.js");
   const { code, output } = await run([process.execPath, attw, tarball, "--profile", "esm-only", "--no-color"]);
   expect([code, code === 0 ? "" : output]).toEqual([0, ""]);

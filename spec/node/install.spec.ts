@@ -1,0 +1,245 @@
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import manifest from "../../package.json" with { type: "json" };
+import { run } from "../../scripts/command.ts";
+import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
+import { installNode, NODE_VERSIONS } from "../../scripts/node/install.ts";
+import { builtLibrary, root } from "../../scripts/paths.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { installFromNpm } from "../../scripts/tools/npm.ts";
+import { copySources, pack } from "../support/package.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { snippetsOf } from "../support/snippets.ts";
+
+const TIMEOUT_MS = 240_000;
+const READ = "100000 8.5\n";
+
+const node = await installNode();
+const bun = process.execPath;
+const folder = temporaryFolder("install");
+const project = join(folder.path, "project");
+const shared = new SharedDirectory(`plasmid-install-${process.pid}`);
+let runs = 0;
+
+/** Returns a function that runs programs as a user would, with new stores, and by default with nothing on the PATH. */
+function shellIn(cwd: string, more: Record<string, string> = {}) {
+  const stores = join(shared.path, String(runs++));
+  const env = { PATH: "/nowhere", HOME: folder.path, NO_COLOR: "1", PLASMID_DIRECTORY: stores, ...more };
+  return async (...command: string[]): Promise<string> => {
+    const child = Bun.spawn(command, { cwd, env, stdin: "ignore", stdout: "pipe", stderr: "pipe" });
+    const [stdout, stderr, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
+    return stdout + stderr + (code === 0 ? "" : `exit code ${code}`);
+  };
+}
+
+/** Runs a command with this machine's tools and registry, and with caches that keep test packages out of the user's. */
+async function succeed(cwd: string, ...command: string[]): Promise<void> {
+  const env = {
+    PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
+    BUN_INSTALL_CACHE_DIR: join(folder.path, "bun-cache"),
+    npm_config_cache: join(folder.path, "npm-cache"),
+  };
+  const { code, output } = await run(command, { cwd, env });
+  if (code !== 0) throw new Error(`${command.join(" ")} failed:\n${output}`);
+}
+
+/** Creates a project with the README's writer and reader. */
+function createProject(directory: string): string {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
+  for (const { file, text } of snippetsOf("README.md")) if (file) writeFileSync(join(directory, file), text);
+  return directory;
+}
+
+/** Returns the command at the end of a message, with the Bun of this test instead of one that npx downloads. */
+function commandIn(message: string): string[] {
+  const script = /npx -y bun@[\d.]+ "([^"]+)"$/m.exec(message)?.[1];
+  if (script === undefined) throw new Error(`there is no command in: ${message}`);
+  return [bun, script];
+}
+
+const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
+
+beforeAll(async () => succeed(createProject(project), ...NPM_INSTALL, await pack(folder.path)), TIMEOUT_MS);
+afterAll(() => {
+  folder[Symbol.dispose]();
+  shared[Symbol.dispose]();
+}, TIMEOUT_MS);
+
+describe("from a tarball that npm has installed", () => {
+  test("no package has an install script", () => {
+    expect(readFileSync(join(project, "package-lock.json"), "utf8")).not.toContain("hasInstallScript");
+  });
+
+  const runtimes = { Bun: bun, "Node.js": node };
+  for (const [writerName, writer] of Object.entries(runtimes)) {
+    for (const [readerName, reader] of Object.entries(runtimes)) {
+      test(`the README's writer runs on ${writerName}, and its reader on ${readerName}`, async () => {
+        const shell = shellIn(project);
+        expect(await shell(writer, "writer.ts")).toBe("");
+        expect(await shell(reader, "reader.ts")).toBe(READ);
+      });
+    }
+  }
+
+  test.each([...NODE_VERSIONS])(
+    "on Node.js %s, import and require give the same exports, with the names that they have on Bun",
+    async version => {
+      const specifiers = Object.entries(manifest.exports)
+        .filter(([, conditions]) => Object.hasOwn(Object(conditions), "node"))
+        .map(([subpath]) => join(manifest.name, subpath));
+      expect(specifiers).toHaveLength(Object.keys(manifest.exports).length - ["capture", "package.json"].length);
+      const program = `(async () => {
+      const seen = new Map();
+      for (const specifier of ${JSON.stringify(specifiers)}) {
+        const required = require(specifier);
+        for (const [name, value] of Object.entries(await import(specifier)).sort(([a], [b]) => a.localeCompare(b))) {
+          // Only Bun's entries export the internal functions that encoded data refers to.
+          if (/^(tableOf|sent|actorProxy|failedTask|refStream)/.test(name)) continue;
+          if (!seen.has(name)) seen.set(name, value);
+          console.log(specifier, name, typeof value, /^[A-Z]/.test(name) && value.name, required[name] === value, seen.get(name) === value);
+        }
+      }
+    })();`;
+      writeFileSync(join(project, "exports.cjs"), program);
+      const shell = shellIn(project);
+      const output = await shell(await installNode(version), "exports.cjs");
+      expect(output).toContain("plasmid-store Store function Store true true\n");
+      expect(output).toBe(await shell(bun, "exports.cjs"));
+    },
+    TIMEOUT_MS,
+  );
+
+  test("Node.js runs the package, with workers, from pnpm's layout, and writes nothing there", async () => {
+    const linked = createProject(join(folder.path, "linked"));
+    const modules = join(linked, "node_modules", ".pnpm", "plasmid-store@0", "node_modules");
+    cpSync(join(project, "node_modules"), modules, { recursive: true, verbatimSymlinks: true });
+    symlinkSync(join(modules, "plasmid-store"), join(linked, "node_modules", "plasmid-store"));
+    const tasks = `import { task } from "plasmid-store/tasks";
+      export const pid = task(import.meta, "pid", () => process.pid);`;
+    const main = `import { Pool } from "plasmid-store/tasks";
+      import { pid } from "./tasks.js";
+      await using pool = await Pool.open("pool", { capacity: "16MiB", workers: 1 });
+      console.log((await pool.run(pid)) !== process.pid);`;
+    writeFileSync(join(linked, "tasks.js"), tasks);
+    writeFileSync(join(linked, "main.js"), main);
+    const changeTimes = () =>
+      [".", ...(readdirSync(modules, { recursive: true }) as string[])].map(
+        file => statSync(join(modules, file)).ctimeMs,
+      );
+    const before = changeTimes();
+    expect(await shellIn(linked)(node, "main.js")).toBe("true\n");
+    expect(changeTimes()).toEqual(before);
+  });
+
+  test(
+    "Deno reads what Bun has put, and Bun what Deno has put",
+    async () => {
+      const deno = [await installFromNpm(`@deno/linux-${process.arch}-glibc`, "2.9.6", "deno"), "run", "--allow-all"];
+      for (const [writer, reader] of [
+        [[bun], deno],
+        [deno, [bun]],
+      ] as const) {
+        const shell = shellIn(project, { DENO_NO_UPDATE_CHECK: "1" });
+        expect(await shell(...writer, "writer.ts")).toBe("");
+        expect(await shell(...reader, "reader.ts")).toBe(READ);
+      }
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "without Bun, the command says how to build a standalone binary, and that works",
+    async () => {
+      const shell = shellIn(project);
+      await shell(node, "writer.ts");
+      const message = await shell(node, "node_modules/.bin/plasmid", "serve");
+      expect(await shell(...commandIn(message))).toBe(`${join(project, "plasmid")}\n`);
+      expect(await shell("./plasmid", "ls", "shop")).toContain("prices");
+    },
+    TIMEOUT_MS,
+  );
+});
+
+describe("from git", () => {
+  const repository = join(folder.path, "repository");
+  const tools = join(folder.path, "tools");
+  const withBun = { PATH: tools, PLASMID_LIBRARY: builtLibrary("release") };
+
+  beforeAll(async () => {
+    copySources(repository);
+    // Otherwise npm would install them all before it packs the clone.
+    writeFileSync(join(repository, "package.json"), JSON.stringify({ ...manifest, devDependencies: {} }));
+    await succeed(repository, "git", "init", "--quiet");
+    await succeed(repository, "git", "add", "--all");
+    await succeed(repository, "git", "-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-qm", "all");
+    mkdirSync(tools);
+    symlinkSync(bun, join(tools, "bun"));
+  }, TIMEOUT_MS);
+
+  test(
+    "an install by npm names the command that builds its code, and then compiles its core",
+    async () => {
+      const installed = createProject(join(folder.path, "by npm"));
+      await succeed(installed, ...NPM_INSTALL, `git+file://${repository}`);
+      const message = await shellIn(installed)(node, "writer.ts");
+      expect(message).toContain("ERR_PLASMID_PLATFORM");
+      expect(await shellIn(installed)(...commandIn(message))).toBe("");
+      expect(await shellIn(installed)(node, "writer.ts")).toContain("apt-get install gcc");
+
+      // spec/native/compile.spec.ts runs a real compiler, which takes half a minute.
+      const compiler = join(tools, "cc");
+      writeFileSync(
+        compiler,
+        `#!/bin/sh\ncase "$*" in *-shared*) cp "${builtLibrary("release")}" libplasmid.so; esac`,
+        { mode: 0o700 },
+      );
+      const shell = shellIn(installed, { PATH: process.env.PATH!, CC: compiler });
+      expect(await shell(node, "writer.ts")).toMatch(/plasmid: compiled its core for linux-.*\n$/);
+      expect(await shell(node, "reader.ts")).toBe(READ);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "an install by Bun builds its code for Node.js on first use",
+    async () => {
+      const installed = createProject(join(folder.path, "by bun"));
+      await succeed(installed, bun, "add", `git+file://${repository}`);
+      const shell = shellIn(installed, withBun);
+      expect(await shell(node, "writer.ts")).toBe("");
+      expect(await shell(node, "reader.ts")).toBe(READ);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "a checkout never runs code that is older than its sources",
+    async () => {
+      const checkout = join(folder.path, "checkout");
+      await succeed(folder.path, "git", "clone", "--quiet", repository, checkout);
+      symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
+      cpSync(join(project, "node_modules", "plasmid-store", NODE_BUNDLE), join(checkout, NODE_BUNDLE));
+      const load = [node, "--eval", 'require("plasmid-store/tensor")'];
+      expect(await shellIn(checkout)(...load)).toBe("");
+
+      appendFileSync(join(checkout, "src", "tensor", "index.ts"), 'console.log("edited");');
+      // The clock of a file system is coarse.
+      utimesSync(join(checkout, NODE_BUNDLE), 1, 1);
+      expect(await shellIn(checkout)(...load)).toContain("is older than its sources");
+      expect(await shellIn(checkout, withBun)(...load)).toBe("edited\n");
+    },
+    TIMEOUT_MS,
+  );
+});
