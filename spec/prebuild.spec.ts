@@ -2,15 +2,20 @@ import { expect, test } from "bun:test";
 import { cpSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildMemoryCore } from "../scripts/build/memory-core.ts";
+import { run } from "../scripts/command.ts";
+import { installNode, NODE_VERSIONS } from "../scripts/node/install.ts";
 import { root } from "../scripts/paths.ts";
 import { CORES, type CoreName, prebuild, TARGETS } from "../scripts/release/prebuild.ts";
+import { SharedDirectory } from "../scripts/support/leftovers.ts";
 import { findZig } from "../scripts/tools/zig.ts";
-import { copyPackage } from "./support/package.ts";
+import { copyPackage, copySources } from "./support/package.ts";
 import { temporaryFolder } from "./support/program.ts";
 import { runExample } from "./support/sandbox.ts";
 import { tourInOneProcess } from "./support/snippets.ts";
 
 const zig = await findZig();
+
+const MAX_TARBALL_BYTES = 4_600_000;
 
 /** Returns the newest version of glibc that a library needs. */
 function newestSymbol(library: string): string | undefined {
@@ -85,14 +90,12 @@ test.skipIf(typeof zig !== "string" || Bun.which("readelf") === null)(
 );
 
 test.skipIf(typeof zig !== "string")(
-  "the packed tarball contains all cores and their sources in less than 3,950,000 bytes",
+  `the packed tarball has all cores and their sources in less than ${MAX_TARBALL_BYTES} bytes, and runs on Node.js`,
   async () => {
     using folder = temporaryFolder("pack");
     const checkout = join(folder.path, "checkout");
-    const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { files: string[] };
-    const parts = files.filter(file => !/^(!|prebuilds)/.test(file)).map(file => file.split("/*")[0]!);
-    for (const part of ["package.json", "README.md", "LICENSE", "scripts", ...parts])
-      cpSync(join(root, part), join(checkout, part), { recursive: true });
+    copySources(checkout);
+    cpSync(join(root, "scripts"), join(checkout, "scripts"), { recursive: true });
     symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
     for (const core of Object.keys(CORES) as CoreName[])
       await prebuild(zig as string, core, join(checkout, "prebuilds", core, "libplasmid.so"));
@@ -108,12 +111,21 @@ test.skipIf(typeof zig !== "string")(
       "prebuilds/linux-arm64/libplasmid.so",
       "prebuilds/linux-x64/libplasmid.so",
       "prebuilds/memory/plasmid.wasm",
+      "prebuilds/node/plasmid.cjs",
     ]);
     expect(packed).toContain("csrc/api/put.c");
     expect(packed).toContain("src/index.js");
     expect(readdirSync(join(checkout, "src"))).not.toContain("index.js");
     const [tarball] = readdirSync(checkout).filter(name => name.endsWith(".tgz"));
-    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(4_050_000);
+    expect(statSync(join(checkout, tarball!)).size).toBeLessThan(MAX_TARBALL_BYTES);
+
+    // The other tests of the addon load the core that CMake builds.
+    using shared = new SharedDirectory(`plasmid-prebuild-${process.pid}`);
+    for (const version of NODE_VERSIONS) {
+      const smoke = [await installNode(version), "scripts/platforms/node-smoke.js"];
+      const { code, output } = await run(smoke, { cwd: checkout, env: { ...shared.env, PLASMID_LIBRARY: "" } });
+      expect([version, code, output]).toEqual([version, 0, "works\n"]);
+    }
   },
   240_000,
 );

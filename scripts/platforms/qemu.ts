@@ -24,6 +24,19 @@ export interface Emulator {
   env: Record<string, string>;
 }
 
+/** Debian's libraries for arm64. Node.js needs those of C++, which QEMU's conda package lacks. */
+const CROSS_ROOT = "/usr/aarch64-linux-gnu";
+
+/** Installs the libraries that Node.js needs under emulation. Returns the variables with which QEMU finds them. */
+export async function findNodeLibraries(): Promise<Record<string, string>> {
+  const packages = ["libstdc++6-arm64-cross", "libatomic1-arm64-cross"];
+  const isInstalled = () =>
+    ["libstdc++.so.6", "libatomic.so.1"].every(name => existsSync(join(CROSS_ROOT, "lib", name)));
+  if (!isInstalled()) await installDebianPackages(packages);
+  if (!isInstalled()) throw new MissingError(`libraries for arm64 are missing: install ${packages.join(" ")}`);
+  return { QEMU_LD_PREFIX: CROSS_ROOT };
+}
+
 /** Installs QEMU with micromamba, and another version of it from Debian. */
 export async function findEmulator(): Promise<Emulator> {
   if (!existsSync(QEMU_FOR_BUN)) {

@@ -1,8 +1,9 @@
 import type { TargetName } from "../release/prebuild.ts";
-import { done, type Report } from "../test/report.ts";
+import { done, type Outcome, type Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";
 import { leftOut } from "./left-out.ts";
 import { MissingError } from "./missing.ts";
+import { runNodeOnArm } from "./node.ts";
 import { type Platform, preparePlatform } from "./platform.ts";
 import { runPlatformCoreTests, runPlatformSpecs } from "./suite.ts";
 
@@ -10,6 +11,11 @@ import { runPlatformCoreTests, runPlatformSpecs } from "./suite.ts";
 export interface PlatformTests {
   core?: readonly string[];
   specs?: readonly string[];
+}
+
+function skipIfMissing(error: unknown): Outcome {
+  if (!(error instanceof MissingError)) throw error;
+  return { passed: 0, failures: [], skipped: 1, note: `not run: ${error.message}` };
 }
 
 /** Runs tests on a platform. If its tools are missing, reports a single skipped step that names them. */
@@ -20,8 +26,7 @@ export async function platformSteps(report: Report, name: TargetName, tests: Pla
       platform = await machine.run(ALL_CORES, () => preparePlatform(name));
       return done;
     } catch (error) {
-      if (!(error instanceof MissingError)) throw error;
-      return { passed: 0, failures: [], skipped: 1, note: `not run: ${error.message}` };
+      return skipIfMissing(error);
     }
   });
   if (platform === undefined) return;
@@ -36,6 +41,9 @@ export async function platformSteps(report: Report, name: TargetName, tests: Pla
       ...(await runPlatformCoreTests(ready, tests.core)),
       note: tests.core === undefined ? note(".c") : undefined,
     }));
+  // Neither npm, Debian nor conda-forge has Node.js for musl.
+  if (name === "linux-arm64-glibc")
+    await report.step(`${name}: Node.js`, () => machine.run(1, () => runNodeOnArm(ready)).catch(skipIfMissing));
   if (ready.bun !== undefined)
     await report.step(`${name}: specs`, async () => ({
       ...(await runPlatformSpecs(ready, tests.specs)),
