@@ -1,19 +1,19 @@
 import { fileURLToPath } from "node:url";
 import type { Frame } from "./top-level-frame.ts";
 
-// The frame of an ES module has no function name. That of a CommonJS module is followed by a `WRAPPER` frame.
-const IMPORTED = /^\s*at (file:\/\/\/.*):(\d+:\d+)$/;
-const REQUIRED = /^\s*at Object\.<anonymous> \((\/.*):(\d+:\d+)\)$/;
-const WRAPPER = /^\s*at Module\._compile /;
+/** The callers of a module's top-level code: the two loaders of Node.js, and those of Vite and Vitest. */
+const LOADER = /^\s*at (async )?(ModuleJob\w*\.run\w*|Module\._compile|\w+\._?runInlinedModule) /;
+const LOCATION = /^\s*at (?:[^(]*? \()?((?:file:\/\/)?\/.*):(\d+:\d+)\)?$/;
 
 export function topLevelFrame(lines: readonly string[]): Frame | undefined {
-  for (const [i, line] of lines.entries()) {
-    const next = lines[i + 1] ?? "";
-    // An anonymous function has no name either, but is called by something other than the module loader.
-    const imported = /^$|^\s*at (async )?ModuleJob/.test(next) ? IMPORTED.exec(line) : null;
-    if (imported !== null) return { module: fileURLToPath(imported[1]!), position: imported[2]! };
-    const required = WRAPPER.test(next) ? REQUIRED.exec(line) : null;
-    if (required !== null) return { module: required[1]!, position: required[2]! };
+  // After an `await`, this frame comes between a module and its loader.
+  const frames = lines.filter(line => !line.includes("processTicksAndRejections"));
+  for (const [i, line] of frames.entries()) {
+    const next = frames[i + 1];
+    // An ES module that has waited has no caller, and its frame has no function name.
+    const isTopLevel = next === undefined ? /^\s*at file:/.test(line) : LOADER.test(next);
+    const [, path, position] = (isTopLevel ? LOCATION.exec(line) : null) ?? [];
+    if (path !== undefined) return { module: path.startsWith("/") ? path : fileURLToPath(path), position: position! };
   }
   return undefined;
 }
