@@ -1,4 +1,4 @@
-import { isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
+import { isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { isArrayPrototype } from "./registry/with-extras.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
@@ -96,7 +96,7 @@ export class StandardWriter {
       return output.writeArrayHeader(value.length, p);
     }
     const prototype = Object.getPrototypeOf(value) as object | null;
-    if (prototype === Object.prototype || prototype === null) {
+    if (prototype === null || isObjectPrototype(prototype)) {
       const misplaced = lostPrototypeReason(value);
       if (misplaced !== null) this.refuse("an object of a built-in class", misplaced);
       return this.writeMembers(value, p);

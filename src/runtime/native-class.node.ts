@@ -41,5 +41,5 @@ export function isBlobState(blob: Blob, key: string | symbol): boolean {
 
 /** Node.js 26 keeps the nanoseconds for `mtimeInstant` and the like under unique symbols. */
 export function isStatsDetail(key: symbol): boolean {
-  return /^partial(A|M|C|Birth)timeNs$/.test(key.description ?? "");
+  return /^(kP|p)artial(A|M|C|Birth)timeNs$/.test(key.description ?? "");
 }

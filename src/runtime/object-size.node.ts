@@ -56,8 +56,8 @@ export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = is
 /** V8 aborts the process if an array needs more than 2^27 slots, which includes its room to grow. */
 export const MAX_ARRAY_LENGTH: number = 100_000_000;
 
-/** V8's identity hashes have 21 bits, so adding millions of keys takes quadratic time. */
-export const MAX_WEAK_KEYS: number = 1 << 20;
+/** V8's limit for a Map. A WeakSet holds more, but aborts the process when it is full. */
+export const MAX_HASHED: number = 1 << 24;
 
 export function isPool(buffer: ArrayBuffer, bytes: number): boolean {
   const { isMarkedAsUntransferable } = process.getBuiltinModule("node:worker_threads");

@@ -43,8 +43,8 @@ export function ownKeyCount(object: object): number {
 /** The most elements that the decoder puts into one array. JavaScriptCore throws at its own limit. */
 export const MAX_ARRAY_LENGTH: number = Number.POSITIVE_INFINITY;
 
-/** The number of keys above which a WeakSet gets slow. */
-export const MAX_WEAK_KEYS: number = Number.POSITIVE_INFINITY;
+/** The most keys that the codec puts into a Map, Set or WeakSet. */
+export const MAX_HASHED: number = Number.POSITIVE_INFINITY;
 
 /** Whether the runtime cuts unrelated Buffers out of this buffer. */
 export function isPool(_buffer: ArrayBuffer, _bytes: number): boolean {

@@ -1,3 +1,4 @@
+import { MAX_HASHED } from "../../runtime/object-size.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import * as c from "../wire/constants.ts";
@@ -88,6 +89,7 @@ function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unkno
   const values = readList(decoder, depth + 1);
   const count = keys.length;
   if (values.length !== count) decoder.fail(`a Map of ${count} keys and ${values.length} values`, start);
+  if (count > MAX_HASHED) decoder.fail(`a Map of ${count} keys exceeds this runtime's limit`, start);
   for (let i = 0; i < count; i++) map.set(keys[i], values[i]);
   // In format 2, keys may be objects that decode to one and the same, such as two refs.
   if (map.size !== count && decoder.format === 1) decoder.fail("a Map with a repeated key", start);
@@ -98,6 +100,7 @@ function readPackedSet(decoder: ValueDecoder, depth: number): Set<unknown> {
   const start = decoder.p;
   const set = decoder.track(new Set<unknown>());
   const members = readList(decoder, depth + 1);
+  if (members.length > MAX_HASHED) decoder.fail(`a Set of ${members.length} exceeds this runtime's limit`, start);
   for (let i = 0; i < members.length; i++) set.add(members[i]);
   if (set.size !== members.length && decoder.format === 1) decoder.fail("a Set with a repeated member", start);
   return set;

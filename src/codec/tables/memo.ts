@@ -1,4 +1,4 @@
-import { MAX_WEAK_KEYS } from "../../runtime/object-size.ts";
+import { MAX_HASHED } from "../../runtime/object-size.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { type Layout, PendingList } from "./pending-list.ts";
 
@@ -22,7 +22,7 @@ const TOO_MANY =
  * 1. The first few objects are only scanned.
  * 2. Then a WeakSet answers whether an object is new. It is 40% cheaper than any table that also holds the numbers, and
  *    the number of a rare repeat is found by a scan.
- * 3. If there are many repeats, or too many objects for a WeakSet, a Map replaces it.
+ * 3. If there are many repeats, a Map replaces it.
  *
  * Long lists without repeats stay `pending` unless many similar objects follow.
  */
@@ -134,12 +134,9 @@ export class Memo {
   }
 
   private store(object: object, number: number): void {
+    if (number >= MAX_HASHED && (this.table?.size ?? this.stored) >= MAX_HASHED) throw new EncodeError(TOO_MANY, "$");
     if (this.table !== null) {
-      try {
-        this.table.set(object, number);
-      } catch (cause) {
-        throw new EncodeError(TOO_MANY, "$", { cause });
-      }
+      this.table.set(object, number);
       return;
     }
     const index = this.stored++;
@@ -147,7 +144,6 @@ export class Memo {
     this.numbers[index] = number;
     if (this.seen !== null) this.seen.add(object);
     else if (index === MAX_LINEAR_SCAN) this.startStage2();
-    if (index === MAX_WEAK_KEYS) this.useTable();
   }
 
   private startStage2(): void {
