@@ -118,7 +118,8 @@ describe("inspectSerializability", () => {
       }
       expect(inspectSerializability(value, { stream: null }).ok).toBe(ok);
     }
-    expect(failuresOf({ throwing })[0]).toMatchObject({ path: "$.throwing.bad", name: "bad", parent: throwing });
+    const { path, name, parent } = failuresOf({ throwing })[0]!;
+    expect([path, name, parent === throwing]).toEqual(["$.throwing.bad", "bad", true]);
     const { proxy, revoke } = Proxy.revocable({}, {});
     revoke();
     expect(failuresOf({ a: [proxy] })[0]).toMatchObject({ path: "$.a[0]" });

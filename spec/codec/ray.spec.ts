@@ -62,7 +62,7 @@ describe("customized serialization", () => {
     name("Bare", Bare);
     const error = encodeError({ pool: [new Bare()] });
     expect(error.path).toBe("$.pool[0].connection");
-    expect(error.message).toContain(`${Database.name} object`);
+    expect(error.message).toContain("Database object");
   });
 
   class A {

@@ -19,16 +19,38 @@ export const TESTS: ExceptedTests = {
       "a built-in of any size",
       "after some of its own properties were deleted",
     ],
+    ["File has a prototype of its own, which Bun shares with Blob", "these tests cover exactly"],
     ["such a Blob is refused for the symbols in which Node.js keeps its state", "Blob with own properties"],
   ],
-  "spec/codec/engine-classes.spec.ts": [["Bun.sql", "a result of Bun.sql"]],
+  "spec/codec/engine-classes.spec.ts": [
+    ["Bun.sql", "sql keeps its rows"],
+    ["fs.Stats only wraps the class, so the message names the real one", "a registered serializer for Stats"],
+  ],
+  "spec/codec/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` turns it"]],
+  "spec/codec/memory.spec.ts": [
+    ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
+  ],
+  "spec/codec/names.spec.ts": [["V8 does not reveal whether a class is from a package", "of an unexported class"]],
+  "spec/codec/structured-clone.spec.ts": [
+    [
+      "the structuredClone of Node.js treats these differently from Bun's",
+      "properties of a Map",
+      "properties of a Set",
+      "an Error's cause",
+      "an AbortSignal",
+    ],
+  ],
   "spec/codec/types.spec.ts": [["only Bun.file creates a Blob of a missing file", "a file that cannot be read"]],
+  "spec/collections/other-tools.spec.ts": [
+    ["Jest's toEqual compares iterables in their order, as documented", "however they were built"],
+  ],
   "spec/collections/processes.spec.ts": [["it runs a bundle made for Bun", "also from a bundle"]],
 };
 
 /** Further exceptions for Node.js 24. */
 export const TESTS_ON_OLDEST: ExceptedTests = {
   "spec/codec/fuzz.spec.ts": [["no Temporal", "contains EXT_TEMPORAL"]],
+  "spec/codec/memory.spec.ts": [["no Temporal", "memory/types.ts"]],
   "spec/codec/structured-clone.spec.ts": [["no Temporal", "a Temporal "]],
   "spec/codec/vectors.spec.ts": [
     ["no Temporal", "all samples twice is among", "strings between parsed parts is among"],

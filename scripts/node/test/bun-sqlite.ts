@@ -1,2 +1,8 @@
-/** `bun:sqlite` for Node.js. Specs use it only as an object with native state. */
-export { DatabaseSync as Database } from "node:sqlite";
+/** `bun:sqlite` for Node.js, as far as specs use it. */
+import { DatabaseSync } from "node:sqlite";
+
+export class Database extends DatabaseSync {
+  query(sql: string): unknown {
+    return this.prepare(sql);
+  }
+}

@@ -81,5 +81,5 @@ async function runGroup(groups: readonly Group[]): Promise<void> {
 if (await attempt([() => import(resolve(positionals[1]!))])) await runGroup([file]);
 const report = values["reporter-outfile"];
 if (report !== undefined) writeFileSync(report, `<testsuite name="">${cases.join("")}</testsuite>`);
-print(` ${passCount} pass`);
+print(` ${passCount} pass${hasFailed ? "" : "\n 0 fail"}`);
 exit(hasFailed ? 1 : 0);
