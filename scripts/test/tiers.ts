@@ -12,7 +12,7 @@ const STAGE_SPECS = {
     "spec/deploy/containers.spec.ts",
     "spec/frameworks/**",
     "spec/native/compile.spec.ts",
-    "spec/node/install.spec.ts",
+    "spec/node/{install,tasks}.spec.ts",
     "spec/python/old-pip.spec.ts",
     "spec/unstorage/nitro.spec.ts",
     "spec/server/binary.spec.ts",
