@@ -2,11 +2,13 @@
 #include "node/buffers.h"
 #include "node/functions.h"
 #include "node/names.h"
+#include "node/promises.h"
 #include "node/values.h"
 #include "node/watcher.h"
 #include "plasmid.h"
 #include "platform/file.h"
 #include "platform/memory.h"
+#include "segment/view_mapping.h"
 
 #define ARGUMENT(type, index) pm_to_##type(env, args[index])
 
@@ -61,27 +63,24 @@ static napi_value make_callback(napi_env env, napi_callback_info info) {
 	return NULL;
 }
 
-static void delete_reference(napi_env env, void *reference, void *hint) {
-	(void)hint;
-	napi_delete_reference(env, reference);
-}
-
 static napi_value weak_ref(napi_env env, napi_callback_info info) {
 	PM_ARGUMENTS(1);
-	napi_ref reference;
-	napi_value external = NULL;
-	if (napi_create_reference(env, args[0], 0, &reference) == NAPI_OK)
-		napi_create_external(env, reference, delete_reference, NULL, &external);
-	return external;
+	napi_ref reference = NULL;
+	napi_create_reference(env, args[0], 0, &reference);
+	return pm_from_ptr(env, reference);
 }
 
 static napi_value deref(napi_env env, napi_callback_info info) {
 	PM_ARGUMENTS(1);
-	void *reference;
 	napi_value target = NULL;
-	if (napi_get_value_external(env, args[0], &reference) == NAPI_OK)
-		napi_get_reference_value(env, reference, &target);
+	napi_get_reference_value(env, ARGUMENT(ptr, 0), &target);
 	return target;
+}
+
+static napi_value delete_ref(napi_env env, napi_callback_info info) {
+	PM_ARGUMENTS(1);
+	napi_delete_reference(env, ARGUMENT(ptr, 0));
+	return NULL;
 }
 
 PLASMID_API napi_value napi_register_module_v1(napi_env env, napi_value exports) {
@@ -90,6 +89,7 @@ PLASMID_API napi_value napi_register_module_v1(napi_env env, napi_value exports)
 		return NULL;
 	for (size_t i = 0; i < sizeof wrappers / sizeof *wrappers; i++)
 		pm_export_function(env, core, wrappers[i].name, wrappers[i].call);
+	pm_mapping_isolate_drafts();
 	const uv_loop *loop = pm_event_loop(env);
 	napi_set_named_property(env, exports, "core", core);
 	napi_set_named_property(env, exports, "release", pm_from_ptr(env, plasmid_release));
@@ -104,8 +104,10 @@ PLASMID_API napi_value napi_register_module_v1(napi_env env, napi_value exports)
 	pm_export_function(env, exports, "makeCallback", make_callback);
 	pm_export_function(env, exports, "weakRef", weak_ref);
 	pm_export_function(env, exports, "deref", deref);
+	pm_export_function(env, exports, "deleteRef", delete_ref);
 	pm_export_buffers(env, exports);
 	pm_export_names(env, exports);
+	pm_export_promises(env, exports);
 	pm_export_watcher(env, exports);
 	/* V8 has just needed about 8 MB to parse the bundle, which glibc would not return to the system. */
 	if (malloc_trim)

@@ -30,6 +30,9 @@ PM_IMPORT int napi_get_arraybuffer_info(napi_env, napi_value, void **data, size_
 PM_IMPORT int napi_get_array_length(napi_env, napi_value, uint32_t *);
 PM_IMPORT int napi_create_array(napi_env, napi_value *);
 PM_IMPORT int napi_set_element(napi_env, napi_value, uint32_t index, napi_value);
+PM_IMPORT int napi_is_promise(napi_env, napi_value, bool *);
+PM_IMPORT int napi_create_promise(napi_env, void **deferred, napi_value *);
+PM_IMPORT int napi_resolve_deferred(napi_env, void *deferred, napi_value);
 PM_IMPORT int napi_get_null(napi_env, napi_value *);
 PM_IMPORT int napi_get_boolean(napi_env, bool, napi_value *);
 PM_IMPORT int napi_create_int32(napi_env, int32_t, napi_value *);

@@ -38,15 +38,19 @@ static void on_closed(uv_handle *poll) {
 	drop_owner(NULL, self, NULL);
 }
 
-/* Also runs when the thread ends, because Node.js aborts if a handle is still open then. */
-static void stop(void *cleanup_hook, void *data) {
-	(void)cleanup_hook;
-	watcher *self = data;
+static void stop(watcher *self, bool closes) {
 	if (self->poll == NULL)
 		return;
 	uv_close(self->poll, on_closed);
 	self->poll = NULL;
-	pm_fd_close(self->fd);
+	if (closes)
+		pm_fd_close(self->fd);
+}
+
+/* Node.js aborts if a handle is still open when its thread ends. */
+static void on_thread_end(void *cleanup_hook, void *self) {
+	(void)cleanup_hook;
+	stop(self, true);
 }
 
 static void on_ready(uv_handle *poll, int status, int events) {
@@ -55,7 +59,7 @@ static void on_ready(uv_handle *poll, int status, int events) {
 	napi_env env = self->env;
 	bool is_readable = status == 0 && pm_wake_socket_drain(self->fd);
 	if (!is_readable)
-		stop(NULL, self);
+		stop(self, false);
 	void *scope;
 	napi_value callback, argument, error;
 	bool has_thrown = false;
@@ -86,7 +90,7 @@ static napi_value watch(napi_env env, napi_callback_info info) {
 	poll->data = self;
 	napi_value external = NULL;
 	napi_create_reference(env, args[1], 1, &self->callback);
-	napi_add_async_cleanup_hook(env, stop, self, &self->cleanup_hook);
+	napi_add_async_cleanup_hook(env, on_thread_end, self, &self->cleanup_hook);
 	napi_create_external(env, self, drop_owner, NULL, &external);
 	uv_poll_start(poll, UV_READABLE, on_ready);
 	return external;
@@ -107,10 +111,10 @@ static napi_value set_referenced(napi_env env, napi_callback_info info) {
 }
 
 static napi_value unwatch(napi_env env, napi_callback_info info) {
-	PM_ARGUMENTS(1);
+	PM_ARGUMENTS(2);
 	watcher *self = watcher_of(env, args[0]);
 	if (self != NULL)
-		stop(NULL, self);
+		stop(self, pm_to_i32(env, args[1]));
 	return NULL;
 }
 

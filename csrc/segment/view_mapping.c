@@ -10,7 +10,10 @@
 #include "platform/memory.h"
 
 #define MOVABLE_DRAFT_MAX (16u << 20)
-#define MOVABLE_DRAFT_FRACTION 6u /* only drafts of at least 1/6 of the capacity can move to private memory */
+#define MOVABLE_DRAFT_FRACTION 6u       /* only drafts of at least 1/6 of the capacity can move to private memory */
+#define ISOLATED_DRAFT_MIN (256u << 10) /* smaller drafts are cheap to copy, and many of them would fill the table */
+
+static bool isolates_drafts;
 
 static uint32_t find_shared(const pm_client *client, uint32_t slot) {
 	uint32_t end = pm_load(&pm_mapping_end);
@@ -133,9 +136,19 @@ static bool may_move(const pm_client *client, uint32_t slot) {
 	return bytes <= MOVABLE_DRAFT_MAX && bytes >= pm_capacity(client) / MOVABLE_DRAFT_FRACTION;
 }
 
+void pm_mapping_isolate_drafts(void) {
+	pm_store_relaxed(&isolates_drafts, true);
+}
+
+static bool map_draft(pm_client *client, uint32_t slot, uint32_t *mapping) {
+	if (!pm_load_relaxed(&isolates_drafts))
+		return may_move(client, slot) && pm_mapping_acquire(client, slot, mapping) != NULL;
+	*mapping = pm_heap_range_of(client, slot).bytes < ISOLATED_DRAFT_MIN ? 0 : open_mapping(client, slot);
+	return *mapping != 0 && pm_mapping_retain(*mapping) != NULL;
+}
+
 bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mapping) {
-	if (!may_move(client, slot) || !pm_mapping_owns_pages(client, slot) ||
-	    pm_mapping_acquire(client, slot, mapping) == NULL)
+	if (!pm_mapping_owns_pages(client, slot) || !map_draft(client, slot, mapping))
 		return false;
 	if (protect(client, slot, *mapping, PM_ACCESS_WRITE) == 0)
 		return true;

@@ -69,6 +69,10 @@ const uint8_t *pm_mapping_address(uint32_t mapping);
 /* Adds another lease to a leased mapping and returns its address. Requires the lock. */
 const uint8_t *pm_mapping_retain(uint32_t mapping);
 
+/* From now on, gives each large draft of this process an OBJECT mapping. That is for a runtime in which I/O may still
+ * write to a draft's view after the seal. Such a write then fails, or changes a private page that no get shows. */
+void pm_mapping_isolate_drafts(void);
+
 /* Makes a large draft writable in a mapping for views, and sets *mapping; the caller then takes the lease. Returns
  * false if the draft must use the core's own mapping instead. Requires the lock. */
 bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mapping);

@@ -23,6 +23,8 @@ export interface Addon {
   readonly deferredBuffer: CreateBuffer;
   /** Counts an object's own keys that are not indexes. Missing like `promptBuffer`. */
   readonly countNames?: (object: object) => number;
+  /** Returns the result of a fulfilled promise, and any other value as it is. Missing like `promptBuffer`. */
+  readonly peek?: (value: unknown) => unknown;
   addressOf(view: ArrayBufferView | ArrayBufferLike): Pointer;
   readU32(at: Pointer, offset: number): number;
   /** Returns -1 if the system refuses. */
@@ -33,12 +35,13 @@ export interface Addon {
   mapFile(descriptor: number, bytes: number): Pointer | null;
   /** Calls a function as the event loop would, and so in an empty async context. */
   makeCallback(work: () => void): void;
-  weakRef(target: object): External;
-  deref(ref: External): object | undefined;
+  weakRef(target: object): Pointer;
+  deref(ref: Pointer): object | undefined;
+  deleteRef(ref: Pointer): void;
   /** Owns the descriptor. Calls back with false if it fails. Returns null if the event loop cannot watch it. */
   watch(descriptor: number, callback: (isReadable: boolean) => void): External | null;
   setReferenced(watcher: External, isReferenced: boolean): void;
-  unwatch(watcher: External): void;
+  unwatch(watcher: External, closes: boolean): void;
 }
 
 /** Filled in when the core is loaded. The codec works without it. */

@@ -1,5 +1,6 @@
-import { addon, type External } from "./addon.node.ts";
+import { addon } from "./addon.node.ts";
 import type { Weak } from "./collector.ts";
+import type { Pointer } from "./ffi.ts";
 
 type Collect = (options?: { type: "minor" }) => void;
 
@@ -45,19 +46,41 @@ export function collectAll(): void {
 }
 
 /** V8 keeps the target of a WeakRef until the event loop turns, but not that of a Node-API reference. */
-class NativeWeakRef<T extends object> implements Weak<T> {
-  readonly #reference: External;
+class NativeWeakRef implements Weak<object> {
+  #reference: Pointer | undefined;
 
-  constructor(target: T) {
+  constructor(target: object) {
     this.#reference = addon.weakRef(target);
   }
 
-  deref(): T | undefined {
-    return addon.deref(this.#reference) as T | undefined;
+  deref(): object | undefined {
+    if (this.#reference === undefined) return undefined;
+    const target = addon.deref(this.#reference);
+    if (target === undefined) {
+      addon.deleteRef(this.#reference);
+      this.#reference = undefined;
+    }
+    return target;
   }
 }
 
-/** Needs the core. */
+// A finalizer would delete no reference during a synchronous loop. So each target has one reference, and those of
+// collected targets are deleted whenever the list has doubled.
+const MIN_SWEPT = 1024;
+const byTarget = new WeakMap<object, NativeWeakRef>();
+let references: NativeWeakRef[] = [];
+let sweepAt = MIN_SWEPT;
+
 export function weakRef<T extends object>(target: T): Weak<T> {
-  return new NativeWeakRef(target);
+  if (addon.core === undefined) return new WeakRef(target);
+  let weak = byTarget.get(target);
+  if (weak === undefined) {
+    weak = new NativeWeakRef(target);
+    byTarget.set(target, weak);
+    if (references.push(weak) >= sweepAt) {
+      references = references.filter(each => each.deref() !== undefined);
+      sweepAt = Math.max(MIN_SWEPT, 2 * references.length);
+    }
+  }
+  return weak as Weak<T>;
 }

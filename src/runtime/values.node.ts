@@ -1,22 +1,28 @@
 import { inspect as inspectInNode, isDeepStrictEqual } from "node:util";
+import { addon } from "./addon.node.ts";
 import type * as portable from "./values.ts";
 
 export function inspect(value: unknown, { depth = 8, compact = false } = {}): string {
-  // Messages quote strings as in JSON.
   if (typeof value === "string") return JSON.stringify(value);
-  return inspectInNode(value, { depth, ...(compact && { breakLength: Number.POSITIVE_INFINITY }) });
+  const options = { depth, stylize: requote, ...(compact && { breakLength: Number.POSITIVE_INFINITY }) };
+  return inspectInNode(value, options);
+}
+
+/** Messages have double quotes on both runtimes. */
+function requote(text: string, style: string): string {
+  return style === "string" ? text.replace(/^'([^"]*)'$/, '"$1"') : text;
 }
 
 export function deepEquals(a: unknown, b: unknown): boolean {
   return isDeepStrictEqual(a, b);
 }
 
-export function isFulfilled(_promise: Promise<unknown>): boolean {
-  return false;
+export function isFulfilled(promise: Promise<unknown>): boolean {
+  return peek(promise) !== promise;
 }
 
 export function peek<T>(value: T | PromiseLike<T>): T {
-  return value as T;
+  return (addon.peek === undefined ? value : addon.peek(value)) as T;
 }
 
 const WIDE = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/gu;

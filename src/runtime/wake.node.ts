@@ -5,16 +5,16 @@ import type { SocketEvents, WatchedSocket } from "./wake.ts";
 const POLL_MS = 5;
 
 export function watchSocket(fd: number, { opened, woken, closed }: SocketEvents): void {
+  if (addon.requestCountAt === null) return void opened(poll(fd, woken));
   const watcher = addon.watch(fd, isReadable => (isReadable ? woken() : closed()));
-  opened(
-    watcher === null
-      ? poll(fd, woken)
-      : {
-          ref: () => addon.setReferenced(watcher, true),
-          unref: () => addon.setReferenced(watcher, false),
-          terminate: () => addon.unwatch(watcher),
-        },
-  );
+  // The caller has not registered its listeners yet.
+  if (watcher === null) return void Promise.resolve().then(() => closed());
+  opened({
+    ref: () => addon.setReferenced(watcher, true),
+    unref: () => addon.setReferenced(watcher, false),
+    abandon: () => addon.unwatch(watcher, false),
+    terminate: () => addon.unwatch(watcher, true),
+  });
 }
 
 /** For a runtime without libuv, such as Deno. A wake-up without a reason is harmless, and so is a full socket. */
@@ -23,6 +23,7 @@ function poll(fd: number, woken: () => void): WatchedSocket {
   return {
     ref: () => timer.ref(),
     unref: () => timer.unref(),
+    abandon: () => clearInterval(timer),
     terminate() {
       clearInterval(timer);
       addon.closeFile(fd);

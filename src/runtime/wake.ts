@@ -4,6 +4,8 @@
 export interface WatchedSocket {
   ref(): void;
   unref(): void;
+  /** Stops watching a descriptor that other code has closed. Missing if the runtime can only `terminate`. */
+  abandon?(): void;
   /** Stops watching, and closes the descriptor. */
   terminate(): void;
 }

@@ -158,6 +158,7 @@ export class WakeSocket {
   // Drops the socket without closing it, because its descriptor may now refer to one of the application's files.
   #abandon(): void {
     this.#socket?.unref();
+    this.#socket?.abandon?.();
     this.#socket = undefined;
   }
 
