@@ -2,6 +2,7 @@ import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { isThenable } from "../../base/race.ts";
+import { detachAfterIo } from "../../native/after-io.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ValueWithBuffers } from "../../object/object-codec.ts";
@@ -153,7 +154,8 @@ export class Lease<T = unknown> implements Disposable {
     let released = false;
     for (const [i, buffer] of this.#buffers.entries()) {
       if (buffer.detached) continue;
-      if (this.#escaped || mayIoOutliveDetach()) segment.detach(buffer, this.#contexts[i]!);
+      if (mayIoOutliveDetach()) detachAfterIo(segment, buffer, this.#escaped ? this.#contexts[i] : undefined);
+      else if (this.#escaped) segment.detach(buffer, this.#contexts[i]!);
       else released = segment.detachAndRelease(buffer) || released;
     }
     this.#buffers = [];

@@ -2,11 +2,12 @@ import { now, startUserTimeout } from "../../base/clock.ts";
 import { RetiredError } from "../../base/errors.ts";
 import { type FailRetired, retiredBuffers } from "../../base/retired.ts";
 import type { ViewFields } from "../../codec/classes/serializers.ts";
+import { detachAfterIo } from "../../native/after-io.ts";
+import { mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
-import { mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { PendingReads } from "./pending-reads.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
@@ -152,9 +153,11 @@ export class RetiringReader {
       const buffer = weak.deref();
       if (buffer === undefined) continue;
       watchers.delete(buffer);
-      // As with a lease, a buffer that has I/O in flight stays valid until it is collected.
-      if (buffer.detached || mayIoOutliveDetach()) continue;
-      if (segment.detachAndRelease(buffer)) retiredBuffers.set(buffer, this.#fail);
+      if (buffer.detached) continue;
+      // As with a lease, a buffer that has I/O in flight stays valid.
+      if (mayIoOutliveDetach()) detachAfterIo(segment, buffer);
+      else if (!segment.detachAndRelease(buffer)) continue;
+      retiredBuffers.set(buffer, this.#fail);
     }
     // If this call fails, a later call or the notifier thread frees the memory.
     segment.core.plasmid_finish_releases(segment.at);

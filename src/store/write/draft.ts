@@ -1,8 +1,9 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
+import { detachAfterIo } from "../../native/after-io.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
-import { DETACHES_DURING_IO } from "../../runtime/ffi.ts";
+import { DETACHES_DURING_IO, mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { Refs } from "../refs.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";
 
@@ -196,8 +197,8 @@ export class Draft<V extends View | Views = View> implements Disposable {
     this.#abort();
   }
 
-  // I/O that is still in flight at the seal must not change the object. The core makes a large draft read-only then, but
-  // a small one shares its pages with other objects.
+  // I/O that is still in flight at the seal must not change the object. A large draft has a mapping of its own,
+  // which becomes read-only then. A small one is filled in private memory.
   #useStandIn(): void {
     const { core, at } = this.#home.segment;
     if (this.#view === undefined || core.plasmid_is_protected_at_seal(at, this.token) === 1) return;
@@ -230,8 +231,9 @@ export class Draft<V extends View | Views = View> implements Disposable {
   // Called after the core sealed or aborted the draft. Drops all references, so that the memory can be freed.
   #end(state: "sealed" | "aborted"): void {
     this.#state = state;
-    if (!this.#buffer!.detached) this.#home.segment.detachAndRelease(this.#buffer!);
+    if (!this.#detached || this.#standIn !== undefined) this.#home.segment.detachAndRelease(this.#buffer!);
     this.#buffer = null;
+    this.#standIn = undefined;
     this.#view = undefined;
     this.#home.ended(this.token);
   }
@@ -249,8 +251,10 @@ export class Draft<V extends View | Views = View> implements Disposable {
     const { segment } = this.#home;
     if (buffer.detached) throw new DraftBusyError("the draft's buffer was transferred", this.#context());
     if (buffer === this.#standIn) new Uint8Array(this.#buffer!).set(new Uint8Array(buffer));
-    this.#detached = segment.detach(buffer, buffer === this.#standIn ? 0 : segment.contextOf(this.token));
-    if (!this.#detached) throw new DraftBusyError("the draft's view is in use", this.#context());
+    const context = buffer === this.#standIn ? 0 : segment.contextOf(this.token);
+    if (mayIoOutliveDetach()) detachAfterIo(segment, buffer, context);
+    else if (!segment.detach(buffer, context)) throw new DraftBusyError("the draft's view is in use", this.#context());
+    this.#detached = true;
   }
 
   #text(): string {
