@@ -18,10 +18,11 @@ async function suiteFolder(): Promise<string> {
   const folder = join(root, "build", "keyv-test-suite");
   const file = join(folder, `keyv-test-suite-${VERSION}.tgz`);
   mkdirSync(folder, { recursive: true });
-  if (!(await Bun.file(file).exists())) await Bun.$`npm pack --silent @keyv/test-suite@${VERSION}`.cwd(folder).quiet();
+  const run = (...command: string[]) => expect(Bun.spawnSync(command, { cwd: folder }).exitCode).toBe(0);
+  if (!(await Bun.file(file).exists())) run("npm", "pack", "--silent", `@keyv/test-suite@${VERSION}`);
   const sum = createHash("sha512").update(readFileSync(file)).digest("base64");
   if (`sha512-${sum}` !== INTEGRITY) throw new Error(`${file} is not the package that this test expects: remove it`);
-  await Bun.$`tar -xzf ${file}`.cwd(folder);
+  run("tar", "-xzf", file);
   return join(folder, "package", "dist", "index.js");
 }
 

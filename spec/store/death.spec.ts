@@ -305,7 +305,9 @@ test("process.exit closes the stores of running Workers, and is not reported as 
   expect(await child.exited).toBe(0);
   expect(Store.list({ directory })).not.toContain(name);
   expect(store.stats().clients).toBe(1);
-  expect(await collected(() => store.stats().reapedTotal === 1, 500)).toBe(true);
+  // Node.js stops its Workers before it exits, which leaves nothing to reap.
+  const reaped = process.versions.bun === undefined ? 0 : 1;
+  expect(await collected(() => store.stats().reapedTotal === reaped, 500)).toBe(true);
   store.put("last");
   for await (const event of events) {
     expect(event.kind).toBe("seal");

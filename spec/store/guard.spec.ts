@@ -142,15 +142,14 @@ test("a system call that writes to a view fails with EFAULT before the first wri
 test("each get returns the sealed bytes, whatever was written to earlier views", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(100_000).fill(1));
-  const views: Uint8Array[] = [];
-  for (let turn = 0; turn < 20; turn++) {
+  const views = Array.from({ length: 20 }, (_, turn) => {
     const view = store.peek(ref)!;
     expect(view[turn]).toBe(1);
     expect(view[99_999]).toBe(1);
     view[turn] = 2;
     view[99_999] = turn;
-    views.push(view);
-  }
+    return view;
+  });
   views.forEach((view, turn) => {
     expect([view[turn], view[turn + 1], view[99_999]]).toEqual([2, 1, turn]);
   });
@@ -542,7 +541,8 @@ test("a memory fault outside of all stores terminates the process as it would wi
   const without = await ran(crash);
   const beside = await ran(`${opened(store.name)} store.peek("rows")[3] = 1; ${crash}`);
   expect(beside.end).toBe(without.end);
-  for (const { err } of [without, beside]) expect(err).toContain("Segmentation fault at address 0x40");
+  if (process.versions.bun === undefined) expect(beside.end).toBe("SIGSEGV");
+  else for (const { err } of [without, beside]) expect(err).toContain("Segmentation fault at address 0x40");
 });
 
 // (module (memory 1) (func (export "at") (param i32) (result i32) (i32.load (local.get 0))))

@@ -401,12 +401,13 @@ async function end(model: Model, { store, cast }: Real, room: number): Promise<v
   compare(model, store);
   const pinned = model.objects.filter(({ fate, pins }) => fate === "there" && pins > 0);
   expect([...sealed(store).keys()].sort()).toEqual(pinned.map(({ ref }) => ref).sort());
-  for (const { ref, shape } of pinned) {
+  // In a function of its own, because V8 would keep the last ref of a loop alive.
+  pinned.forEach(({ ref, shape }) => {
     const target = store.parse<{ text: string; bytes: Uint8Array }>(ref);
     const expected = { text: shape.text, bytes: new Uint8Array(shape.length).fill(shape.fill) };
     expect(store.peek(target)).toEqual(expected);
     expect(store.free(target)).toBe(true);
-  }
+  });
   expect(await collected(() => store.stats().objects === 0)).toBe(true);
   expect(press(store)).toBe(room);
   store.check();

@@ -37,8 +37,8 @@ test("owners and waiters of locks are listed in order, without dead processes", 
   const at = ["--store", store.name, "--directory", directory];
   const shown = (await output(["holders", ...at])).split("\n");
   expect(shown[0]).toBe("lock job");
-  expect(shown[1]).toMatch(new RegExp(`^ *${owner.pid} {2}has +[0-9]+ s {2}.*bun`));
-  expect(shown[2]).toMatch(new RegExp(`^ *${waiter.pid} {2}waits +[0-9]+ s {2}.*bun`));
+  expect(shown[1]).toMatch(new RegExp(`^ *${owner.pid} {2}has +[0-9]+ s {2}.*(bun|node)`));
+  expect(shown[2]).toMatch(new RegExp(`^ *${waiter.pid} {2}waits +[0-9]+ s {2}.*(bun|node)`));
   expect(shown[4]).toMatch(new RegExp(`^ *${process.pid} {2}has 2 +[0-9]+ s`));
   expect(JSON.parse((await output(["holders", "--json", ...at])).split("\n")[0]!)).toMatchObject({ name: "job" });
 

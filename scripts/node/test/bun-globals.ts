@@ -31,7 +31,8 @@ const bun = {
   spawn,
   spawnSync,
   file,
-  inspect,
+  inspect: (value: unknown) =>
+    load<typeof import("../../../src/runtime/values.ts")>("src/runtime/values.ts").inspect(value),
   argv: process.argv,
   env: process.env,
   stdin: { text: async () => Buffer.concat(await process.stdin.toArray()).toString() },
@@ -42,6 +43,7 @@ const bun = {
   sleepSync: (ms: number) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
   gc: () => load<{ collectAll(isFromHook: true): void }>("src/runtime/collector.ts").collectAll(true),
   peek: { status: (promise: Promise<unknown>) => /<(pending|rejected)>/.exec(inspect(promise))?.[1] ?? "fulfilled" },
+  gunzipSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").gunzipSync(bytes),
   inflateSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").inflateRawSync(bytes),
   mmap(path: string) {
     const descriptor = openSync(path, "r+");

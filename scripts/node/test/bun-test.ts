@@ -112,7 +112,10 @@ export const expect = Object.assign((value: unknown) => jestExpect(value), jestE
 /** Only the type checker evaluates these. */
 export const expectTypeOf = () => ({ toEqualTypeOf() {} });
 
-export const { spyOn, fn: mock } = mocks;
+const mocker = new mocks.ModuleMocker(globalThis);
+
+export const spyOn = mocker.spyOn.bind(mocker);
+export const mock = Object.assign(mocker.fn.bind(mocker), { restore: () => mocker.restoreAllMocks() });
 
 let clock: import("@sinonjs/fake-timers").Clock | undefined;
 

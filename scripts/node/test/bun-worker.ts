@@ -1,39 +1,37 @@
 /** The web's `Worker` for Node.js, as far as specs use it: its code is a Blob. */
 import { resolveObjectURL } from "node:buffer";
 import { parentPort, Worker as Thread, type Transferable } from "node:worker_threads";
-import { transformedFile } from "./transform.ts";
+
+/** The thread reads the Blob itself, because that is asynchronous and its parent may block at once. */
+const MAIN = `const { transformedFile } = await import("${import.meta.resolve("./transform.ts")}");
+  const { workerData } = await import("node:worker_threads");
+  await import("file://" + transformedFile(await workerData.text()));`;
 
 class Worker extends EventTarget {
   onmessage: ((event: { data: unknown }) => void) | undefined;
   onerror: ((error: unknown) => void) | undefined;
-  #thread: Thread | undefined;
-  readonly #started: Promise<Thread>;
+  readonly #thread: Thread;
 
   constructor(url: string) {
     super();
-    this.#started = resolveObjectURL(url)!
-      .text()
-      .then(text => {
-        this.#thread = new Thread(transformedFile(text), { execArgv: [] })
-          .on("message", data => {
-            this.onmessage?.({ data });
-            this.dispatchEvent(new MessageEvent("message", { data }));
-          })
-          .on("error", error => (this.onerror ?? console.error)(error))
-          .on("exit", () => this.dispatchEvent(new Event("close")));
-        return this.#thread;
-      });
+    this.#thread = new Thread(new URL(`data:text/javascript,${encodeURIComponent(MAIN)}`), {
+      execArgv: [],
+      workerData: resolveObjectURL(url),
+    })
+      .on("message", data => {
+        this.onmessage?.({ data });
+        this.dispatchEvent(new MessageEvent("message", { data }));
+      })
+      .on("error", error => (this.onerror ?? console.error)(error))
+      .on("exit", () => this.dispatchEvent(new Event("close")));
   }
 
   postMessage(message: unknown, transfer?: Transferable[]): void {
-    if (this.#thread !== undefined) return void this.#thread.postMessage(message, transfer);
-    // Detach the buffers now.
-    const moved = structuredClone({ message, transfer }, { transfer: transfer as ArrayBuffer[] });
-    void this.#started.then(thread => thread.postMessage(moved.message, moved.transfer));
+    this.#thread.postMessage(message, transfer);
   }
 
   terminate(): void {
-    void this.#started.then(thread => thread.terminate());
+    void this.#thread.terminate();
   }
 }
 
