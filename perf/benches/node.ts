@@ -19,7 +19,7 @@ await cacheHits();
 await handOver();
 
 async function resultOf<T>(name: string, ...args: string[]): Promise<T> {
-  await using child = start(name, ...args);
+  await using child = start(name, args);
   return await child.receive<T>();
 }
 

@@ -4,7 +4,7 @@ import type { BunPlugin } from "bun";
 import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
 import { linkForNode } from "../../spec/support/package.ts";
-import { Child } from "./child.ts";
+import { Child, type ChildOptions } from "./child.ts";
 
 const CHILDREN = join(root, "perf/benches/children");
 /** Inside the checkout, so that the scripts find the peers. */
@@ -24,7 +24,9 @@ const byPackageName: BunPlugin = {
  * Downloads Node.js, installs the package, and compiles the children named `node-*`, because Node.js needs
  * memory to load TypeScript. Returns the function that starts one.
  */
-export async function nodeChildren(): Promise<(name: string, ...args: string[]) => Child> {
+export async function nodeChildren(): Promise<
+  (name: string, args?: readonly string[], options?: ChildOptions) => Child
+> {
   const runtime = await installNode();
   rmSync(BUILT, { recursive: true, force: true });
   await linkForNode(BUILT);
@@ -37,5 +39,5 @@ export async function nodeChildren(): Promise<(name: string, ...args: string[]) 
     packages: "external",
     plugins: [byPackageName],
   });
-  return (name, ...args) => new Child(join(BUILT, `${name}.js`), args, { runtime });
+  return (name, args, options) => new Child(join(BUILT, `${name}.js`), args, { ...options, runtime });
 }
