@@ -28,6 +28,7 @@ export type Variants = [
   Fits<typeof import("../../src/runtime/package-class.ts"), typeof import("../../src/runtime/package-class.node.ts")>,
   Fits<typeof import("../../src/runtime/process.ts"), typeof import("../../src/runtime/process.node.ts")>,
   Fits<typeof import("../../src/runtime/share-package.ts"), typeof import("../../src/runtime/share-package.node.ts")>,
+  Fits<typeof import("../../src/runtime/spare-timer.ts"), typeof import("../../src/runtime/spare-timer.node.ts")>,
   Fits<typeof import("../../src/runtime/subprocess.ts"), typeof import("../../src/runtime/subprocess.node.ts")>,
   Fits<
     typeof import("../../src/runtime/top-level-frame.ts"),

@@ -1,15 +1,21 @@
 import { isNative } from "../runtime/is-native.ts";
 import { uptimeMs } from "../runtime/process.ts";
+import { startSpareTimer } from "../runtime/spare-timer.ts";
 import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
 
 // The runtime's clock and timers, captured when the package loads. An application's tests may replace the globals with
 // fake timers that stand still, so that no wait would ever end. If they were already fake when the package loaded, this
-// module uses `uptimeMs` and `AbortSignal.timeout` instead.
+// module uses `uptimeMs` and `startSpareTimer` instead.
 
 const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;
-const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isNative);
-const isImmediateReal = isNative(setImmediate);
+const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isOriginal);
+const isImmediateReal = isOriginal(setImmediate);
+
+// The fake timers of node:test are private methods that are bound, and so have no source text either.
+function isOriginal(callable: { readonly name: string }): boolean {
+  return isNative(callable) && !callable.name.startsWith("bound #");
+}
 
 /** A running timer. */
 export interface Timeout {
@@ -34,7 +40,9 @@ export const realClock: Clock = {
   now: unstoppable(isReal ? () => readClock.call(performance) : uptimeMs),
   startTimeout(work, ms) {
     if (areClocksStopped()) return startWaiter(work, ms);
-    return isReal ? startTimer(work, ms) : startSignal(work, ms);
+    if (isReal) return startTimer(work, ms);
+    const { cancel, unref } = startSpareTimer(work, ms);
+    return createTimeout(cancel, unref);
   },
   inNextTurn(work) {
     if (isImmediateReal) setImmediate(work);
@@ -46,7 +54,7 @@ export const realClock: Clock = {
 export function areTimersReplaced(): boolean {
   const current = globalThis.setTimeout;
   // This runs on every cache hit, so the common case reads the global only once.
-  return isReal ? current !== setTimeout || isMarked(current) : isMarked(current) || !isNative(current);
+  return isReal ? current !== setTimeout || isMarked(current) : isMarked(current) || !isOriginal(current);
 }
 
 /** Builds a `Timeout` from its two operations. */
@@ -80,17 +88,4 @@ function startWaiter(work: () => void, ms: number): Timeout {
     Atomics.notify(cell, 0);
   };
   return createTimeout(cancel);
-}
-
-/** Signals of the timers that have neither fired nor been cancelled. */
-const pending = new Set<AbortSignal>();
-
-function startSignal(work: () => void, ms: number): Timeout {
-  const signal = AbortSignal.timeout(Math.ceil(ms));
-  pending.add(signal);
-  const onEnd = () => {
-    if (pending.delete(signal)) work();
-  };
-  signal.addEventListener("abort", onEnd, { once: true });
-  return createTimeout(() => pending.delete(signal));
 }
