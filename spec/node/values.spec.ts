@@ -124,22 +124,11 @@ describe("on Node.js", () => {
       assert.equal(inner.decode(inner.encode(new (class Far extends Error {})("far"), { plainErrors: true })).name, "Far");`));
 
   test("a module that is loaded again may register its classes again, but another module may not", async () => {
-    const code = 'register("Point", class Point {});';
-    const source = `import { register } from "plasmid-store/codec"; ${code}`;
-    const files = { "point.mjs": source, "other.mjs": source, "vite.cjs": `module.exports = register => ${code}` };
-    for (const [file, text] of Object.entries(files)) writeFileSync(join(project.path, file), text);
-    await onNode(
-      `
-      const { register, unregister } = await import("plasmid-store/codec");
+    const source = 'import { register } from "plasmid-store/codec"; register("Point", class Point {});';
+    for (const file of ["point.mjs", "other.mjs"]) writeFileSync(join(project.path, file), source);
+    await onNode(`
       for (const query of ["?1", "?2"]) await import("./point.mjs" + query);
-      await assert.rejects(import("./other.mjs"), /already registered/);
-      unregister("Point");
-      // Vite evaluates a module as a function.
-      const { default: evaluate } = await import("./vite.cjs");
-      class ESModulesEvaluator { runInlinedModule(module) { module(register); } }
-      for (let i = 0; i < 2; i++) await new ESModulesEvaluator().runInlinedModule(evaluate);`,
-      "--enable-source-maps",
-    );
+      await assert.rejects(import("./other.mjs"), /already registered/);`);
   });
 
   test("the option `imports` finds the build of a package that the application uses", async () => {

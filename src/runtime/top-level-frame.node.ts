@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import type { Frame } from "./top-level-frame.ts";
 
-/** The callers of a module's top-level code: the two loaders of Node.js, and those of Vite and Vitest. */
-const LOADER = /^\s*at (async )?(ModuleJob\w*\.run\w*|Module\._compile|\w+\._?runInlinedModule) /;
+/** The callers of the top-level code of an ES module and of a CommonJS module. */
+const LOADER = /node:internal\/modules\/esm\/module_job|^\s*at Module\._compile /;
 const LOCATION = /^\s*at (?:[^(]*? \()?((?:file:\/\/)?\/.*):(\d+:\d+)\)?$/;
 
 export function topLevelFrame(lines: readonly string[]): Frame | undefined {

@@ -29,6 +29,7 @@ export const TESTS: ExceptedTests = {
   "spec/codec/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` turns it"]],
   "spec/codec/memory.spec.ts": [
     ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
+    ["it has a Temporal string that Node.js 26 rejects, and Node.js 24 has no Temporal", "memory/types.ts"],
   ],
   "spec/codec/names.spec.ts": [["V8 does not reveal whether a class is from a package", "of an unexported class"]],
   "spec/codec/structured-clone.spec.ts": [
@@ -50,7 +51,6 @@ export const TESTS: ExceptedTests = {
 /** Further exceptions for Node.js 24. */
 export const TESTS_ON_OLDEST: ExceptedTests = {
   "spec/codec/fuzz.spec.ts": [["no Temporal", "contains EXT_TEMPORAL"]],
-  "spec/codec/memory.spec.ts": [["no Temporal", "memory/types.ts"]],
   "spec/codec/structured-clone.spec.ts": [["no Temporal", "a Temporal "]],
   "spec/codec/vectors.spec.ts": [
     ["no Temporal", "all samples twice is among", "strings between parsed parts is among"],
