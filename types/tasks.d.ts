@@ -785,6 +785,9 @@ export declare function actor<C extends ActorType>(
     | ImportMeta
     | {
         readonly filename: string;
+      }
+    | {
+        readonly url: string;
       },
   name: string,
   type: C,
@@ -836,6 +839,9 @@ export declare function task<A extends unknown[], R, N extends number | undefine
     | ImportMeta
     | {
         readonly filename: string;
+      }
+    | {
+        readonly url: string;
       },
   name: string,
   run: (...args: A) => R,

@@ -193,6 +193,11 @@ describe("a bundle for Node.js that inlines the package", () => {
       await expect(failure).rejects.toThrow(/PlatformError.*serverExternalPackages.*ssr\.external.*--external/);
     }
   });
+
+  test("as cjs, says why a task has no module", async () => {
+    const file = await bundle("cjs", 'import "./lib/tasks.js";');
+    await expect(succeed([node, file], "/")).rejects.toThrow("A bundler may have emptied import.meta");
+  });
 });
 
 describe("the standalone output of Next.js, without its project", () => {

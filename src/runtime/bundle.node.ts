@@ -1,3 +1,5 @@
+// On Node.js, the library always runs from its installed package: bundlers never see it (node-entry/load.js).
+
 export const hasOwnMeta: boolean = true;
 
 export const isBundled: boolean = false;

@@ -244,7 +244,7 @@ const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType
  * ```
  */
 export function actor<C extends ActorType>(
-  meta: ImportMeta | { readonly filename: string },
+  meta: ImportMeta | { readonly filename: string } | { readonly url: string },
   name: string,
   type: C,
 ): Actor<C> {

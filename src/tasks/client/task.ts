@@ -306,7 +306,7 @@ function reportReload(meta: ModuleMeta): void {
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
 export function task<A extends unknown[], R, N extends number | undefined = undefined>(
-  meta: ImportMeta | { readonly filename: string },
+  meta: ImportMeta | { readonly filename: string } | { readonly url: string },
   name: string,
   run: (...args: A) => R,
   options?: TaskOptions & { returns?: N & LengthOf<Awaited<R>> },

@@ -47,7 +47,7 @@ export function pathOf(meta: ModuleMeta | undefined): string | undefined {
 
 /** What to do if `pathOf` finds no file although the argument is `import.meta`. */
 export const BUNDLED_META =
-  "A bundler may have emptied import.meta: build ES modules (--format=esm), or keep this module out of the bundle";
+  "A bundler may have emptied import.meta: pass { url: import.meta.url } with webpack, build with --format=esm with esbuild, or keep this module out of the bundle";
 
 /**
  * Identifies one evaluation of a module by its `import.meta` or `module`. In a bundle from another node, that is the
