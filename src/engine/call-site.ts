@@ -19,7 +19,8 @@ let isTurnScheduled = false;
 /** Stands for all modules that Next.js has bundled. It evaluates them once per layer, under other paths and names. */
 export const NEXT_MODULE = "[Next.js]";
 
-const OF_NEXT = /\/\.next\/|webpack-internal:/;
+/** Not all of `.next`: the standalone output has its node_modules there. */
+const OF_NEXT = /\/\.next\/(dev\/)?server\/|webpack-internal:/;
 
 /** The function of Vite and Vitest that evaluates a module. */
 const OF_VITE = /runInlinedModule\b/;
