@@ -107,7 +107,8 @@ test.skipIf(typeof zig !== "string")(
     const { exitCode, stdout } = Bun.spawnSync([process.execPath, "pm", "pack"], { cwd: checkout });
     expect(exitCode).toBe(0);
     const packed = [...stdout.toString().matchAll(/^packed \S+ (.+)$/gm)].map(([, path]) => path!);
-    expect(packed.filter(path => path.startsWith("prebuilds/"))).toEqual([
+    const isChunk = (path: string) => /^prebuilds\/node\/[\w.-]+-\w+\.cjs$/.test(path);
+    expect(packed.filter(path => path.startsWith("prebuilds/") && !isChunk(path))).toEqual([
       "prebuilds/linux-arm64/libplasmid.so",
       "prebuilds/linux-x64/libplasmid.so",
       "prebuilds/memory/plasmid.wasm",

@@ -230,7 +230,8 @@ describe("from git", () => {
       const checkout = join(folder.path, "checkout");
       await succeed(folder.path, "git", "clone", "--quiet", repository, checkout);
       symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
-      cpSync(join(project, "node_modules", "plasmid-store", NODE_BUNDLE), join(checkout, NODE_BUNDLE));
+      const chunks = dirname(NODE_BUNDLE);
+      cpSync(join(project, "node_modules", "plasmid-store", chunks), join(checkout, chunks), { recursive: true });
       const load = [node, "--eval", 'require("plasmid-store/tensor")'];
       expect(await shellIn(checkout)(...load)).toBe("");
 
