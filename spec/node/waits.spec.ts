@@ -1,6 +1,7 @@
 // Unlike Bun, Node.js exits if nothing holds its event loop during a top-level await.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
+import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
 import { installNode } from "../../scripts/node/install.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
@@ -79,4 +80,36 @@ test.each([
     console.log(JSON.stringify(await Promise.all(waits.map(wait => wait.catch(error => error.code)))));`;
   const child = await start(store.name, before, code);
   expect(await child.json<string[]>()).toEqual(["ERR_PLASMID_TIMED_OUT", "ERR_PLASMID_TIMED_OUT"]);
+});
+
+test("a wait is woken while another context of the thread has the store open, as in Jest", async () => {
+  const store = freshStore();
+  const code = `
+    const { readFileSync } = await import("node:fs");
+    const { createRequire } = await import("node:module");
+    const { dirname } = await import("node:path");
+    const vm = await import("node:vm");
+    const parsingContext = vm.createContext();
+    const builtIns = vm.runInContext("globalThis", parsingContext);
+    for (const key of Object.getOwnPropertyNames(globalThis)) if (!(key in builtIns)) parsingContext[key] = globalThis[key];
+    const modules = new Map();
+    function load(path) {
+      if (modules.has(path)) return modules.get(path).exports;
+      const module = { exports: {} };
+      modules.set(path, module);
+      const outer = createRequire(path);
+      const require = name => (name.endsWith(".cjs") ? load(outer.resolve(name)) : outer(name));
+      const names = ["module", "require", "__dirname", "__filename"];
+      vm.compileFunction(readFileSync(path, "utf8"), names, { parsingContext })(module, require, dirname(path), path);
+      return module.exports;
+    }
+    const copy = load(import.meta.dirname + "/node_modules/plasmid-store/${NODE_BUNDLE}")["src/index.ts"]();
+    const waits = [store, copy.Store.open(name, { directory })].map(each => each.get("late").catch(error => error.code));
+    console.log("waits");
+    console.log(JSON.stringify(await Promise.all(waits)));`;
+  const child = await start(store.name, "", code);
+  expect(await child.line()).toBe("waits");
+  await child.blocked();
+  store.put(7, { name: "late", pin: true });
+  expect(await child.json<unknown[]>()).toEqual([7, 7]);
 });

@@ -4,6 +4,9 @@ import type { SocketEvents, WatchedSocket } from "./wake.ts";
 
 const POLL_MS = 5;
 
+/** Jest runs each file in a context of its own, but the event loop can watch a descriptor only once. */
+export const threadGlobal: object = process.getBuiltinModule("node:vm").runInThisContext("globalThis");
+
 export function watchSocket(fd: number, { opened, woken, closed }: SocketEvents): void {
   if (addon.requestCountAt === null) return void opened(poll(fd, woken));
   const watcher = addon.watch(fd, isReadable => (isReadable ? woken() : closed()));

@@ -18,6 +18,9 @@ export interface SocketEvents {
   closed(cause?: unknown): void;
 }
 
+/** Holds the state that all copies of the package in this thread share. */
+export const threadGlobal: object = globalThis;
+
 export function watchSocket(fd: number, { opened, woken, closed }: SocketEvents): void {
   const socket = {
     open: opened,

@@ -3,7 +3,7 @@ import { coalesced } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
-import { type WatchedSocket, watchSocket } from "../../runtime/wake.ts";
+import { threadGlobal, type WatchedSocket, watchSocket } from "../../runtime/wake.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
 /** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */
@@ -28,7 +28,7 @@ const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /** This thread's wake sockets by descriptor. Global, so that they survive a module reload (`bun --hot`). */
 const KEY = Symbol.for("plasmid.bells");
-const shared = globalThis as { [KEY]?: Map<number, WakeSocket> };
+const shared = threadGlobal as { [KEY]?: Map<number, WakeSocket> };
 
 function wakeSockets(): Map<number, WakeSocket> {
   if (shared[KEY] === undefined) {
