@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { FreedError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
+import { FreedError, NotSealedError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { run } from "../cli/plasmid.ts";
 import { withoutDirectory } from "../support/directory.ts";
@@ -121,8 +121,17 @@ describe.skipIf(withoutDirectory)("a drain", () => {
     for (const node of [b, c]) expect(texts.filter(text => has(node, text)).length).toBeGreaterThan(5);
     for (const [i, text] of texts.entries()) {
       using ref = b.store.parse<Uint8Array>(text);
-      await b.store.wait([ref]);
-      expect(b.store.lease(ref).use(bytes => bytes.at(-1))).toBe(i);
+      // A full node may drop a fetched copy before it is leased.
+      await until(async () => {
+        await b.store.wait([ref]);
+        try {
+          expect(b.store.lease(ref).use(bytes => bytes.at(-1))).toBe(i);
+          return true;
+        } catch (error) {
+          if (error instanceof NotSealedError) return false;
+          throw error;
+        }
+      });
     }
   }, 60_000);
 
