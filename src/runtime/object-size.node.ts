@@ -1,3 +1,4 @@
+import { constants } from "node:buffer";
 import { inspect } from "node:util";
 import * as types from "node:util/types";
 import { addon } from "./addon.node.ts";
@@ -52,6 +53,8 @@ export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
 }
 
 export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = isOrdinaryTypedArray;
+
+export const MAX_STRING_LENGTH: number = constants.MAX_STRING_LENGTH;
 
 /** V8 aborts the process if an array needs more than 2^27 slots, which includes its room to grow. */
 export const MAX_ARRAY_LENGTH: number = 100_000_000;

@@ -40,6 +40,8 @@ export function ownKeyCount(object: object): number {
   return Reflect.ownKeys(object).length;
 }
 
+export const MAX_STRING_LENGTH: number = 2 ** 31 - 1;
+
 /** The most elements that the decoder puts into one array. JavaScriptCore throws at its own limit. */
 export const MAX_ARRAY_LENGTH: number = Number.POSITIVE_INFINITY;
 

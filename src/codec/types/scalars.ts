@@ -1,9 +1,10 @@
+import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
 import type { DecodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
 import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
-import { MAX_STRING_LENGTH, TOO_LONG } from "../wire/text.ts";
+import { TOO_LONG } from "../wire/text.ts";
 
 /** Writes a BigInt, always as an extension, because a MessagePack integer would decode as a number. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {

@@ -1,4 +1,4 @@
-import { constants } from "node:buffer";
+import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
 
 /**
  * Writes as much of a string as fits at `offset`, and returns the byte count. This Buffer method also accepts a plain
@@ -22,7 +22,6 @@ const CACHED_BYTES = 16;
 const SCANNED_BYTES = 48;
 const SLOTS = 2048;
 
-export const MAX_STRING_LENGTH: number = constants.MAX_STRING_LENGTH;
 export const TOO_LONG = `a string of more than ${MAX_STRING_LENGTH} characters, which is this runtime's limit`;
 
 /** Explains why `readText` returned null for this many bytes. */
