@@ -41,7 +41,7 @@ export const variants: BunPlugin = {
 };
 
 const WRAPPER: Wrapper = {
-  head: `"use strict"; const ${META} = { require, dir: __dirname, path: __filename }, ${IMPORT} = name => name.startsWith("./") ? Promise.resolve(name).then(require) : import(name); ${LOWERING_HELPERS}\n`,
+  head: `"use strict"; const ${META} = { require, dir: __dirname, path: __filename }, ${IMPORT} = name => name.startsWith("./") ? Promise.resolve(name).then(require) : import(name), $builtin = name => require(name); ${LOWERING_HELPERS}\n`,
   tail: exported => `module.exports = ${exported};`,
 };
 
@@ -49,6 +49,9 @@ const WRAPPER: Wrapper = {
 function toAscii(code: string): string {
   return code.replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
+
+/** Tracers such as @vercel/nft would follow calls of node:fs, and deploy files of /proc or fail on them. */
+const hideBuiltins = (code: string): string => code.replace(/\brequire(?=\("(fs|path)\b)/g, "$$builtin");
 
 /** Returns the text of each file by name. The last is `NODE_BUNDLE`, which exports a loader for each source path. */
 export async function nodeFiles(directory: string): Promise<Map<string, string>> {
@@ -62,7 +65,7 @@ export async function nodeFiles(directory: string): Promise<Map<string, string>>
     "};\n",
   ];
   return new Map([
-    ...files.entries().map(([name, text]) => [name, toAscii(toCommonJs(lower(text), WRAPPER))] as const),
+    ...files.entries().map(([name, text]) => [name, toAscii(hideBuiltins(toCommonJs(lower(text), WRAPPER)))] as const),
     [basename(NODE_BUNDLE), index.join("\n")],
   ]);
 }

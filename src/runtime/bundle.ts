@@ -56,7 +56,9 @@ export const isBundled: boolean = !hasOwnMeta || !resolvesToItself();
 // file, but `require` resolves relative to the bundle.
 function resolvesToItself(): boolean {
   try {
-    return require.resolve(`./${basename(import.meta.path)}`) === import.meta.path;
+    // From a template, `bun compile` would conclude that it needs every file of this directory.
+    // bun-ignore TS100064
+    return require.resolve([".", basename(import.meta.path)].join("/")) === import.meta.path;
   } catch {
     return false;
   }
