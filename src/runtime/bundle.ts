@@ -1,5 +1,5 @@
 /** Supports a package that is part of an application's bundle or executable. */
-import { basename } from "node:path";
+import { basename, format } from "node:path";
 
 /**
  * Returns the path of the core library in a bundle or executable. Bundlers copy the libraries and replace each
@@ -58,7 +58,7 @@ function resolvesToItself(): boolean {
   try {
     // From a template, `bun compile` would conclude that it needs every file of this directory.
     // bun-ignore TS100064
-    return require.resolve([".", basename(import.meta.path)].join("/")) === import.meta.path;
+    return require.resolve(format({ dir: ".", base: basename(import.meta.path) })) === import.meta.path;
   } catch {
     return false;
   }
