@@ -3,7 +3,9 @@ import type { ExceptedFiles, ExceptedTests } from "../../test/exceptions.ts";
 
 export const DIRECTORIES: readonly string[] = ["arrow", "codec", "collections", "tensor"];
 
-export const FILES: ExceptedFiles = {};
+export const FILES: ExceptedFiles = {
+  "spec/codec/alone.spec.ts": "it lists the loaded source files, and Node.js runs a bundle",
+};
 
 /** Without their prototypes, V8 offers no cheap test for these classes. */
 const UNDETECTED =

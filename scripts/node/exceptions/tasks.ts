@@ -25,6 +25,9 @@ export const TESTS: ExceptedTests = {
   "spec/tasks/actor-deployment.spec.ts": [
     ["a client on Node.js does not compare its own release with that of an actor", "is shown as outdated"],
   ],
+  "spec/tasks/live-data.spec.ts": [
+    ["it waits for Bun's periodic collection in an idle worker, which V8 may never run", "a result outlives its ref"],
+  ],
   "spec/tasks/namesakes.spec.ts": [[BUN_BUNDLE, "in a bundle", "of a minified bundle"]],
   "spec/tasks/server.spec.ts": [["it tests the server with Bun.connect", "an invalid message closes"]],
   "spec/tasks/start.spec.ts": [["it replaces Bun.spawn", "spawns its worker before", "workers that it has spawned"]],

@@ -31,8 +31,12 @@ const bun = {
   spawn,
   spawnSync,
   file,
-  inspect: (value: unknown) =>
-    load<typeof import("../../../src/runtime/values.ts")>("src/runtime/values.ts").inspect(value),
+  inspect(value: unknown): string {
+    // Bun quotes strings its own way, except in the text that a custom inspector returns.
+    const custom: unknown = Object(value)[inspect.custom]?.call(value, 2, {}, inspect);
+    if (typeof custom === "string") return custom;
+    return load<typeof import("../../../src/runtime/values.ts")>("src/runtime/values.ts").inspect(value);
+  },
   argv: process.argv,
   env: process.env,
   stdin: { text: async () => Buffer.concat(await process.stdin.toArray()).toString() },
