@@ -17,3 +17,6 @@ export function ownTimeouts(timeouts: Partial<Timeouts>): Disposable {
   Object.assign(own, timeouts);
   return { [Symbol.dispose]: () => void Object.assign(own, before) };
 }
+
+/** With these, threads poll even on a busy machine. */
+export const EAGER_POLLING: Partial<Timeouts> = { pollMs: 20, saturationMs: Number.MAX_SAFE_INTEGER };

@@ -1,0 +1,131 @@
+/**
+ * Keeps a thread awake while it exchanges requests and replies in quick succession. Waking a sleeping process takes
+ * longer than a short call, so after each request or reply the thread polls shared memory for a moment.
+ */
+import { type Clock, realClock } from "./real-clock.ts";
+import { timeouts } from "./timeouts.ts";
+
+/** Something in shared memory through which a message can arrive. */
+export interface Pollable {
+  /** While this is set, senders need not wake the thread. They must see it cleared before the next `poll`. */
+  setPolled(isPolled: boolean): void;
+  /** Handles what has arrived, and returns whether anything had. */
+  poll(): boolean;
+}
+
+/** Timers and I/O run between slices of this length. */
+const SLICE_MS = 0.025;
+
+/** An exchange is quick if its message arrives within this time, which allows for waking both sides. */
+const quickWaitMs = (): number => 4 * timeouts.pollMs;
+
+/** And if the thread expects the next message within this time. */
+const quickWorkMs = (): number => 1.5 * timeouts.pollMs;
+
+/** Polling begins after this many quick exchanges in a row. */
+const MIN_STREAK = 8;
+
+/** A message that arrives in time earns one credit. Without credit, the thread stops polling for a while. */
+const MISS_COST = 4;
+const MAX_CREDIT = 32;
+const REST_MS = { initial: 1, max: 256 };
+
+export class Poller {
+  readonly #clock: Clock;
+  readonly #hasSpareCore: (time: number) => boolean;
+  /** The sources that are marked as polled. */
+  #sources: Pollable[] = [];
+  #isScheduled = false;
+  #deadline = 0;
+  #isExpecting = false;
+  /** When the thread began to expect a message, or when that message arrived. */
+  #changedAt = 0;
+  #streak = 0;
+  #credit = MISS_COST;
+  #restMs = REST_MS.initial;
+  #restsUntil = 0;
+
+  constructor(clock: Clock, hasSpareCore: (time: number) => boolean) {
+    this.#clock = clock;
+    this.#hasSpareCore = hasSpareCore;
+  }
+
+  /** Call after sending a lone request, or the reply to one. The next message is likely to come from `source`. */
+  expect(source: Pollable): void {
+    const time = this.#clock.now();
+    if (time - this.#changedAt > (this.#isExpecting ? quickWaitMs() : quickWorkMs())) this.#streak = 0;
+    this.#isExpecting = true;
+    this.#changedAt = time;
+    if (this.#streak < MIN_STREAK || time < this.#restsUntil || !this.#hasSpareCore(time)) return;
+    this.#deadline = time + timeouts.pollMs;
+    if (!this.#sources.includes(source)) {
+      this.#sources.push(source);
+      source.setPolled(true);
+    }
+    this.#schedule();
+  }
+
+  /** Call when a message arrives, whether or not it was polled for. */
+  arrived(): void {
+    if (!this.#isExpecting) return;
+    const time = this.#clock.now();
+    this.#streak = time - this.#changedAt > quickWaitMs() ? 0 : this.#streak + 1;
+    this.#isExpecting = false;
+    this.#changedAt = time;
+    if (time < this.#deadline && this.#credit < MAX_CREDIT && ++this.#credit === MAX_CREDIT)
+      this.#restMs = REST_MS.initial;
+  }
+
+  /** Stops polling a source, and handles what has arrived there meanwhile. */
+  remove(source: Pollable): void {
+    if (!this.#sources.includes(source)) return;
+    this.#sources = this.#sources.filter(other => other !== source);
+    source.setPolled(false);
+    source.poll();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.inNextTurn(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    this.#isScheduled = false;
+    if (this.#sources.length === 0) return;
+    // First, because a source may throw. The last turn finds no sources.
+    this.#schedule();
+    const { now } = this.#clock;
+    const end = Math.min(this.#deadline, now() + SLICE_MS);
+    do if (this.#pollAll()) return;
+    while (now() < end);
+    if (end === this.#deadline) this.#stop();
+  };
+
+  #pollAll(): boolean {
+    let hasFound = false;
+    for (const source of this.#sources) hasFound = source.poll() || hasFound;
+    return hasFound;
+  }
+
+  #stop(): void {
+    if (this.#isExpecting) this.#countMiss();
+    for (const source of this.#sources) this.remove(source);
+  }
+
+  #countMiss(): void {
+    this.#credit -= MISS_COST;
+    if (this.#credit >= 0) return;
+    this.#credit = 0;
+    this.#restsUntil = this.#deadline + this.#restMs;
+    this.#restMs = Math.min(2 * this.#restMs, REST_MS.max);
+  }
+}
+
+let spareCore: import("./spare-core.ts").SpareCore | undefined;
+
+/** This thread's poller. Tests may simulate the clock of clock.ts, on which a slice would never end. */
+export const poller: Poller = new Poller(realClock, time => {
+  spareCore ??= new (require("./spare-core.ts") as typeof import("./spare-core.ts")).SpareCore();
+  return spareCore.exists(time);
+});
