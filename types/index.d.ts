@@ -767,6 +767,11 @@ export interface OpenOptions {
    */
   gc?: "auto" | "on-pressure" | "never";
   /**
+   * Whether a thread that waits for one result after another polls for each for 150 µs before it sleeps. A pool's
+   * workers and actors then also poll for their next call. Default: true, unless `PLASMID_POLLING` is 0.
+   */
+  polling?: boolean;
+  /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
    * a process opens on the store.

@@ -59,21 +59,28 @@ static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const t
 	return lookup_name(client, what, timeout_ns);
 }
 
-/* Checks whether the wait is over. Returns 0 if the object is ready or gone for good, and 1 if the caller should keep
- * waiting. Errors: LOCK_TIMEOUT, or the reason why a promised object cannot arrive. Registers the waiter before the
- * lookup, so that no change is missed. */
-static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
-	pm_snapshot snapshot;
-	pm_wait_register(client, what->hash);
-	if (what->name == NULL) {
-		if (pm_lookup(client, what->slot, what->id, &snapshot) != PLASMID_E_NOT_SEALED)
-			return 0;
-		return pm_word_state(snapshot.word) != PLASMID_PROMISED ? 1
-		                                                        : pm_promise_await(client, &snapshot, what->id, timeout_ns);
-	}
+/* Returns 0 if the object is ready or gone for good, and 1 if it is not. Sets *snapshot only for a ref. */
+static int32_t find_target(pm_client *client, const target *what, uint64_t timeout_ns, pm_snapshot *snapshot) {
+	if (what->name == NULL)
+		return pm_lookup(client, what->slot, what->id, snapshot) == PLASMID_E_NOT_SEALED;
 	int32_t r = lookup_name(client, what, timeout_ns);
 	bool recorded = ((uint32_t)pm_load(&client->records[client->slot].awaited_groups) & pm_name_group(what->hash)) != 0;
 	return r != 0 || recorded ? r : keep_awaited(client, what, timeout_ns);
+}
+
+/* Checks whether the wait is over. Returns 0 if the object is ready or gone for good, and 1 if the caller should keep
+ * waiting. Errors: LOCK_TIMEOUT, or the reason why a promised object cannot arrive. */
+static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
+	pm_snapshot snapshot;
+	/* A registration that outlasts its wait would make the object's next change wake this process for nothing. */
+	int32_t r = find_target(client, what, timeout_ns, &snapshot);
+	if (r != 1)
+		return r;
+	pm_wait_register(client, what->hash); /* before the lookup that counts, so that no change is missed */
+	r = find_target(client, what, timeout_ns, &snapshot);
+	if (r != 1 || what->name != NULL || pm_word_state(snapshot.word) != PLASMID_PROMISED)
+		return r;
+	return pm_promise_await(client, &snapshot, what->id, timeout_ns);
 }
 
 static bool is_open(const plasmid_store *store) {
@@ -336,6 +343,18 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store) {
 	/* A process that seals an object may wake this loop directly without setting an event bit, so report a wake-up
 	 * whenever the loop was armed. */
 	return (int32_t)(pm_exchange(&store->armed, 0) != 0 ? events | PLASMID_EVENT_WAKE : events);
+}
+
+PLASMID_API int32_t plasmid_set_polled(plasmid_store *store, uint32_t polled) {
+	if (!is_open(store))
+		return 0;
+	pm_store(&store->client->records[store->client->slot].polled_socket, polled ? pm_load(&store->wake_socket_name) : 0);
+	pm_fence(); /* pairs with the one in wake_client */
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_wake_count(plasmid_store *store) {
+	return is_open(store) ? (int32_t)(pm_load(&store->client->records[store->client->slot].wake) & INT32_MAX) : 0;
 }
 
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {

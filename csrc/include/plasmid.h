@@ -750,6 +750,13 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store);
  * Call it after plasmid_events. */
 PLASMID_API int32_t plasmid_woken(plasmid_store *store);
 
+/* While `polled` is set, other processes may skip the datagram to this store's wake socket. The thread must then call
+ * plasmid_wake_count repeatedly, and once more after clearing it, and treat each change as a datagram. */
+PLASMID_API int32_t plasmid_set_polled(plasmid_store *store, uint32_t polled);
+
+/* Returns the number of times that this process was woken, modulo 2^31. */
+PLASMID_API int32_t plasmid_wake_count(plasmid_store *store);
+
 /* Returns the bit that represents exchange.name in the mask from plasmid_woken. An object id needs no call: its bit is
  * 1 << (id[0] % 32). */
 PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);

@@ -137,6 +137,9 @@ typedef struct pm_client_record {
 			uint32_t gc_count[2];
 			uint32_t gc_epoch;  /* they count only if this equals `epoch`, because a client of 0.3 does not reset them */
 			uint32_t reserving; /* likewise: threads that are reserving pages; see object/space/stray_pages.h */
+			/* While this equals `wake_socket`, its thread polls `wake`, and needs no datagram. Socket names are random, so
+			 * what an earlier client has left here never matches. */
+			uint64_t polled_socket;
 		};
 	};
 } pm_client_record;

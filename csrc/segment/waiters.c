@@ -62,7 +62,8 @@ static void wake_client(pm_client *client, uint32_t record, bool force) {
 		return;
 	uint64_t wake_socket = pm_load(&at->wake_socket);
 	if (!force && wake_socket != 0 &&
-	    pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key)))
+	    (pm_load(&at->polled_socket) == wake_socket ||
+	     pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key))))
 		return;
 	pm_add(&at->wake_seq, 1);
 	pm_add(&at->notifier_seq, 1);

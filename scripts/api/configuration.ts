@@ -15,6 +15,7 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
     "`memory` keeps stores inside one process, as on macOS and Windows. Useful for unit tests. Only on Bun.",
   PLASMID_MESSAGE_FORMAT: "The default of the store option `format`.",
   PLASMID_GC: "The default of the option `gc` of stores and caches, also in task workers and in the server.",
+  PLASMID_POLLING: "`0` turns the store option `polling` off by default, also for a server's workers.",
   PLASMID_COPY_THREADS: "The default of the store option `copyThreads`.",
   PLASMID_LIBRARY: "The path of the native library, `libplasmid.so`. Default: the package's own.",
   PLASMID_CODE_CACHE:

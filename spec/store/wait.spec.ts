@@ -65,8 +65,20 @@ test("the arguments of a wait are checked first, even if it would not have to wa
   expect(store.contains("a")).toBe(false);
 });
 
+test("once a wait has ended, the next change of its name does not wake the process", async () => {
+  const store = freshStore();
+  const { core, at } = store.internals.segment;
+  const waiting = store.wait(["name"]);
+  store.put(1, { name: "name" });
+  await waiting;
+  await store.wait(["name"]);
+  const wakeCount = core.plasmid_wake_count(at);
+  store.put(2, { name: "name", replace: true });
+  expect(core.plasmid_wake_count(at)).toBe(wakeCount);
+});
+
 test("a wait whose last lookup fails is rejected with that error", async () => {
-  const waiting = new WaitQueue("s", freshStore().internals.lock, () => new StoreClosedError("closed"));
+  const waiting = new WaitQueue("s", freshStore().internals.lock, false, () => new StoreClosedError("closed"));
   waiting.attach({ hold() {}, release() {}, rest() {} } as unknown as WakeLoop);
   const before = threadWaits.count;
   const late = () => {

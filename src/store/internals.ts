@@ -1,5 +1,6 @@
 import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import { poller } from "../base/poller.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
 import type { Segment } from "../native/segment.ts";
@@ -44,6 +45,7 @@ import { Writer } from "./write/writer.ts";
 export interface StoreSettings extends SpaceSettings {
   readonly codec: CodecSettings;
   readonly gc: GcMode;
+  readonly polling: boolean;
 }
 
 /** The components of one Store, and the operations that only this package uses. */
@@ -82,7 +84,7 @@ export class StoreInternals implements RefHome {
     this.refs = new Refs(segment, this);
     this.warnings = new WriteWarnings(segment);
     this.lock = new LockGate(segment);
-    this.waits = new WaitQueue(segment.name, this.lock, closed => this.#endedError(closed));
+    this.waits = new WaitQueue(segment.name, this.lock, settings.polling, closed => this.#endedError(closed));
     this.gc = new Governor(segment, settings.gc);
     const { codec, refs, warnings, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, settings);
@@ -214,6 +216,7 @@ export class StoreInternals implements RefHome {
 
   close(): void {
     if (this.closed) return;
+    poller.remove(this.#wakeLoop);
     this.warnings.flush();
     this.closed = true;
     forgetStore(this.segment);

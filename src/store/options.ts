@@ -91,6 +91,11 @@ export interface OpenOptions {
    */
   gc?: "auto" | "on-pressure" | "never";
   /**
+   * Whether a thread that waits for one result after another polls for each for 150 µs before it sleeps. A pool's
+   * workers and actors then also poll for their next call. Default: true, unless `PLASMID_POLLING` is 0.
+   */
+  polling?: boolean;
+  /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
    * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
    * a process opens on the store.
@@ -162,6 +167,7 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   lockTimeoutMs: 1,
   fullTimeoutMs: 1,
   gc: 1,
+  polling: 1,
   quota: 1,
   spill: 1,
   code: 1,
@@ -303,6 +309,14 @@ export function fullTimeoutOf({ fullTimeoutMs }: OpenOptions): number | undefine
 export function gcModeOf({ gc = defaultMode() }: OpenOptions): GcMode {
   checkChoice(gc, "gc", GC_MODES);
   return gc;
+}
+
+/** @throws InvalidArgumentError if `polling` is not a boolean. */
+export function pollingOf({
+  polling = !/^(0|false|off)$/.test(process.env.PLASMID_POLLING ?? ""),
+}: OpenOptions): boolean {
+  if (typeof polling === "boolean") return polling;
+  throw new InvalidArgumentError(`polling is ${showValue(polling)}`, {}, "use true or false");
 }
 
 /** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */

@@ -32,6 +32,7 @@ import {
   copyThreadsOf,
   fullTimeoutOf,
   gcModeOf,
+  pollingOf,
   messageFormatOf,
   type OpenOptions,
   PUT_ASYNC_OPTION_NAMES,
@@ -158,6 +159,7 @@ export class Store implements Disposable {
       fullTimeoutMs: fullTimeoutOf(options),
       privateViews: privateViewsOf(options),
       gc: gcModeOf(options),
+      polling: pollingOf(options),
     };
     const copyThreads = copyThreadsOf(options);
     const segment = openSegment(name, options);

@@ -1,5 +1,6 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
+import { poller } from "../../base/poller.ts";
 import { whenAborted } from "../../base/race.ts";
 import type { Weak } from "../../runtime/collector.ts";
 import type { LockGate } from "./lock-gate.ts";
@@ -45,6 +46,8 @@ export interface Listener {
 /** A store's pending waits. Each settles once: on success, error, timeout, abort, or when the store closes. */
 export class WaitQueue implements WakeHandler {
   readonly lock: LockGate;
+  /** The option `polling`. */
+  readonly mayPoll: boolean;
   readonly #pending = new Set<PendingWait>();
   readonly #listeners = new Set<Weak<Listener>>();
   readonly #store: string;
@@ -53,14 +56,20 @@ export class WaitQueue implements WakeHandler {
   readonly #ended: (closed: boolean) => PlasmidError;
 
   /** `ended` creates the error for waits still pending when the store is closed (true) or destroyed (false). */
-  constructor(store: string, lock: LockGate, ended: (closed: boolean) => PlasmidError) {
+  constructor(store: string, lock: LockGate, mayPoll: boolean, ended: (closed: boolean) => PlasmidError) {
     this.lock = lock;
+    this.mayPoll = mayPoll;
     this.#store = store;
     this.#ended = ended;
   }
 
   attach(loop: WakeLoop): void {
     this.#wakeLoop = loop;
+  }
+
+  /** Whether this thread uses the poller. A server has other work, and leaves the cores to its clients and workers. */
+  get polls(): boolean {
+    return this.mayPoll && !this.lock.isServer && this.#wakeLoop.isPollable;
   }
 
   /** Delay between polls. Each poll checks every awaited object, so constant polling could starve the application. */
@@ -108,7 +117,7 @@ export class WaitQueue implements WakeHandler {
           else reject(error);
         },
       };
-      this.#pending.add(pending);
+      if (this.#pending.add(pending).size === 1 && this.polls && count() === 1) poller.expect(this.#wakeLoop);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS)
         timer = startUserTimeout(() => pending.finish(this.lock.briefly(() => outcome(onTimeout))), timeoutMs);
@@ -138,8 +147,10 @@ export class WaitQueue implements WakeHandler {
     for (const pending of this.#pending) {
       if (groups !== ALL_GROUPS && (pending.interest.groups & groups) === 0) continue;
       try {
-        if (this.#outlasting(pending.poll)) pending.finish();
-        else count += pending.count();
+        if (this.#outlasting(pending.poll)) {
+          poller.arrived();
+          pending.finish();
+        } else count += pending.count();
       } catch (error) {
         pending.finish(error);
       }

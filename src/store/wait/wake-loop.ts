@@ -1,5 +1,6 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
+import type { Pollable } from "../../base/poller.ts";
 import { checkForReload } from "../../engine/hot-reload.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
@@ -19,7 +20,7 @@ export interface WakeHandler {
 }
 
 /** Connects a Store to its thread's event loop: delivers wake-ups, and keeps the process alive during waits. */
-export class WakeLoop implements WakeTarget {
+export class WakeLoop implements WakeTarget, Pollable {
   readonly segment: Segment;
   readonly #handler: WakeHandler;
   readonly #warnings: WriteWarnings;
@@ -33,6 +34,8 @@ export class WakeLoop implements WakeTarget {
   #nextPollAt = 0;
   #pollScheduled = false;
   #error: PlasmidError | undefined;
+  /** The number of wake-ups of this process at the last `poll`. */
+  #wakeCount = 0;
 
   /** `onExit` runs if the process exits with the store open. `last` is true if no application code runs after it. */
   constructor(
@@ -81,6 +84,27 @@ export class WakeLoop implements WakeTarget {
     if (this.#holds !== 0 || this.#listeners !== 0) return;
     this.#socket.unlisten(this);
     this.segment.core.plasmid_unwatch(this.segment.at);
+  }
+
+  setPolled(isPolled: boolean): void {
+    const { core, at } = this.segment;
+    // Earlier wake-ups have gone to the socket.
+    if (isPolled) this.#wakeCount = core.plasmid_wake_count(at);
+    core.plasmid_set_polled(at, +isPolled);
+  }
+
+  poll(): boolean {
+    const count = this.segment.core.plasmid_wake_count(this.segment.at);
+    if (count === this.#wakeCount) return false;
+    this.#wakeCount = count;
+    // The other Stores of this socket have missed their wake-up too.
+    this.#socket.wakeAll();
+    return true;
+  }
+
+  /** Whether the socket is that of a copy of this package that can be polled. */
+  get isPollable(): boolean {
+    return "wakeAll" in this.#socket;
   }
 
   /** Handles the events since the last wake-up. */

@@ -80,12 +80,12 @@ export class WakeSocket {
     this.#identity = identityOf(fd);
     wakeSockets().set(fd, this);
     if (this.#core.host !== undefined) {
-      this.#opened(this.#core.host.connect(fd, () => this.#wakeAll()));
+      this.#opened(this.#core.host.connect(fd, () => this.wakeAll()));
       return;
     }
     watchSocket(fd, {
       opened: socket => this.#opened(socket),
-      woken: () => this.#wakeAll(),
+      woken: () => this.wakeAll(),
       // Ignore a descriptor that has been replaced.
       closed: cause => this.#fd === fd && this.#gone(cause),
     });
@@ -147,7 +147,7 @@ export class WakeSocket {
     for (const { weak } of [...this.#listeners.values()]) weak.deref()?.exiting(last);
   }
 
-  #wakeAll(): void {
+  wakeAll(): void {
     for (const { weak } of [...this.#listeners.values()]) weak.deref()?.wake();
   }
 
@@ -185,7 +185,7 @@ export class WakeSocket {
     }
     this.#connect(fd);
     // Handle any events that were missed while the descriptor was closed.
-    this.#wakeAll();
+    this.wakeAll();
     return true;
   }
 
